@@ -64,7 +64,8 @@ var storedAccesses = map[int32]storedAccess{
 }
 
 // withRights adds access control to the routes. It sets the Rights of each route. If a request refers to a stored
-// message by its offset, it also wraps the handler, so that the right on the message's topic is checked first.
+// message by its offset, it also wraps the handler, so that the right on the message's topic and the message's
+// namespace are checked first.
 func (b *Broker) withRights(routes []router.Route) []router.Route {
 	rights := requestRights()
 	for i := range routes {
@@ -73,10 +74,7 @@ func (b *Broker) withRights(routes []router.Route) []router.Route {
 			r.Rights = found
 		}
 		access, refers := storedAccesses[r.Code]
-		if !refers || b.gate.Guard == nil {
-			continue
-		}
-		if _, unchecked := b.gate.Guard.ExemptCode(r.Code); unchecked {
+		if !refers {
 			continue
 		}
 		c := &storedCheck{
@@ -85,6 +83,14 @@ func (b *Broker) withRights(routes []router.Route) []router.Route {
 			store:        b.store,
 			locate:       b.transactions.Locate,
 			request:      protocol.CodeName(r.Code),
+		}
+		r.Handle = c.withinNamespace(r.Handle, false)
+		r.Inline = c.withinNamespace(r.Inline, true)
+		if b.gate.Guard == nil {
+			continue
+		}
+		if _, unchecked := b.gate.Guard.ExemptCode(r.Code); unchecked {
+			continue
 		}
 		r.Handle = c.before(r.Handle, false)
 		if r.Inline != nil {

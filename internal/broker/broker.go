@@ -243,6 +243,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	b := &Broker{log: d.Logger.With("broker", cfg.Identity.Name), background: background.NewGroup()}
 	b.gate = d.Gate
 	b.gate.Key = d.Key
+	b.gate.Namespaces = b.newNamespaceEdge()
 	var warning string
 	var err error
 	if b.ip, warning, err = cfg.Identity.advertise(d.Key, thisMachine); err != nil {
@@ -388,7 +389,7 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 		Groups:  d.Groups,
 		Copying: d.Copying,
 		Config:  func() *role.Config { return &b.cfg.Load().Replication },
-		Broker:  func() registration.Broker { return b.cfg.Load().Identity.registered() },
+		Broker:  func() registration.Broker { return b.cfg.Load().registered() },
 		Identity: func() (running, configured role.Identity) {
 			return b.cfg.Load().Identity.role(), b.cfg.Configured().Identity.role()
 		},

@@ -79,6 +79,7 @@ type TopicConfig struct {
 	ValidateSystem     bool   `rmq:"validateSystemTopicWhenUpdateTopic"` // reject changes of system topics by administrators
 	ClearRetryOnDelete bool   `rmq:"clearRetryTopicWhenDeleteTopic"`
 	MixedMessageType   bool   `rmq:"enableMixedMessageType"`
+	Namespaces         bool   `rmq:"enableNamespaces"`    // see package namespace. Goddard's own key
 	SplitMetadata      bool   `rmq:"enableSplitMetadata"` // return topic and group tables in pages
 	SplitMetadataSize  int32  `rmq:"splitMetadataSize,min=1"`
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/broker/grouprate"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 )
@@ -169,7 +170,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 // applySettings passes changed settings to the parts of the broker that keep their own copy of a setting. The parameter
 // keys holds the names of the changed settings.
 func (b *Broker) applySettings(keys []string) error {
-	if slices.Contains(keys, "brokerPermission") || changesMappedAddress(keys) {
+	if slices.Contains(keys, "brokerPermission") || slices.Contains(keys, namespace.Setting) || changesMappedAddress(keys) {
 		b.topics.Advance()
 		b.registrar.BrokerChanged()
 	}

@@ -74,7 +74,12 @@ func (b *Broker) newPopTraces() *poptrace.Recorder {
 		Read: func(dst []byte, e *pop.Event) ([]byte, error) { return b.pop.ReadMessage(dst, e) },
 		Settings: func() poptrace.Settings {
 			c := b.cfg.Load()
-			return poptrace.Settings{Topic: cmp.Or(c.Topics.TraceTopicName, protocol.TopicTrace), Region: c.Identity.RegionID, Host: b.storeHost()}
+			return poptrace.Settings{
+				Topic:      cmp.Or(c.Topics.TraceTopicName, protocol.TopicTrace),
+				Namespaces: c.Topics.Namespaces,
+				Region:     c.Identity.RegionID,
+				Host:       b.storeHost(),
+			}
 		},
 	})
 	b.state.Add(state.Table{Name: "trace events of POP consumers", Run: r.Run})

@@ -16,6 +16,7 @@ package broker
 // Not supported: cold-data control, static topics, filter servers.
 
 import (
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/consume"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -95,7 +96,7 @@ func (h *pullHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 		Lite:    x.Request.Code == protocol.LitePullMessage,
 		Inline:  inline,
 	}
-	req.SendsFiles = !inline && x.Conn.SendsFiles()
+	req.SendsFiles = !inline && x.Conn.SendsFiles() && namespace.Of(x) == "" // the files have full names
 	if err := req.Decode(x.Request.Fields); err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -30,6 +31,7 @@ type brokerHandler struct {
 	notify          func(*minIDChange)
 	metrics         *metrics
 	log             *slog.Logger
+	mixing          faultlog.Fault // see warnIfMixing
 }
 
 // register registers a broker.
@@ -44,6 +46,7 @@ func (h *brokerHandler) register(x *remoting.Exchange) (*remoting.Command, error
 	r := &registration{
 		cluster: q.ClusterName, name: q.BrokerName, addr: q.BrokerAddr, id: q.BrokerID, haAddr: q.HAServerAddr,
 		zone: q.ZoneName, acting: q.EnableActingMaster, body: body, conn: x.Conn.ID(), after: q.After, mapped: q.MappedAddr,
+		namespaces: q.Namespaces,
 	}
 	if q.HeartbeatTimeoutMillis != nil {
 		r.timeout = max(time.Duration(min(*q.HeartbeatTimeoutMillis, maxTimeout.Milliseconds()))*time.Millisecond, time.Millisecond)
@@ -61,6 +64,7 @@ func (h *brokerHandler) register(x *remoting.Exchange) (*remoting.Command, error
 		return &remoting.Command{Code: protocol.CodeOf(err), Remark: err.(*protocol.Error).Remark, EmptyFields: true}, nil
 	}
 	h.reportRegistration(r, &got, x.Conn.RemoteAddr())
+	h.warnIfMixing(r)
 	if got.minID != nil && cfg.Brokers.NotifyMinID {
 		h.notify(got.minID)
 	}

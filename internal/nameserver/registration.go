@@ -31,6 +31,8 @@ type registration struct {
 	body    *protocol.RegisterBrokerBody
 	conn    uint64 // id of the connection
 	after   *int64 // see protocol.RegisterBrokerRequest
+
+	namespaces bool // the broker has the setting enableNamespaces
 }
 
 // registerResult describes the effect of a registration.
@@ -319,7 +321,7 @@ func (t *routeTable) putLiveLocked(key brokerKey, g *brokerGroup, r *registratio
 	l := &liveBroker{
 		name: r.name, id: r.id, lastUpdate: now, timeout: min(r.timeout, maxTimeout),
 		version: r.body.Topics.DataVersion, conn: r.conn, haAddr: r.haAddr, seq: t.seq,
-		filterServers: r.body.FilterServerList, lacking: map[string]bool{},
+		filterServers: r.body.FilterServerList, lacking: map[string]bool{}, namespaces: r.namespaces,
 	}
 	if l.timeout <= 0 {
 		l.timeout = defaultTimeout

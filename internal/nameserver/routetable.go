@@ -118,6 +118,7 @@ type liveBroker struct {
 	conn          uint64
 	haAddr        string
 	filterServers []string
+	namespaces    bool // the broker has the setting enableNamespaces
 	// seq is the sequence number of this registration, from routeTable.seq. It lets the name server skip an
 	// unregistration that was queued before this registration.
 	seq uint64

@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
@@ -141,6 +142,7 @@ func New(cfg Config, d Deps) (_ *Server, err error) {
 	out := wire
 	out.Sign = router.Signer(d.Gate.Guard.Credentials())
 	d.Gate.Key = d.Key
+	d.Gate.Namespaces = &namespace.Edge{Mode: s.table.namespaceMode, Logger: log}
 	toOtherSite := remoting.NewClient(nil, d.Key.DialOtherCluster, wire)
 	if s.redirector, err = openRedirector(d.FS, cfg.Files.KV, toOtherSite, log); err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -43,6 +44,11 @@ func (h *topicHandler) route(x *remoting.Exchange) (*remoting.Command, error) {
 	if cfg.WaitForBroker && time.Since(h.started) < cfg.StartupWait {
 		h.metrics.routes.WithLabelValues("not_ready").Inc()
 		return nil, &protocol.Error{Code: protocol.SystemError, Remark: "name server not ready"}
+	}
+	if namespace.Of(x) != "" {
+		if err := h.table.checkNamespaces(q.Topic); err != nil {
+			return nil, err
+		}
 	}
 	resp, mapped := h.table.addressResponse(x)
 	o := routeOptions{actingMaster: cfg.ActingMaster, mapped: mapped}

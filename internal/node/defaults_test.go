@@ -38,6 +38,7 @@ var ownKeys = map[string]string{
 	"checkpointBytes":                  "log between two checkpoints",
 	"fileReservedBytes":                "bound of the store's size on disk",
 	"moveReplicasWhenImpairedFor":      "moves away from slow servers",
+	"enableNamespaces":                 "namespaces",
 	"scrubInterval":                    "scrubbing",
 	"scrubBytesPerSecond":              "scrubbing",
 	"tagsIndexEnable":                  "queries by tag",

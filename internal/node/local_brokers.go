@@ -56,6 +56,15 @@ func (l *localBrokers) limits() (proxy.MessageLimits, bool) {
 	return proxy.MessageLimits{BodyBytes: c.Store.MaxMessageBytes, Delay: c.Timer.MaxDelay}, true
 }
 
+// namespaces returns the setting enableNamespaces of the first broker. ok is false if there is no broker.
+func (l *localBrokers) namespaces() (enabled, ok bool) {
+	servers := l.all()
+	if len(servers) == 0 {
+		return false, false
+	}
+	return servers[0].Config().Topics.Namespaces, true
+}
+
 // nameServers returns the name servers that the first broker uses now, or without a broker those of the cluster.
 func (l *localBrokers) nameServers() []string {
 	if servers := l.all(); len(servers) > 0 {

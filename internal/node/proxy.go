@@ -93,6 +93,7 @@ func (n *node) newProxy() (err error) {
 	if b := n.cfg.Broker; b != nil {
 		cfg.MaxBodyBytes = b.Store.MaxMessageBytes
 		deps.Local, deps.LocalLimits, deps.NameServers = n.local.master, n.local.limits, n.local.nameServers
+		deps.LocalNamespaces = n.local.namespaces
 		deps.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			return n.dialAsServer(ctx, n.local.reach(addr))
 		}

@@ -11,7 +11,6 @@ import (
 	"context"
 	"errors"
 	"path"
-	"strconv"
 	"sync/atomic"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -25,8 +24,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/proxy/intake"
 	"github.com/goddard-mq/goddard/internal/sleep"
-	"github.com/goddard-mq/goddard/internal/transport/remoting"
-	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -333,21 +330,12 @@ func (s *service) checkStored(
 	if s.guard.May(from.forGuard(), actions, auth.Topic, "") {
 		return nil
 	}
-	req := &remoting.Command{Code: protocol.ViewMessageByID}
-	req.Fields.Add("offset", strconv.FormatInt(offset, 10))
-	resp, err := b.call(ctx, req)
-	if resp != nil && resp.Code == protocol.SystemError {
-		return missing
-	}
-	var record message.Record
-	if err == nil {
-		_, err = message.DecodeRecord(resp.Body, &record, false)
-	}
+	record, err := viewRecord(ctx, b, offset, missing)
 	if err != nil {
 		return err
 	}
 	method, _ := grpc.Method(ctx)
 	k := s.guard.Begin(from.forGuard(), path.Base(method))
-	k.Message(actions, &record)
+	k.Message(actions, record)
 	return unauthorized(k.End())
 }

@@ -172,6 +172,9 @@ func (s *service) deadLetter(ctx context.Context, from caller, d delivery, messa
 		if err := s.checkStored(ctx, from, b, d.PhysicalOffset, auth.Sub, errHandleSyntax); err != nil {
 			return err
 		}
+		if err := s.checkHandleNamespace(ctx, b, d); err != nil {
+			return err
+		}
 		return b.ask(ctx, protocol.ConsumerSendMsgBack, protocol.SendBackRequest{
 			Offset: d.PhysicalOffset, Group: d.group, DelayLevel: -1, OriginMessageID: messageID,
 			OriginTopic: d.StoredTopic(d.group, d.topic), MaxReconsumeTimes: new(int32(0)),

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -28,6 +29,7 @@ type brokerProfile struct {
 	limits MessageLimits
 	// checksLeases is set if the broker refuses to change a lease that has ended. A Java broker would deliver the message once more.
 	checksLeases bool
+	namespaces   bool // the setting enableNamespaces
 }
 
 func (c *cluster) fetchProfile(ctx context.Context, addr string) (brokerProfile, error) {
@@ -42,6 +44,8 @@ func (c *cluster) fetchProfile(ctx context.Context, addr string) (brokerProfile,
 	}
 	for _, setting := range settings {
 		switch n, err := strconv.ParseInt(setting.Value, 10, 32); {
+		case setting.Key == namespace.Setting:
+			profile.namespaces = setting.Value == "true"
 		case err != nil || n <= 0:
 		case setting.Key == "dedupMaxIds": // only Goddard has this setting
 			profile.checksLeases = true

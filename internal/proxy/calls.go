@@ -34,6 +34,7 @@ var errCallLimit = errors.New("the call has lasted too long")
 // begin returns the context of a new call. Only this context can interrupt a read or a write of the call's stream. begin runs on
 // the goroutine that reads the connection.
 func (c *calls) begin(ctx context.Context, info *tap.Info) (context.Context, error) {
+	ctx = withNamespace(ctx, info.Header)
 	telemetry := info.FullMethodName == pb.MessagingService_Telemetry_FullMethodName
 	if !telemetry && c.running.Load() >= maxCalls {
 		return ctx, status.Errorf(codes.ResourceExhausted, "the server has %d calls in progress: repeat the call later", maxCalls)

@@ -39,6 +39,9 @@ type cluster struct {
 	limits     *cache[string, MessageLimits] // by topic
 	profiles   *cache[string, brokerProfile] // by address
 	homes      route.Homes
+
+	localNamespaces func() (enabled, ok bool)
+	namespaces      *cache[struct{}, bool] // the setting enableNamespaces of the brokers in other processes
 }
 
 // groupKey names a group, and the topic whose brokers are asked for its settings. Without a topic, all brokers are asked.
@@ -67,6 +70,8 @@ func newCluster(nameServers route.Addresses, d Deps, t *tasks, requests remoting
 	}
 	c.routes, c.types, c.groups = newCache(t, c.fetchRoute), newCache(t, c.fetchTypes), newCache(t, c.fetchGroup)
 	c.attributes = newCache(t, c.fetchAttributes)
+	c.localNamespaces = d.LocalNamespaces
+	c.namespaces = newCache(t, c.fetchNamespaces)
 	c.limits, c.profiles = newCache(t, c.fetchLimits), newCache(t, c.fetchProfile)
 	return c
 }

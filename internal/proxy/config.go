@@ -87,6 +87,8 @@ type Deps struct {
 	Local func(name string) Broker
 	// LocalLimits returns the current limits of the brokers in this process, and false if there is no broker.
 	LocalLimits func() (MessageLimits, bool)
+	// LocalNamespaces returns the setting enableNamespaces of the brokers in this process. ok is false if there is none.
+	LocalNamespaces func() (enabled, ok bool)
 	// NameServers returns the current addresses of the name servers, in place of Config.NameServers.
 	NameServers func() []string
 	// OwnNameServer returns the address that the name server of this process has in NameServers, or "". That name server

@@ -51,7 +51,7 @@ func checkTopicCall(ctx context.Context, topic *pb.Resource) (from caller, err e
 	return from, checkTopic(topic.GetName())
 }
 
-// repeated returns the topic of a request for use in the response, without unknown fields. The namespace has no other effect.
+// repeated returns the topic of a request for use in the response, without unknown fields.
 func repeated(topic *pb.Resource) *pb.Resource {
 	return &pb.Resource{Name: topic.GetName(), ResourceNamespace: topic.GetResourceNamespace()}
 }

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"io"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -98,6 +99,7 @@ func (s *service) serveUnary(ctx context.Context, method string, handle grpc.Met
 	if s.guard != nil {
 		checkRights = s.guardUnary
 	}
+	var toRemove string // the namespace to remove from the response
 	resp, err := handle(s, context.WithValue(ctx, readerKey{}, reader), func(req any) error {
 		// Normally, authenticate the caller first, so that no memory is spent on decoding the request of an unknown
 		// caller.
@@ -110,13 +112,20 @@ func (s *service) serveUnary(ctx context.Context, method string, handle grpc.Met
 				return err
 			}
 		}
-		return decodeOnly(ctx, reader, req)
+		err := decodeOnly(ctx, reader, req)
+		if err == nil {
+			toRemove, err = s.enterNamespace(ctx, req)
+		}
+		return err
 	}, checkRights)
 	if _, refused := errors.AsType[*refusal](err); refused {
 		reader.Discard()
 		return refusedResponse(method, err), nil
 	}
-	return resp, err
+	if err != nil {
+		return nil, err
+	}
+	return leaveNamespace(toRemove, resp), nil
 }
 
 // awaitRequest blocks until the first bytes of the request have arrived, in a call that has exactly one request.
@@ -144,9 +153,19 @@ type readingStream struct {
 	// limit is the timeout for reading a telemetry command, counted from its first bytes. Without it, a client could
 	// occupy memory forever by sending only part of a command.
 	limit time.Duration
+
+	service   *service
+	namespace atomic.Pointer[string] // the namespace to remove from the responses, or nil
 }
 
 func (r *readingStream) RecvMsg(req any) error {
+	if err := r.read(req); err != nil {
+		return err
+	}
+	return r.enterNamespace(req)
+}
+
+func (r *readingStream) read(req any) error {
 	if !r.telemetry {
 		if err := awaitRequest(r.reader); err != nil {
 			return err
@@ -171,6 +190,7 @@ func (s *service) readStream(
 	err := handle(service, &readingStream{
 		ServerStream: stream,
 		reader:       reader,
+		service:      s,
 		telemetry:    info.IsClientStream,
 		limit:        s.cfg.Timings.Call,
 	})

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/proxy/intake"
 	"github.com/goddard-mq/goddard/internal/proxy/outlet"
 	"github.com/goddard-mq/goddard/internal/sleep"
@@ -51,6 +52,8 @@ type service struct {
 	presence  *presence
 	questions questions
 	responses responses
+
+	namespaces namespace.Edge // used only for its warning
 }
 
 // streamWorkers is the number of goroutines that package grpc reuses for calls, which saves growing a new stack for
@@ -86,6 +89,7 @@ func New(cfg Config, d Deps) (*Server, error) {
 		responses: newResponses(),
 	}
 	s.sessions.guard = d.Guard
+	s.namespaces.Logger = log
 	s.cluster = newCluster(cfg.NameServers, d, s.tasks, brokerRequests{s.sessions, &s.questions}, log)
 	s.presence = newPresence(s.cluster, s.sessions, log)
 	calls := &calls{stopping: s.tasks.leaving, limit: cfg.Timings.Call, log: log, responses: s.responses}

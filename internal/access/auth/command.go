@@ -24,6 +24,8 @@ const (
 	OpGrant  Op = "grant"  // Entries, see User.Grant. With Secret, it creates a user that does not exist
 	OpRevoke Op = "revoke" // Entries, see User.Revoke
 	OpImport Op = "import" // replaces role, state, keys and entries
+	// OpConfine replaces the role and the entries, see ConfinedEntries. With Secret, it creates a user that does not exist.
+	OpConfine Op = "confine"
 )
 
 // Command is a change of a user: the body of CHANGE_USER.
@@ -79,7 +81,7 @@ func (c *Command) apply(u *User, exists bool, now time.Time) error {
 			return invalidError{err}
 		}
 	}
-	creates := c.Op == OpCreate || c.Op == OpImport || c.Op == OpGrant && !exists && c.Secret != ""
+	creates := c.Op == OpCreate || c.Op == OpImport || (c.Op == OpGrant || c.Op == OpConfine) && !exists && c.Secret != ""
 	switch {
 	case len(c.Entries) > MaxEntries:
 		return Invalid("a user has at most %d entries: use prefixes such as Topic:orders*", MaxEntries)
@@ -93,6 +95,9 @@ func (c *Command) apply(u *User, exists bool, now time.Time) error {
 		return fmt.Errorf("user %s %w", c.Name, ErrExists)
 	case c.Op == OpImport:
 		u.Entries = nil
+	case c.Op == OpConfine:
+		u.Role = NoRole
+		u.Entries = nil
 	}
 	if creates || c.Op == OpRotate {
 		u.SetSecret(c.Secret, now, c.Grace)
@@ -104,7 +109,7 @@ func (c *Command) apply(u *User, exists bool, now time.Time) error {
 		u.Disabled = *c.Disabled
 	}
 	switch c.Op {
-	case OpCreate, OpGrant, OpImport:
+	case OpCreate, OpGrant, OpImport, OpConfine:
 		for _, e := range c.Entries {
 			u.Grant(e)
 		}

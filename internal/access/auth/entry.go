@@ -81,7 +81,7 @@ const (
 	Cluster
 	Topic
 	Group
-	Namespace // RocketMQ stores such entries. No request needs one
+	Namespace // no request needs such an entry; see User.Confinement
 )
 
 var kindNames = []string{"*", "Cluster", "Topic", "Group", "Namespace"}

@@ -28,6 +28,7 @@ type account struct {
 	trusted addresses
 	// ofServers is set if the account has the role admin only because servers sign with its key. Its name alone proves nothing.
 	ofServers bool
+	namespace string // to which the user is confined, or ""
 
 	named    map[string][]*rule // rules without a prefix, in order
 	patterns []*rule            // the others, in order
@@ -60,6 +61,7 @@ func newAccount(u User, now time.Time) *account {
 		}
 	}
 	a.trusted, _ = parseAddresses(u.Trusted) // checked when the file was read
+	a.namespace, _ = u.Confinement()
 	var all []*rule
 	add := func(e Entry, t tier) {
 		sources, err := parseAddresses(e.Sources...)

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -48,6 +49,8 @@ type Gate struct {
 	// The code that Decorate adds runs only for requests that the Gate has authorized. If a request is forwarded to
 	// another broker, the code runs only at the broker that finally serves the request.
 	Decorate func(Gate, Route) Route
+	// Namespaces translates the requests that name a namespace. If it is nil, namespaces are ignored.
+	Namespaces *namespace.Edge
 	// OpenQueries lets anybody make read-only requests, even if access control is on. These are the requests whose
 	// Access.Action is Known, Get or List.
 	//
@@ -121,7 +124,7 @@ func (g Gate) guards(a Access) bool {
 }
 
 // admit authenticates the caller of a request, stores the name of the user in x.User, and checks the user's rights.
-// It returns an error if the request must be refused.
+// It also translates a request that names a namespace. It returns an error if the request must be refused.
 func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	x.User = ""
 	c, carried := g.caller(x)
@@ -132,8 +135,11 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	if err := g.checkOrigin(x, c, r); err != nil {
 		return err
 	}
-	if err := g.checkKey(c, r.Access, r.codeName); err != nil || !g.guards(r.Access) || r.needsNoUser(x) {
+	if err := g.checkKey(c, r.Access, r.codeName); err != nil {
 		return err
+	}
+	if !g.guards(r.Access) || r.needsNoUser(x) {
+		return g.translate(x, r)
 	}
 	req := &x.Request
 	forwarded := req.Remark == ForwardedMark
@@ -153,6 +159,14 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 		}
 	}
 	x.User = k.User()
+	// The signature covers the names as the client has written them, but rights apply to full names. No work is spent
+	// on translating the request of an unknown caller, which the check below refuses.
+	if !k.Anonymous() {
+		if err := g.translate(x, r); err != nil {
+			_ = k.End() // no right was asked for
+			return err
+		}
+	}
 	// Some requests, such as long-polling pulls, keep running long after their rights were checked. If the user loses a
 	// needed right in that time, the Guard ends the request by closing its connection. The call k.Lasts tells the Guard
 	// to watch the connection for that purpose.
@@ -164,7 +178,7 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	}
 	if r.unchecked {
 		k.Known()
-	} else {
+	} else if !requireInNamespace(k, x, r.Access) {
 		r.Rights.require(k, r.Access, req)
 	}
 	return k.End()

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -87,6 +88,7 @@ const goAwayVersion = 475
 // ServeCommand passes a request to its handler, or refuses it. Like RocketMQ, it checks first that the request code is
 // known, then that the server is not stopping, and then the caller's rights.
 func (r *Router) ServeCommand(x *remoting.Exchange) {
+	namespace.Reset(x)
 	route := r.table.find(x.Request.Code)
 	if route == nil {
 		x.ReplyTo().Queue(answerOf(protocol.Errorf(protocol.RequestCodeNotSupported,

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/pop"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
@@ -45,9 +46,11 @@ type Deps struct {
 
 // Settings are those of the broker.
 type Settings struct {
-	Topic  string // the trace topic
-	Region string
-	Host   netip.AddrPort
+	Topic string // the trace topic
+	// Namespaces is true if the events of a topic in a namespace go to that namespace's own trace topic.
+	Namespaces bool
+	Region     string
+	Host       netip.AddrPort
 }
 
 // Recorder turns events into trace messages. Its methods may be called concurrently.
@@ -105,9 +108,28 @@ func (r *Recorder) dropped(cause error) {
 	r.failing.Failed(r.d.Logger, slog.LevelWarn, "trace events of POP consumers dropped", "err", cause)
 }
 
-// record stores events, and waits for the outcome. Tools take the born host of a trace message for the client, so each has one client.
+// record stores events in their trace topics, and waits for the outcome.
 func (r *Recorder) record(ctx context.Context, events []pop.Event) (err error) {
 	settings := r.d.Settings()
+	if !settings.Namespaces {
+		return r.recordIn(ctx, settings, events)
+	}
+	byNamespace := map[string][]pop.Event{}
+	for _, e := range events {
+		name := namespace.OfName(e.Topic)
+		byNamespace[name] = append(byNamespace[name], e)
+	}
+	for name, events := range byNamespace {
+		own := settings
+		own.Topic = namespace.Full(name, settings.Topic)
+		err = cmp.Or(err, r.recordIn(ctx, own, events))
+	}
+	return err
+}
+
+// recordIn stores events in settings.Topic, and waits for the outcome. Tools take the born host of a trace message for
+// the client, so each has one client.
+func (r *Recorder) recordIn(ctx context.Context, settings Settings, events []pop.Event) (err error) {
 	config := protocol.NewTopicConfig(settings.Topic)
 	config.ReadQueueNums, config.WriteQueueNums = 1, 1
 	if _, err := r.d.Topics.Ensure(config); err != nil {

@@ -209,7 +209,7 @@ func registerRequest(cfg *Config, broker *Broker, content *protocol.RegisterBrok
 	req := protocol.RegisterBrokerRequest{
 		BrokerName: broker.Name, BrokerAddr: broker.Addr, ClusterName: broker.Cluster, BrokerID: broker.ID,
 		HAServerAddr: broker.HAAddr, EnableActingMaster: &cfg.ActingMaster, BodyCRC32: int32(message.BodyCRC(body)), Complete: complete, After: after,
-		MappedAddr: broker.mapped(),
+		MappedAddr: broker.mapped(), Namespaces: broker.Namespaces,
 	}
 	if cfg.ActingMaster {
 		ms := cfg.NotActive.Milliseconds()

@@ -68,7 +68,7 @@ func (f *forwarder) Wrap(by router.ServedBy, handle, onLane router.HandlerFunc) 
 		if f.mirrorPhase() == protocol.MirrorFollowing {
 			return nil, mirror.ErrReadOnly
 		}
-		if x.Request.Remark == ForwardedMark {
+		if x.Request.Remark == ForwardedMark || f.breaksSignature(x) {
 			return nil, ErrFollower
 		}
 		size := int64(x.Request.Size())

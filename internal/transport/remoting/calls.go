@@ -146,6 +146,9 @@ func (c *Conn) Oneway(req *Command) error {
 }
 
 func (c *Conn) signed(req *Command) *Command {
+	if edit := c.requestEditor.Load(); edit != nil {
+		req = (*edit)(req)
+	}
 	if c.cfg.EditRequest != nil {
 		req = c.cfg.EditRequest(c, req)
 	}

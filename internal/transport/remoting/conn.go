@@ -50,6 +50,8 @@ type Conn struct {
 
 	remote atomic.Pointer[remoteAddr]
 
+	requestEditor atomic.Pointer[func(*Command) *Command] // see SetRequestEditor
+
 	closed atomic.Bool
 	reason error         // why the connection was closed; set before quit is closed
 	quit   chan struct{} // closed by Conn.shut when the connection begins to close

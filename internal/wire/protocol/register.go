@@ -25,6 +25,8 @@ type RegisterBrokerRequest struct {
 	After *int64 `header:"goddardAfter"`
 	// MappedAddr is set by Goddard if clients connect to another address than BrokerAddr, see MappedField.
 	MappedAddr string `header:"goddardMappedAddr,omitempty"`
+	// Namespaces is set by a Goddard broker that has the setting enableNamespaces.
+	Namespaces bool `header:"goddardNamespaces,omitempty"`
 }
 
 // RegisterBrokerResponse is the header of the response to REGISTER_BROKER (103): the addresses of the

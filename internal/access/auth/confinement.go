@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package auth
+
+// A user is confined to a namespace if it has no role, and all its entries allow only names in that namespace. So the
+// ordinary rules by prefix keep the user inside, on every path and in every release. One further entry, on the resource
+// Namespace:NAME, gives no right. It marks the user, so that lists and the console can show the user its namespace.
+
+import (
+	"slices"
+
+	"github.com/goddard-mq/goddard/internal/access/namespace"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// ConfinedEntries returns the entries that give a user a role within one namespace, and no right outside of it. An
+// admin of a namespace may also delete its topics and groups.
+func ConfinedEntries(name string, role Role) []Entry {
+	topics := Sub | Get | List
+	groups := Get | List
+	if role.Includes(Operator) {
+		topics |= Pub | Create | Update
+		groups |= Sub | Create | Update
+	}
+	if role.Includes(Admin) {
+		topics |= Delete
+		groups |= Delete
+	}
+	prefix := namespace.Prefix(name)
+	entries := []Entry{
+		{Resource: Resource{Kind: Namespace, Name: name}, Actions: topics},
+		{Resource: Resource{Kind: Topic, Name: prefix, Prefix: true}, Actions: topics},
+		{Resource: Resource{Kind: Group, Name: prefix, Prefix: true}, Actions: groups},
+		{Resource: Resource{Kind: Group, Name: protocol.LMQPrefix + prefix, Prefix: true}, Actions: groups},
+	}
+	for _, marker := range []string{protocol.RetryPrefix, protocol.DeadLetterPrefix, protocol.LMQPrefix} {
+		entries = append(entries, Entry{Resource: Resource{Kind: Topic, Name: marker + prefix, Prefix: true}, Actions: topics})
+	}
+	// Tools read without a group of their own as TOOLS_CONSUMER. All namespaces share that group, so its retries and
+	// dead letters must stay out of reach.
+	return append(entries,
+		Entry{Resource: toolsGroup, Actions: Sub},
+		Entry{Resource: Resource{Kind: Topic, Name: protocol.RetryTopic(protocol.GroupTools)}, Actions: All, Deny: true},
+		Entry{Resource: Resource{Kind: Topic, Name: protocol.DeadLetterTopic(protocol.GroupTools)}, Actions: All, Deny: true},
+	)
+}
+
+var toolsGroup = Resource{Kind: Group, Name: protocol.GroupTools}
+
+// Confinement returns the namespace to which the user is confined, and its role there. The namespace is "" if the user
+// is not confined, for example because it has since been given a role, or a right outside of the namespace.
+func (u *User) Confinement() (name string, role Role) {
+	i := slices.IndexFunc(u.Entries, func(e Entry) bool { return e.Resource.Kind == Namespace && !e.Deny })
+	if i < 0 || u.Role != NoRole {
+		return "", NoRole
+	}
+	mark := u.Entries[i]
+	name = mark.Resource.Name
+	leaves := func(e Entry) bool { return e.leaves(name) }
+	if mark.Resource.Prefix || namespace.Check(name) != nil || slices.ContainsFunc(u.Entries, leaves) {
+		return "", NoRole
+	}
+	switch {
+	case mark.Actions&Delete != 0:
+		return name, Admin
+	case mark.Actions&Update != 0:
+		return name, Operator
+	}
+	return name, Viewer
+}
+
+// leaves reports whether the entry allows something outside of the namespace with the given name.
+func (e Entry) leaves(name string) bool {
+	switch r := e.Resource; {
+	case e.Deny, r == toolsGroup && e.Actions == Sub:
+		return false
+	case r.Kind == Namespace:
+		return r.Name != name || r.Prefix
+	case r.Kind == Topic, r.Kind == Group:
+		return !namespace.Contains(name, r.Name)
+	}
+	return true
+}
+
+// Confinement returns the namespace to which the authenticated caller is confined. It returns "" if there is none, or
+// if the caller's entries are not enforced.
+func (k *Check) Confinement() string {
+	if k.account == nil || k.free || k.guard.cfg.LogOnly || k.guard.cfg.NoAuthorization {
+		return ""
+	}
+	return k.account.namespace
+}
+
+// Anonymous reports whether the request is certain to be refused if it needs an authenticated caller.
+func (k *Check) Anonymous() bool { return k.account == nil && !k.free && !k.guard.cfg.LogOnly }

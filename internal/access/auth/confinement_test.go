@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package auth
+
+import "testing"
+
+func TestConfinedUser(t *testing.T) {
+	t.Parallel()
+	g := NewGuard(Config{})
+	var users []User
+	for _, role := range []Role{Viewer, Operator, Admin} {
+		u := User{Name: string(role), Entries: ConfinedEntries("test", role)}
+		if name, got := u.Confinement(); name != "test" || got != role {
+			t.Errorf("%s is confined to %q as %q", role, name, got)
+		}
+		users = append(users, u)
+	}
+	g.SetUsers(users)
+	for _, c := range []struct {
+		lowest  Role // NoRole: nobody may
+		actions Actions
+		kind    Kind
+		name    string
+	}{
+		{Viewer, Sub, Topic, "test%orders"},
+		{Viewer, Sub, Topic, "%DLQ%test%billing"},
+		{Viewer, Get, Group, "test%billing"},
+		{Viewer, Sub, Group, "TOOLS_CONSUMER"},
+		{Operator, Pub, Topic, "test%orders"},
+		{Operator, Pub, Topic, "%RETRY%test%billing"},
+		{Operator, Sub, Group, "test%billing"},
+		{Admin, Delete, Topic, "test%orders"},
+		{NoRole, Sub, Topic, "orders"},
+		{NoRole, Sub, Topic, "prod%orders"},
+		{NoRole, Sub, Topic, "tester%orders"},
+		{NoRole, Sub, Topic, "%RETRY%prod%billing_prod%orders"},
+		{NoRole, Sub, Topic, "%DLQ%prod%billing"},
+		{NoRole, Sub, Topic, "%LMQ%prod%inbox"},
+		{NoRole, Sub, Topic, "%LMQ%$prod%chats$test%a"},
+		{NoRole, Pub | Sub, Topic, "%RETRY%TOOLS_CONSUMER"},
+		{NoRole, Pub | Sub, Topic, "%DLQ%TOOLS_CONSUMER"},
+		{NoRole, Pub | Sub, Topic, "RMQ_SYS_TRACE_TOPIC"},
+		{NoRole, Sub, Topic, "rmq_sys_wheel_timer"},
+		{NoRole, Sub | List, Topic, ""},
+		{NoRole, Get | Sub, Group, "prod%billing"},
+		{NoRole, Get, Cluster, ""},
+	} {
+		for _, u := range users {
+			want := c.lowest != NoRole && Role(u.Name).Includes(c.lowest)
+			if got := g.May(Caller{User: u.Name}, c.actions, c.kind, c.name); got != want {
+				t.Errorf("%s may %s %s:%s: %v, want %v", u.Name, c.actions, c.kind, c.name, got, want)
+			}
+		}
+	}
+}
+
+func TestRightsOutsideEndConfinement(t *testing.T) {
+	t.Parallel()
+	for resource, stays := range map[string]bool{
+		"Topic:test%orders": true,
+		"Topic:test*":       false,
+		"Topic:orders":      false,
+		"Topic:%DLQ%*":      false,
+		"Group:prod%*":      false,
+		"Namespace:prod":    false,
+		"Cluster:*":         false,
+		"*":                 false,
+	} {
+		r, err := ParseResource(resource)
+		if err != nil {
+			t.Fatal(err)
+		}
+		u := User{Entries: ConfinedEntries("test", Viewer)}
+		u.Grant(Entry{Resource: r, Actions: Get})
+		if name, _ := u.Confinement(); (name != "") != stays {
+			t.Errorf("with a right to %s, the user is confined to %q", resource, name)
+		}
+	}
+	u := User{Role: Viewer, Entries: ConfinedEntries("test", Viewer)}
+	if name, _ := u.Confinement(); name != "" {
+		t.Error("a user with a role is confined")
+	}
+}

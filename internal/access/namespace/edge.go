@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package namespace
+
+import (
+	"log/slog"
+
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Field is the header field in which a client names its namespace.
+const Field = "ns"
+
+// Mode says whether a server translates names.
+type Mode uint8
+
+// These are the values of Mode.
+const (
+	Off Mode = iota // namespaces are ignored, with a warning
+	On
+	// Unknown is the mode of a name server without brokers, from which it would learn the setting. It ignores
+	// namespaces without a warning.
+	Unknown
+)
+
+// ModeOf returns the mode for a value of the setting enableNamespaces.
+func ModeOf(enabled bool) Mode {
+	if enabled {
+		return On
+	}
+	return Off
+}
+
+// Edge translates the requests to one server. Its methods may be called concurrently, and do not block.
+type Edge struct {
+	// Mode returns the current mode. It is called only for requests that name a namespace.
+	Mode    func() Mode
+	Logger  *slog.Logger
+	ignored faultlog.Fault
+}
+
+// WarnIgnored logs that the namespace of the client at addr is ignored, at most once a minute.
+func (e *Edge) WarnIgnored(namespace, addr string) {
+	e.ignored.Failed(e.Logger, slog.LevelWarn,
+		"a client names a namespace, which is ignored, so all namespaces share their topics and groups: "+
+			"set "+Setting+"=true on all brokers to keep them apart",
+		"namespace", namespace[:min(len(namespace), MaxLength)], "addr", addr)
+}
+
+// Translate gives full names to a request that names a namespace, and arranges that its response gets short names.
+// aboutNames is true if the request concerns topics, groups or messages. e may be nil.
+//
+// Translate allocates nothing for a request without a namespace.
+func (e *Edge) Translate(x *remoting.Exchange, aboutNames bool) error {
+	named, _ := x.Request.Fields.Get(Field)
+	if len(named) == 0 || e == nil {
+		return nil
+	}
+	namespace := string(named)
+	if mode := e.Mode(); mode != On {
+		if mode == Off {
+			e.WarnIgnored(namespace, x.Conn.RemoteAddr())
+		}
+		return nil
+	}
+	if err := Check(namespace); err != nil {
+		return err
+	}
+	entry, listed := requests[x.Request.Code]
+	switch {
+	case !listed && !aboutNames:
+		return nil
+	case entry == nil:
+		return protocol.Errorf(protocol.InvalidParameter,
+			"%s is not supported in a namespace: send it without a namespace, and with full names such as %sNAME",
+			protocol.CodeName(x.Request.Code), Prefix(namespace))
+	}
+	t := &translation{namespace: namespace, entry: entry, next: x.Editor}
+	if err := t.request(x); err != nil {
+		return err
+	}
+	x.Editor = t
+	return nil
+}
+
+// Reset removes the translation of the previous request from x. A connection uses one Exchange for all its requests.
+func Reset(x *remoting.Exchange) {
+	if t, ok := x.Editor.(*translation); ok {
+		x.Editor = t.next
+	}
+}
+
+// Of returns the namespace of a request that has been translated, and "" for any other request.
+func Of(x *remoting.Exchange) string {
+	if t, ok := x.Editor.(*translation); ok {
+		return t.namespace
+	}
+	return ""
+}
+
+// LimitList returns the namespace to which the response to a request for all topics or all groups is limited. The
+// result is "" if the response is not limited.
+//
+// confined is the namespace to which the caller is confined, or "". If the request names no namespace itself,
+// LimitList limits the response to that one. The response then keeps its full names.
+func LimitList(x *remoting.Exchange, confined string) string {
+	entry := requests[x.Request.Code]
+	if entry == nil || !entry.lists {
+		return ""
+	}
+	if Of(x) == "" && confined != "" {
+		x.Request.Fields = withoutPaging(x.Request.Fields)
+		x.Editor = &translation{namespace: confined, entry: entry, next: x.Editor, keepFull: true}
+	}
+	return Of(x)
+}
+
+// Listed reports whether the table of requests has a decision about a request code: to translate or to refuse it.
+func Listed(code int32) bool {
+	_, listed := requests[code]
+	return listed
+}

@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package namespace
+
+import (
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// entry says where a request and its response have names.
+type entry struct {
+	fields map[string]fieldKind // the header fields of the request that hold names, by key
+	// request translates the body of the request, and anything else that "fields" cannot describe. It may be nil.
+	request func(*translation, *remoting.Exchange) error
+	// response returns the translated body of a successful response. It may be nil.
+	response func(*translation, []byte) ([]byte, error)
+	records  bool // the body of the response consists of messages
+	lists    bool // the response lists all topics or groups, and "response" removes those of other namespaces
+}
+
+// fieldKind is what a header field holds.
+type fieldKind uint8
+
+const (
+	notName fieldKind = iota
+	topicName
+	topicOrTemplate // like topicName, but all namespaces share TBW102, the template for auto-created topics
+	groupName
+	producerGroupName
+	topicList  // separated by semicolons
+	groupList  // separated by commas
+	properties // of a message
+)
+
+// usualFields are the header fields that hold names, in all requests except those with single-letter keys. Clients
+// differ in which of them they add to a request, so one set serves all requests.
+var usualFields = map[string]fieldKind{
+	"topic":         topicName,
+	"originTopic":   topicName,
+	"parentTopic":   topicName,
+	"defaultTopic":  topicOrTemplate,
+	"topicList":     topicList,
+	"consumerGroup": groupName,
+	"group":         groupName,
+	"groupName":     groupName,
+	"srcGroup":      groupName,
+	"destGroup":     groupName,
+	"compareGroup":  groupName,
+	"goddardOnly":   groupName,
+	"filterGroups":  groupList,
+	"producerGroup": producerGroupName,
+	"properties":    properties,
+}
+
+// letterFields are the header fields that hold names in a send request with single-letter keys.
+var letterFields = map[string]fieldKind{"a": producerGroupName, "b": topicName, "c": topicOrTemplate, "i": properties}
+
+// These entries are shared by several requests.
+var (
+	inHeader       = &entry{fields: usualFields}
+	returnsRecords = &entry{fields: usualFields, records: true}
+	sendV1         = &entry{fields: usualFields, request: fullBatch("batch")}
+	sendV2         = &entry{fields: letterFields, request: fullBatch("m")}
+	locks          = &entry{fields: usualFields, request: inRequest(fullLocks), response: inResponse(shortLocks)}
+	listsTopics    = &entry{response: inResponse(shortTopicList), lists: true}
+	orderSetting   = &entry{request: fullOrderKey}
+)
+
+// requests is the table of the requests that concern topics, groups or messages, by request code. A request whose
+// entry is nil is refused in a namespace.
+var requests = map[int32]*entry{
+	// These are the requests of producers. A recall handle contains the full name, but clients do not interpret it.
+	protocol.SendMessage:        sendV1,
+	protocol.SendReplyMessage:   sendV1,
+	protocol.SendMessageV2:      sendV2,
+	protocol.SendBatchMessage:   sendV2,
+	protocol.SendReplyMessageV2: sendV2,
+	protocol.EndTransaction:     inHeader,
+	protocol.RecallMessage:      inHeader,
+
+	// These are the requests of consumers. A receipt handle contains no name.
+	protocol.HeartBeat:                  {request: fullHeartbeat},
+	protocol.UnregisterClient:           inHeader,
+	protocol.GetConsumerListByGroup:     inHeader,
+	protocol.QueryAssignment:            {request: inRequest(fullAssignment), response: inResponse(shortAssignments)},
+	protocol.LockBatchMQ:                locks,
+	protocol.UnlockBatchMQ:              locks,
+	protocol.PullMessage:                returnsRecords,
+	protocol.LitePullMessage:            returnsRecords,
+	protocol.PopMessage:                 returnsRecords,
+	protocol.PopLiteMessage:             returnsRecords,
+	protocol.PeekMessage:                returnsRecords,
+	protocol.QueryMessage:               returnsRecords,
+	protocol.ViewMessageByID:            returnsRecords,
+	protocol.Notification:               inHeader,
+	protocol.PollingInfo:                inHeader,
+	protocol.AckMessage:                 inHeader,
+	protocol.BatchAckMessage:            {request: inRequest(fullAcks)},
+	protocol.ChangeMessageInvisibleTime: inHeader,
+	protocol.ConsumerSendMsgBack:        inHeader,
+	protocol.LiteSubscriptionCtl:        {request: inRequest(fullLiteSubscriptions)},
+	protocol.QueryConsumerOffset:        inHeader,
+	protocol.UpdateConsumerOffset:       inHeader,
+	protocol.GetMaxOffset:               inHeader,
+	protocol.GetMinOffset:               inHeader,
+	protocol.SearchOffsetByTimestamp:    inHeader,
+	protocol.GetEarliestMsgStoreTime:    inHeader,
+
+	// These are the requests to a name server.
+	protocol.GetRouteInfoByTopic:           {fields: map[string]fieldKind{"topic": topicOrTemplate}},
+	protocol.RegisterTopicInNameServer:     inHeader,
+	protocol.DeleteTopicInNameServer:       inHeader,
+	protocol.GetAllTopicListFromNameServer: listsTopics,
+	protocol.GetTopicsByCluster:            listsTopics,
+	protocol.GetSystemTopicListFromNS:      listsTopics,
+	protocol.GetUnitTopicList:              listsTopics,
+	protocol.GetHasUnitSubTopicList:        listsTopics,
+	protocol.GetHasUnitSubUnUnitTopicList:  listsTopics,
+	protocol.PutKVConfig:                   orderSetting,
+	protocol.GetKVConfig:                   orderSetting,
+	protocol.DeleteKVConfig:                orderSetting,
+
+	// These are the requests of administration tools about topics.
+	protocol.UpdateAndCreateTopic:         inHeader,
+	protocol.UpdateAndCreateTopicList:     {request: inRequest(fullTopicConfigs)},
+	protocol.DeleteTopicInBroker:          inHeader,
+	protocol.GetTopicConfig:               {fields: usualFields, response: inResponse(shortTopicConfig)},
+	protocol.GetTopicStatsInfo:            {fields: usualFields, response: inResponse(shortTopicStats)},
+	protocol.QueryTopicConsumeByWho:       {fields: usualFields, response: inResponse(shortGroupList)},
+	protocol.GetAllTopicConfig:            {response: inResponse(shortTopicTable), lists: true},
+	protocol.GetSystemTopicListFromBroker: listsTopics,
+	protocol.ResumeCheckHalfMessage:       inHeader,
+
+	// These are the requests of administration tools about groups. What a client reports about itself has the names
+	// that the client uses.
+	protocol.UpdateAndCreateSubscriptionGroup:     {request: inRequest(fullGroupConfig)},
+	protocol.UpdateAndCreateSubscriptionGroupList: {request: inRequest(fullGroupConfigs)},
+	protocol.DeleteSubscriptionGroup:              inHeader,
+	protocol.SetMessageRequestMode:                {request: inRequest(fullRequestMode)},
+	protocol.CloneGroupOffset:                     inHeader,
+	protocol.QueryCorrectionOffset:                inHeader,
+	protocol.GetProducerConnectionList:            inHeader,
+	protocol.GetConsumerRunningInfo:               inHeader,
+	protocol.ConsumeMessageDirectly:               inHeader,
+	protocol.InvokeBrokerToGetConsumerStatus:      inHeader,
+
+	protocol.GetSubscriptionGroupConfig:    {fields: usualFields, response: inResponse(shortGroupConfig)},
+	protocol.GetAllSubscriptionGroupConfig: {fields: usualFields, response: inResponse(shortGroupTable), lists: true},
+	protocol.UpdateAndGetGroupForbidden:    {fields: usualFields, response: inResponse(shortForbidden)},
+	protocol.GetConsumerConnectionList:     {fields: usualFields, response: inResponse(shortConnections)},
+	protocol.QueryTopicsByConsumer:         {fields: usualFields, response: inResponse(shortTopicList)},
+	protocol.QuerySubscriptionByConsumer:   {fields: usualFields, response: inResponse(shortSubscription)},
+	protocol.GetConsumeStats:               {fields: usualFields, response: inResponse(shortConsumeStats)},
+	protocol.QueryConsumeTimeSpan:          {fields: usualFields, response: inResponse(shortTimeSpans)},
+	protocol.InvokeBrokerToResetOffset:     {fields: usualFields, response: inResponse(shortOffsets)},
+
+	// These requests show the internals of a broker. Only mqadmin sends them, which cannot name a namespace.
+	protocol.GetBrokerConsumeStats: nil,
+	protocol.QueryConsumeQueue:     nil,
+	protocol.GetBrokerLiteInfo:     nil,
+	protocol.GetParentTopicInfo:    nil,
+	protocol.GetLiteTopicInfo:      nil,
+	protocol.GetLiteClientInfo:     nil,
+	protocol.GetLiteGroupInfo:      nil,
+	protocol.TriggerLiteDispatch:   nil,
+}

@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package broker
+
+import (
+	"maps"
+	"testing"
+
+	"github.com/goddard-mq/goddard/internal/access/namespace"
+	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+func withNamespaces(c *Config) { c.Topics.Namespaces = true }
+
+// inNamespace returns header fields that name a namespace.
+func inNamespace(name string, more ext) ext {
+	e := ext{"ns": name, "nsd": true}
+	maps.Copy(e, more)
+	return e
+}
+
+func (r *running) topicCalled(names ...string) {
+	for _, name := range names {
+		r.topic(func(c *protocol.TopicConfig) { c.TopicName = name })
+	}
+}
+
+// A request of RocketMQ's clients without an entry would be refused in a namespace. Goddard's own requests, whose
+// codes begin at 900000, come from programs that write full names.
+func TestNamespaceTableHasEveryClientRequest(t *testing.T) {
+	t.Parallel()
+	for _, route := range start(t).Routes() {
+		a := route.Access
+		if a.AboutNames() && a.Action != router.Internal && route.Code < 900_000 && !namespace.Listed(route.Code) {
+			t.Errorf("%s has no entry in the table of package namespace", protocol.CodeName(route.Code))
+		}
+	}
+}
+
+func TestNamespacesHaveTheirOwnTopics(t *testing.T) {
+	t.Parallel()
+	r := start(t, withNamespaces)
+	r.topicCalled("orders", "test%orders", "prod%orders")
+	for _, name := range []string{"test", "", "prod"} { // on one connection
+		r.send("orders", "in "+name, inNamespace(name, nil))
+	}
+	for _, c := range []struct{ namespace, topic, group, want string }{
+		{"test", "orders", "billing", "in test"},
+		{"", "orders", "billing", "in "},
+		{"prod", "orders", "billing", "in prod"},
+		{"", "test%orders", "test%billing", "in test"},
+		{"test", "test%orders", "test%billing", "in test"},
+	} {
+		r.readable(namespace.Full(c.namespace, c.topic), 0, 1)
+		a := r.pull(c.topic, c.group, 0, inNamespace(c.namespace, nil))
+		if a.bodies() != c.want || string(a.records()[0].Topic) != c.topic {
+			t.Errorf("%+v: got %q %s", c, a.Body, a.Remark)
+		}
+	}
+	for _, topic := range []string{"prod%orders", protocol.TopicSchedule} {
+		if a := r.pull(topic, "billing", 0, inNamespace("test", nil)); a.Code != protocol.TopicNotExist {
+			t.Errorf("pull of %s: %s", topic, protocol.ResponseName(a.Code))
+		}
+	}
+	var listed protocol.TopicConfigWrapper
+	r.call(protocol.GetAllTopicConfig, inNamespace("prod", nil)).decode(&listed)
+	if len(listed.TopicConfigTable) != 1 || listed.TopicConfigTable["orders"] == nil {
+		t.Errorf("topics: %v", listed.TopicConfigTable)
+	}
+
+	r.set(func(c *Config) { c.Topics.Namespaces = false })
+	if got := r.pull("orders", "billing", 0, inNamespace("test", nil)).bodies(); got != "in " {
+		t.Errorf("without the setting: %q", got)
+	}
+}
+
+func TestOffsetsDoNotLeaveTheNamespace(t *testing.T) {
+	t.Parallel()
+	r := start(t, withNamespaces)
+	r.topicCalled("prod%orders")
+	r.send("orders", "secret", inNamespace("prod", nil))
+	at := r.first("prod%orders", 0).PhysicalOffset
+	open := r.sendHalf("prod%orders", "test%shop", "secret", "UNIQ_KEY=K")
+	for code, fields := range map[int32]ext{
+		protocol.ViewMessageByID:     {"offset": at, "topic": "orders"},
+		protocol.ConsumerSendMsgBack: {"offset": at, "group": "billing", "delayLevel": -1},
+		protocol.EndTransaction:      endExt(open, commit, ext{"producerGroup": "shop"}),
+	} {
+		if a := r.call(code, inNamespace("test", fields)); a.Code != protocol.SystemError {
+			t.Errorf("%s from another namespace: %s", protocol.CodeName(code), protocol.ResponseName(a.Code))
+		}
+	}
+	if r.topics.Get("%DLQ%test%billing") != nil || len(r.transactionsOf("prod%orders")) != 1 {
+		t.Error("a refused request has had an effect")
+	}
+
+	viewed := r.success(protocol.ViewMessageByID, inNamespace("prod", ext{"offset": at})).records()[0]
+	if string(viewed.Topic) != "orders" {
+		t.Errorf("viewed a message of %s", viewed.Topic)
+	}
+	r.success(protocol.ConsumerSendMsgBack, inNamespace("prod", ext{"offset": at, "group": "billing", "delayLevel": -1}))
+	r.readable("%DLQ%prod%billing", 0, 1)
+	dead := r.pull("%DLQ%billing", "reader", 0, inNamespace("prod", nil)).records()[0]
+	origin, _ := message.FindProperty(dead.Properties, message.PropRetryTopic)
+	if string(dead.Topic) != "%DLQ%billing" || string(origin) != "orders" {
+		t.Errorf("dead letter in %s, from %s", dead.Topic, origin)
+	}
+}
+
+func TestPopRetryInNamespace(t *testing.T) {
+	t.Parallel()
+	r := start(t, withNamespaces)
+	r.topicCalled("test%jobs")
+	r.group(func(c *protocol.SubscriptionGroupConfig) { c.GroupName = "test%workers" })
+	own := inNamespace("test", nil)
+	p := &popper{running: r, topicName: "jobs", groupName: "workers", options: own}
+	r.send("jobs", "m", own)
+	p.hide(p.gets("m")[0], 1, own)
+	again := p.gets("m")[0]
+	if again.Handle.Retry == protocol.NotRetried || string(again.Topic) != "jobs" {
+		t.Fatalf("the retry has the topic %s and the handle %s", again.Topic, again.Handle)
+	}
+	again = p.hide(again, longInvisible, own)
+	r.success(protocol.AckMessage, p.handleExt(again.Handle, own))
+	r.until("the retry is acknowledged", func() bool {
+		offset, _ := r.offsets.Query("%RETRY%test%workers_test%jobs", "test%workers", 0)
+		return offset == 1
+	})
+}
+
+func TestTransactionCheckInNamespace(t *testing.T) {
+	t.Parallel()
+	r := start(t, withNamespaces, quickChecks, func(c *Config) { c.Transactions.CheckMax = 10_000 })
+	r.topicCalled("test%orders")
+	p := &producer{checks: make(chan *remoting.Command, 10_000)}
+	p.Conn = r.dial(p)
+	heartbeat := protocol.HeartbeatData{ClientID: "c", ProducerDataSet: []protocol.ProducerData{{GroupName: "shop"}}}
+	r.ask(p.Conn, protocol.HeartBeat, inNamespace("test", nil), javajson.Marshal(heartbeat, javajson.Bare)...).
+		is(protocol.Success, "")
+	r.send("orders", "m", inNamespace("test", ext{
+		"a": "shop",
+		"f": message.TransactionPrepared,
+		"i": string(propertyText("TRAN_MSG=true PGROUP=shop UNIQ_KEY=K")),
+	}))
+	check, record := p.check(t)
+	group, _ := message.FindProperty(record.Properties, message.PropProducerGroup)
+	if string(group) != "shop" || string(record.Topic) != "orders" || check.Fields.Text("topic") != "orders" {
+		t.Fatalf("check for the group %s and the topics %s and %s", group, record.Topic, check.Fields.Text("topic"))
+	}
+	h := half{group: "shop", id: "K", queueOffset: check.Fields.Text("tranStateTableOffset"), physical: record.PhysicalOffset}
+	r.endTransaction(h, commit, inNamespace("test", ext{"fromTransactionCheck": true})).is(protocol.Success, "")
+	r.readable("test%orders", 0, 1)
+}
+
+// A replica forwards full names, so even a master that ignores namespaces stores the message in the right topic.
+func TestForwardedRequestKeepsItsNamespace(t *testing.T) {
+	t.Parallel()
+	g := startReplicas(t, 2)
+	master, replica := g.replicas[0], g.replicas[1]
+	master.topicCalled("test%orders")
+	replica.set(withNamespaces)
+	own := inNamespace("test", nil)
+	replica.until("the replica forwards", func() bool { return replica.trySend("orders", "m", own).Code == protocol.Success })
+	master.readable("test%orders", 0, 1)
+
+	master.set(withNamespaces)
+	p := &popper{running: replica.running, topicName: "orders", groupName: "workers", options: own}
+	if topic := string(p.gets("m")[0].Topic); topic != "orders" {
+		t.Errorf("popped a message of %s", topic)
+	}
+}

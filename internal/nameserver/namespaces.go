@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package nameserver
+
+// A name server has no setting for namespaces. It follows the brokers, which report enableNamespaces when they
+// register. A broker without the setting would mix the messages of all namespaces, so a client that names a namespace
+// gets no route that leads to such a broker.
+
+import (
+	"log/slog"
+
+	"github.com/goddard-mq/goddard/internal/access/namespace"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// namespaceMode returns namespace.On if any live broker keeps namespaces apart.
+func (t *routeTable) namespaceMode() namespace.Mode {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	mode := namespace.Unknown
+	for _, l := range t.live {
+		if l.namespaces {
+			return namespace.On
+		}
+		mode = namespace.Off
+	}
+	return mode
+}
+
+// checkNamespaces returns an error if a broker of the topic does not keep namespaces apart.
+func (t *routeTable) checkNamespaces(name string) error {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	p := t.topics[name]
+	if p == nil {
+		return nil
+	}
+	for _, q := range p.queues {
+		for _, addr := range q.group.data.BrokerAddrs {
+			if l := t.live[brokerKey{q.group.data.Cluster, addr}]; l != nil && !l.namespaces {
+				return protocol.Errorf(protocol.ServiceNotAvailable,
+					"broker %s at %s would ignore the namespace of topic %s: upgrade that broker, and set %s=true on it",
+					l.name, addr, name, namespace.Setting)
+			}
+		}
+	}
+	return nil
+}
+
+// warnIfMixing logs a warning if a broker registers without namespaces while other brokers have them. A server of an
+// earlier release cannot give that warning itself.
+func (h *brokerHandler) warnIfMixing(r *registration) {
+	if !r.namespaces && h.table.namespaceMode() == namespace.On {
+		h.mixing.Failed(h.log, slog.LevelWarn,
+			"a broker ignores namespaces while others keep them apart, so its server may mix their messages: "+
+				"upgrade it, and set "+namespace.Setting+"=true on all brokers",
+			"broker", r.name, "id", r.id, "addr", r.addr)
+	}
+}
