@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -151,10 +152,24 @@ func newRoot() (root *cobra.Command, began *bool) {
 		storecmd.NewVerify(),
 	)
 	root.AddCommand(newVersion())
+	addNamespaces(root)
 	command.CheckArgs(root)
 	servercmd.AcceptIgnoredArgs(root)
 	command.ParseValues(root)
 	return root, began
+}
+
+// addNamespaces adds --namespace to the commands that name or list topics and groups.
+func addNamespaces(root *cobra.Command) {
+	paths := []string{
+		"produce", "consume", "message get", "message browse", "message trace", "message resend", "message consume",
+		"dlq", "transaction", "timer", "topic", "group", "offset", "client",
+		"acl grant", "acl revoke", "acl check", "quota",
+	}
+	for _, path := range paths {
+		cmd, _, _ := root.Find(strings.Fields(path))
+		command.AddNamespace(cmd)
+	}
 }
 
 // addTo adds commands to the root command, and lists them in one section of the help.

@@ -115,7 +115,7 @@ func showAccessUser(ctx context.Context, c *call, in *userQuery) (*accessUserPag
 	if err != nil {
 		return nil, err
 	}
-	return &accessUserPage{accessUserOf(u), c.sharesUsers() && u.Role != auth.NoRole}, nil
+	return &accessUserPage{accessUserOf(u), c.sharesUsers() && hasRole(u)}, nil
 }
 
 // sharesUsers reports whether the users of the console are those of access control.
@@ -214,7 +214,7 @@ type loginInput struct {
 func setLogin(ctx context.Context, c *call, in *loginInput) (*done, error) {
 	if u, found := c.users.directory.Find(in.Name); !found {
 		return nil, missing("there is no user %s", in.Name)
-	} else if u.Role == auth.NoRole {
+	} else if !hasRole(&u) {
 		return nil, invalid("user %s needs a role to log in to the console", in.Name)
 	}
 	return &done{Message: c.say("User %s was changed.", in.Name)}, c.users.set(ctx, in.Name, "", in.Password)

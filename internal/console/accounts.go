@@ -17,12 +17,14 @@ type userRow struct {
 	Name    string    `json:"name" doc:"name of the user"`
 	Role    role      `json:"role" enum:"viewer|operator|admin" doc:"role of the user"`
 	Changed time.Time `json:"passwordChanged" doc:"time at which the password was last set"`
+
+	Namespace string `json:"namespace,omitempty" doc:"namespace to which the user is confined, and in which alone the role applies; absent if the user is not confined"`
 }
 
 func listUsers(_ context.Context, c *call, _ *none) (*userList, error) {
 	list := &userList{Users: []userRow{}}
 	for _, u := range c.users.all() {
-		list.Users = append(list.Users, userRow{u.Name, u.Role, u.Changed})
+		list.Users = append(list.Users, userRow{u.Name, u.Role, u.Changed, u.namespace})
 	}
 	return list, nil
 }
@@ -64,7 +66,7 @@ func deleteUser(ctx context.Context, c *call, in *userQuery) (*done, error) {
 }
 
 func showAccount(_ context.Context, c *call, _ *none) (*userRow, error) {
-	return &userRow{c.user.Name, c.user.Role, c.user.Changed}, nil
+	return &userRow{c.user.Name, c.user.Role, c.user.Changed, c.user.namespace}, nil
 }
 
 type passwordChange struct {

@@ -302,7 +302,7 @@ func (j *jobs) find(id string) (*jobState, error) {
 }
 
 func showJob(ctx context.Context, c *call, in *jobID) (*jobState, error) {
-	state, err := c.jobs.find(in.ID)
+	state, err := c.findJob(in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -311,7 +311,7 @@ func showJob(ctx context.Context, c *call, in *jobID) (*jobState, error) {
 }
 
 func stopJob(_ context.Context, c *call, in *jobID) (*done, error) {
-	state, err := c.jobs.find(in.ID)
+	state, err := c.findJob(in.ID)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 )
@@ -29,7 +30,7 @@ type keyHit struct {
 func (c *call) findKey(ctx context.Context, list *messageList) error {
 	in := &list.Query
 	m, err := messageadmin.ByOffsetID(ctx, c.admin, c.target, in.Key)
-	if err == nil && (in.Topic == "" || in.Topic == string(m.Topic) || in.Topic == m.Origin()) {
+	if err == nil && namespace.Holds(c.namespace, &m.Record) && (in.Topic == "" || in.Topic == string(m.Topic) || in.Topic == m.Origin()) {
 		list.Messages = append(list.Messages, rowOf(m))
 	}
 	// One more than a page shows whether there is another page.
@@ -72,6 +73,9 @@ func (c *call) keyHits(ctx context.Context, list *messageList, query messageadmi
 	var mu sync.Mutex // guards hits and gap
 	gap := ""
 	query.Each = func(m *messageadmin.Stored) {
+		if !namespace.Holds(c.namespace, &m.Record) {
+			return
+		}
 		h := keyHit{rowOf(m), !isCancellation(m) && (list.Query.Text == "" || bodyContains(m, list.Query.Text)), m.IsWaiting()}
 		mu.Lock()
 		defer mu.Unlock()
@@ -89,7 +93,10 @@ func (c *call) keyHits(ctx context.Context, list *messageList, query messageadmi
 		list.Searched, list.Of = 1, 1
 	case len(list.Messages) == 0: // a message that was found by its offset id is the only one
 		var all *messageadmin.KeySearch
-		if all, err = messageadmin.SearchKey(ctx, c.admin, c.target, query); errors.Is(err, messageadmin.ErrNoSearch) {
+		if c.namespace == "" { // the results in other namespaces would count against the limit
+			all, err = messageadmin.SearchKey(ctx, c.admin, c.target, query)
+		}
+		if c.namespace != "" || errors.Is(err, messageadmin.ErrNoSearch) {
 			all, err = c.searchTopics(ctx, query, searchTime)
 		}
 		if all != nil {

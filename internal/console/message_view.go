@@ -294,7 +294,7 @@ func (p *messagePage) setEvents(ctx context.Context, c *call, m *messageadmin.St
 	add := func(ms int64, kind, client string, took int64, text string) {
 		p.Events = append(p.Events, event{Time: time.UnixMilli(ms), Kind: kind, Text: text, Client: client, Took: took})
 	}
-	traces, err := messageadmin.Trace(ctx, c.admin, c.target, messageadmin.TraceQuery{ID: m.ID(), Max: shownTraces, MayRead: c.mayRead})
+	traces, err := messageadmin.Trace(ctx, c.admin, c.target, c.traceQuery(m))
 	if err != nil && !errors.Is(err, admin.ErrNoTopic) {
 		c.warnings = append(c.warnings, err.Error())
 	}

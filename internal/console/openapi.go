@@ -47,6 +47,14 @@ func document(ops []*operation) object {
 // describe returns the operation object.
 func (o *operation) describe(schemas object) object {
 	parameters := []object{{"name": "cluster", "in": "query", "description": "name of the cluster; default: the first one", "schema": object{"type": "string"}}}
+	if o.takesNamespace() {
+		parameters = append(parameters, object{
+			"name":        "namespace",
+			"in":          "query",
+			"description": "namespace of all topics and groups in the request; lists then show only that namespace; default: none",
+			"schema":      object{"type": "string"},
+		})
+	}
 	body, required := object{}, []string{}
 	for _, f := range reflect.VisibleFields(o.in) {
 		name := nameOf(f)

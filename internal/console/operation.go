@@ -129,6 +129,10 @@ type call struct {
 	absent   []string // brokers whose data the result lacks
 	warnings []string
 	notes    map[string]any // further details for the audit log
+
+	namespace  string   // to which the operation is limited, or ""; see enterNamespace
+	selected   string   // the namespace that the user has selected in the browser, or ""
+	selectable []string // the namespaces that a page offers
 }
 
 // note adds a detail to the audit log that the parameters of the request do not contain.

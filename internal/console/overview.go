@@ -430,6 +430,9 @@ func searchNames(_ context.Context, c *call, in *searchQuery) (*searchPage, erro
 			p.Groups = append(p.Groups, group)
 		}
 	}
+	if c.user.namespace != "" { // a confined user cannot open the page of a broker
+		return p, nil
+	}
 	for i := range c.snap.Nodes {
 		if n := &c.snap.Nodes[i].Node; contains(nodeTitle(n)+" "+n.Addr, in.Text) {
 			p.Nodes = append(p.Nodes, *n)

@@ -92,6 +92,10 @@ type view struct {
 	URL      *url.URL
 	Origin   string // scheme, host and the prefix of a proxy, as in the browser
 	Data     any
+
+	Confined   string   // the namespace to which the user is confined, or ""
+	Namespace  string   // the selected namespace, or ""
+	Namespaces []string // those that the user can select
 }
 
 // Is reports whether the page belongs to an entry of the menu.
@@ -122,6 +126,7 @@ func (p *pages) show(w http.ResponseWriter, r *http.Request, c *call, page strin
 	print := &printer{lang: v.Lang, zone: time.UTC, now: time.Now()}
 	if c != nil {
 		v.User, v.Cluster, v.Clusters, v.Warnings, v.Absent, print.zone = c.user, c.snap.Cluster, c.clusters, c.warnings, c.absent, c.zone
+		v.Confined, v.Namespace, v.Namespaces = c.user.namespace, c.selected, c.selectable
 	}
 	var out bytes.Buffer
 	t, err := p.template(page)

@@ -8,6 +8,7 @@ package console
 // them with the rights of a server, not of the user. So the console checks the entries itself.
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -16,6 +17,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -30,6 +32,10 @@ type names struct {
 	// DeadLetter is true if the operation copies a message of Topic to a dead-letter queue. The user then needs the
 	// right to read (Sub) Topic.
 	DeadLetter bool `json:"deadLetter"`
+	// ToTopic is true if the operation resends dead letters to their original topics.
+	ToTopic bool `json:"toTopic"`
+
+	everyTopic string // see call.everyTopic
 }
 
 // require adds the ACL rights that the operation needs to the access check k. The argument n names the operation's
@@ -39,12 +45,12 @@ type names struct {
 // for all topics.
 func (o *operation) require(k *auth.Check, n names) {
 	topic := func(actions auth.Actions, name string) {
-		if name == protocol.TopicTrace && actions == auth.Sub {
+		if namespace.Short(namespace.OfName(name), name) == protocol.TopicTrace && actions == auth.Sub {
 			// Trace messages reveal the message keys and tags of all topics. So require the right to read all topics,
 			// which the empty name stands for.
 			name = ""
 		}
-		k.Need(actions, auth.Topic, []byte(name))
+		k.Need(actions, auth.Topic, []byte(cmp.Or(name, n.everyTopic)))
 	}
 	group := func(actions auth.Actions, name string) { k.Need(actions, auth.Group, []byte(name)) }
 	switch o.method + " " + o.path {
@@ -141,6 +147,7 @@ func (c *call) checkRights(o *operation, in any) error {
 		return err
 	}
 	k := guard.Begin(caller, o.method+" "+o.path)
+	n.everyTopic = c.everyTopic(o, n)
 	o.require(k, n)
 	holdsCopies := protocol.IsRetryTopic(n.Topic) || protocol.IsDeadLetterTopic(n.Topic)
 	if c.user.byKey && strings.HasSuffix(o.path, "/messages") && holdsCopies {

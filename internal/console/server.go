@@ -20,6 +20,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/audit"
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/text/redact"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -135,12 +136,18 @@ func (c *Console) run(w *meteredWriter, r *http.Request, o *operation, u user) (
 	if !u.byKey && !u.Role.may(o.needs) {
 		err = refused(http.StatusForbidden, "this needs the role %s; user %s has the role %s", o.needs, u.Name, u.Role)
 	}
+	if err == nil {
+		err = u.checkConfinement(o)
+	}
 	var in, out any
 	if group := r.PathValue("group"); err == nil && o.changes() && strings.HasPrefix(o.path, "/groups/") && isSystemGroup(group) {
 		err = invalid("%s is a system group: brokers and tools need its settings and offsets", group)
 	}
 	if err == nil {
 		in, err = call.decodeWithinBudget(w, r, o)
+	}
+	if err == nil {
+		err = call.enterNamespace(r, o, in)
 	}
 	if err == nil {
 		err = call.checkRights(o, in)
@@ -157,7 +164,7 @@ func (c *Console) run(w *meteredWriter, r *http.Request, o *operation, u user) (
 		call.warnAbsent()
 	}
 	if o.changes() {
-		entry := auditEntry{Time: c.cfg.Now(), User: u.Name, Address: clientOf(r).String(), Action: o.action, Object: objectOf(o, r, in), Details: detailsOf(in, call.notes)}
+		entry := auditEntry{Time: c.cfg.Now(), User: u.Name, Address: clientOf(r).String(), Action: o.action, Object: objectOf(o, r, in, call.namespace), Details: detailsOf(in, call.notes)}
 		if _, _, program := r.BasicAuth(); program && o.frequent {
 			entry.Repeats = audit.Constantly
 		}
@@ -201,15 +208,21 @@ func (c *Console) newCall(r *http.Request, u user) (*call, error) {
 	if wanted != "" && !slices.Contains(x.clusters, wanted) {
 		return x, missing("there is no cluster %s, only %s", wanted, strings.Join(x.clusters, ", "))
 	}
+	x.selectNamespace(cookie("namespace"))
 	return x, nil
 }
 
 // objectOf returns the names in the path of a request, or the name of what it creates.
-func objectOf(o *operation, r *http.Request, in any) string {
+func objectOf(o *operation, r *http.Request, in any, inNamespace string) string {
 	var names []string
 	for part := range strings.SplitSeq(o.path, "/") {
 		if name, found := strings.CutPrefix(part, "{"); found {
-			names = append(names, r.PathValue(strings.TrimSuffix(name, "}")))
+			name = strings.TrimSuffix(name, "}")
+			value := r.PathValue(name)
+			if name == "topic" || name == "group" {
+				value = namespace.Full(inNamespace, value)
+			}
+			names = append(names, value)
 		}
 	}
 	if len(names) == 0 && in != nil {
@@ -272,6 +285,10 @@ func (c *Console) page(o *operation, pages *pages) http.Handler {
 		u, ok, _ := c.userOf(r)
 		if !ok {
 			redirect(w, r, "/login?next="+url.QueryEscape(r.URL.RequestURI()), http.StatusSeeOther)
+			return
+		}
+		if u.namespace != "" && o.page == "overview" { // the first page after a login
+			redirect(w, r, "/topics", http.StatusSeeOther)
 			return
 		}
 		call, out, err := c.run(w, r, o, u)

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -76,11 +77,11 @@ func listTimers(ctx context.Context, c *call, in *timerQuery) (*timerList, error
 	if err = c.partial(err); err != nil {
 		return nil, err
 	}
-	for _, topic := range slices.Sorted(maps.Keys(counts)) {
+	for _, topic := range slices.Sorted(maps.Keys(keysWithin(c.namespace, counts))) {
 		list.Topics = append(list.Topics, topicCount{topic, counts[topic]})
 		list.Total += counts[topic]
 	}
-	timers, err := messageadmin.Timers(ctx, c.admin, c.target, messageadmin.TimerQuery{Topic: in.Topic, From: in.Since, Until: in.Until, Max: maxTimers})
+	timers, err := messageadmin.Timers(ctx, c.admin, c.target, messageadmin.TimerQuery{Namespace: c.namespace, Topic: in.Topic, From: in.Since, Until: in.Until, Max: maxTimers})
 	if err = c.partial(err); err != nil {
 		return nil, err
 	}
@@ -98,6 +99,9 @@ func cancelTimer(ctx context.Context, c *call, in *timerHandle) (*done, error) {
 	h, err := protocol.ParseRecallHandle(in.Handle)
 	if err != nil {
 		return nil, invalid("handle: %v", err)
+	}
+	if !namespace.Contains(c.namespace, h.Topic) {
+		return nil, messageadmin.ErrNoTimer
 	}
 	c.note("topic", h.Topic)
 	c.note("id", h.ID)

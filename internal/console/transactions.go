@@ -53,12 +53,15 @@ func transactionRowOf(t *messageadmin.Transaction) transactionRow {
 const keysTime = time.Second
 
 func listTransactions(ctx context.Context, c *call, in *transactionsQuery) (*transactionList, error) {
-	found, err := messageadmin.Transactions(ctx, c.admin, c.target, messageadmin.TransactionQuery{Topic: in.Topic, Group: in.Group, Max: maxTimers})
+	found, err := messageadmin.Transactions(ctx, c.admin, c.target, messageadmin.TransactionQuery{Namespace: c.namespace, Topic: in.Topic, Group: in.Group, Max: maxTimers})
 	if err = c.partial(err); err != nil {
 		return nil, err
 	}
 	list := &transactionList{Query: *in, Transactions: []transactionRow{}}
 	given, _ := topicadmin.Spans(ctx, c.admin, c.target, protocol.TopicTransCheckMax) // it may not exist yet
+	if c.namespace != "" {                                                            // that topic holds the messages of all namespaces
+		given = nil
+	}
 	for i := range given {
 		list.GivenUp += given[i].Count()
 	}
@@ -85,7 +88,7 @@ type transactionID struct {
 }
 
 func (c *call) transaction(ctx context.Context, id string) (*messageadmin.Transaction, error) {
-	found, err := messageadmin.Transactions(ctx, c.admin, c.target, messageadmin.TransactionQuery{IDs: []string{id}})
+	found, err := messageadmin.Transactions(ctx, c.admin, c.target, messageadmin.TransactionQuery{Namespace: c.namespace, IDs: []string{id}})
 	if len(found) == 0 {
 		return nil, cmp.Or(err, messageadmin.ErrNoTransaction)
 	}

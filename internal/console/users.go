@@ -47,6 +47,8 @@ type user struct {
 	Changed time.Time `json:"changed"` // identifies the password; sessions end with it
 
 	byKey bool // authenticated by a secret key, see callerOf; only Name is set
+	// namespace is the one to which the user is confined, or "". Role then applies only within that namespace.
+	namespace string
 }
 
 func (u *user) password() auth.Password {
@@ -180,6 +182,8 @@ func (u *users) logins(name string, disabled bool) (list []user) {
 	pending = u.usable(slices.DeleteFunc(pending, func(x fileUser) bool { return name != "" && x.Name != name }))
 	for _, p := range u.directory.Passwords(name) {
 		stored, found := u.directory.Find(p.User)
+		confined, roleThere := stored.Confinement()
+		stored.Role = cmp.Or(stored.Role, roleThere)
 		replaced := slices.ContainsFunc(pending, func(x fileUser) bool { return x.Name == p.User && (x.Reset || slices.Equal(x.Salt, p.Salt)) })
 		if !found || replaced || stored.Role == auth.NoRole || stored.Disabled && !disabled {
 			continue
@@ -187,7 +191,7 @@ func (u *users) logins(name string, disabled bool) (list []user) {
 		if p.Limit != auth.NoRole && stored.Role.Includes(p.Limit) {
 			stored.Role = p.Limit
 		}
-		list = append(list, user{Name: p.User, Role: role(stored.Role), Salt: p.Salt, Hash: p.Hash, Rounds: p.Rounds, Changed: p.Changed})
+		list = append(list, user{Name: p.User, Role: role(stored.Role), Salt: p.Salt, Hash: p.Hash, Rounds: p.Rounds, Changed: p.Changed, namespace: confined})
 	}
 	for _, x := range pending {
 		list = append(list, x.user)
@@ -279,6 +283,13 @@ func (u *users) set(ctx context.Context, name string, r role, password string) e
 	// The console writes its own entry to the audit log.
 	change := auth.Change{What: "change in the console", Name: name, Audited: true}
 	setRole := func(stored *auth.User, _ bool) error {
+		// A role of the user itself would apply to all namespaces.
+		if confined, roleThere := stored.Confinement(); confined != "" {
+			if r != "" && auth.Role(r) != roleThere {
+				return invalid("user %s is confined to a namespace: change its role with 'goddard user confine'", name)
+			}
+			return nil
+		}
 		stored.Role = cmp.Or(auth.Role(r), stored.Role)
 		return nil
 	}
@@ -322,7 +333,7 @@ func (u *users) change(ctx context.Context, name string, keeps bool, change func
 	}
 	u.changing.Lock()
 	defer u.changing.Unlock()
-	if !keeps && !slices.ContainsFunc(u.logins("", false), func(x user) bool { return x.Name != name && x.Role == manager }) {
+	if !keeps && !slices.ContainsFunc(u.logins("", false), func(x user) bool { return x.Name != name && x.Role == manager && x.namespace == "" }) {
 		return invalid("at least one user must have the role admin")
 	}
 	err := u.moveLocked(ctx)

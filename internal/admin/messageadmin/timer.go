@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -27,7 +28,8 @@ type Timer struct {
 
 // TimerQuery selects timed messages. The zero value selects all.
 type TimerQuery struct {
-	Topic string
+	Namespace string // "" means all
+	Topic     string
 	// From and Until limit the delivery time. Zero means no limit.
 	From, Until time.Time
 	Max         int // 0 means no limit
@@ -58,6 +60,9 @@ func Timers(ctx context.Context, a *admin.Conn, t admin.Target, q TimerQuery) ([
 func timersAt(ctx context.Context, a *admin.Conn, b admin.Broker, q *TimerQuery) ([]Timer, error) {
 	var found []Timer
 	h := protocol.ListTimersHeader{Topic: q.Topic, Max: pageOf(q.Max, timerPage)}
+	if q.Namespace != "" { // many of the messages may belong to other namespaces
+		h.Max = timerPage
+	}
 	if !q.From.IsZero() {
 		h.From = q.From.UnixMilli()
 	}
@@ -70,7 +75,9 @@ func timersAt(ctx context.Context, a *admin.Conn, b admin.Broker, q *TimerQuery)
 			if !q.Until.IsZero() && t.DeliverAt > q.Until.UnixMilli() || q.Max > 0 && len(found) == q.Max {
 				return found, nil
 			}
-			found = append(found, Timer{t, b})
+			if namespace.Contains(q.Namespace, t.Topic) {
+				found = append(found, Timer{t, b})
+			}
 			h.From, h.FromOffset = t.DeliverAt, t.PhysicalOffset+1
 		}
 		if !list.More || len(list.Timers) == 0 {

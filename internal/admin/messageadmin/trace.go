@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -114,12 +115,13 @@ func permittedEvents(ctx context.Context, a *admin.Conn, t admin.Target, q Trace
 	denied := map[string]bool{"": false}                                         // by topic
 	hidden := map[string]bool{}                                                  // by message id: the events of consumers name no topic
 	for _, e := range events {
+		topic := namespace.Full(namespace.OfName(q.Topic), e.Topic) // the trace topic of a namespace has short names
 		switch _, known := denied[e.Topic]; {
 		case known:
 		case q.MayRead != nil:
-			denied[e.Topic] = !q.MayRead(e.Topic)
+			denied[e.Topic] = !q.MayRead(topic)
 		case len(brokers) > 0:
-			_, err := a.Ask(ctx, brokers[0].Addr, &remoting.Command{Code: protocol.GetTopicConfig, Header: header.Of(&protocol.TopicHeader{Topic: e.Topic})})
+			_, err := a.Ask(ctx, brokers[0].Addr, &remoting.Command{Code: protocol.GetTopicConfig, Header: header.Of(&protocol.TopicHeader{Topic: topic})})
 			denied[e.Topic] = admin.IsCode(err, protocol.NoPermission)
 		}
 		hidden[e.MessageID] = hidden[e.MessageID] || denied[e.Topic]

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -29,9 +30,10 @@ func (t *Transaction) Age() time.Duration { return time.Since(time.UnixMilli(t.S
 
 // TransactionQuery selects pending transactions. The zero value selects all.
 type TransactionQuery struct {
-	Topic string
-	Group string   // of the producers
-	IDs   []string // of the messages
+	Namespace string // "" means all
+	Topic     string
+	Group     string   // of the producers
+	IDs       []string // of the messages
 	// Before excludes transactions that began later; zero means no limit.
 	Before time.Time
 	Max    int // of each broker; 0 means no limit
@@ -39,6 +41,7 @@ type TransactionQuery struct {
 
 func (q *TransactionQuery) matches(t *protocol.PendingTransaction) bool {
 	return (q.Topic == "" || t.Topic == q.Topic) && (q.Group == "" || t.Group == q.Group) &&
+		namespace.Contains(q.Namespace, t.Topic) &&
 		(len(q.IDs) == 0 || slices.Contains(q.IDs, t.ID)) && (q.Before.IsZero() || t.StoreTimestamp <= q.Before.UnixMilli())
 }
 

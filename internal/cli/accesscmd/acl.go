@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
@@ -79,14 +80,15 @@ func (f *entryFlags) entries() (entries []auth.Entry, err error) {
 }
 
 // implied returns what an application needs in addition: clients write traces, and read without a group as TOOLS_CONSUMER.
-func (f *entryFlags) implied() (entries []auth.Entry) {
+func (f *entryFlags) implied(inNamespace string) (entries []auth.Entry) {
 	if f.deny || len(f.produce)+len(f.consume) == 0 {
 		return nil
 	}
 	if len(f.consume) > 0 && len(f.groups) == 0 {
 		entries = append(entries, auth.Entry{Resource: auth.Resource{Kind: auth.Group, Name: protocol.GroupTools}, Actions: auth.Sub, Sources: f.sources})
 	}
-	return append(entries, auth.Entry{Resource: auth.Resource{Kind: auth.Topic, Name: protocol.TopicTrace}, Actions: auth.Pub, Sources: f.sources})
+	traces := namespace.Full(inNamespace, protocol.TopicTrace)
+	return append(entries, auth.Entry{Resource: auth.Resource{Kind: auth.Topic, Name: traces}, Actions: auth.Pub, Sources: f.sources})
 }
 
 // showsTraces reports whether an entry names the trace topic, or a prefix of it, for reading.
@@ -129,7 +131,7 @@ func newACLGrant() *cobra.Command {
 					cmd.PrintErrf("goddard: whoever may read %s sees the keys and tags of all traced topics, also of denied ones\n", protocol.TopicTrace)
 				}
 			}
-			commandLine := auth.Command{Op: auth.OpGrant, Name: args[0], Entries: append(entries, f.implied()...)}
+			commandLine := auth.Command{Op: auth.OpGrant, Name: args[0], Entries: append(entries, f.implied(command.NamespaceOf(cmd))...)}
 			if !f.deny { // with a misspelled name, a denial would seem to work
 				commandLine.Secret = auth.NewSecret()
 			}

@@ -53,6 +53,9 @@ func (f *quotaFlags) change(cmd *cobra.Command, c quota.Change) (quota.Listing, 
 	if len(named) != 1 {
 		return quota.Listing{}, command.Usagef("use either --user or --topic or --group")
 	}
+	if command.NamespaceOf(cmd) != "" && strings.HasSuffix(f.topic+f.group, "*") {
+		return quota.Listing{}, command.Usagef("a default quota applies to all namespaces: add --namespace ''")
+	}
 	c.Subject = named[0]
 	if err := c.Check(); err != nil {
 		return quota.Listing{}, command.AsUsage(err)
@@ -136,6 +139,9 @@ func newQuotaList() *cobra.Command {
 			if err != nil {
 				return f.Explain(err)
 			}
+			listing.Quotas = slices.DeleteFunc(listing.Quotas, func(q quota.Quota) bool {
+				return q.Kind != quota.User && q.Name != "*" && !command.InNamespace(cmd, q.Name)
+			})
 			if len(listing.Quotas) == 0 {
 				render.ReportNone(cmd, f.Output.Value, "quotas")
 			}

@@ -4,7 +4,6 @@
 package accesscmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,7 +30,7 @@ func NewUser() *cobra.Command {
 		Long: "Manage the users of a cluster that runs with --auth. The name of a user is the access key of its clients.\n\n" +
 			"These commands need the keys of a user with the role admin in " + command.AccessKeyVariable + " and " + command.SecretKeyVariable + ", or the cluster key.",
 	}
-	cmd.AddCommand(newUserCreate(), newUserList(), newUserUpdate(), newUserRotate(), newUserDelete(), newUserImport(), newUserReset())
+	cmd.AddCommand(newUserCreate(), newUserList(), newUserUpdate(), newUserConfine(), newUserRotate(), newUserDelete(), newUserImport(), newUserReset())
 	return cmd
 }
 
@@ -98,6 +97,7 @@ func (c *userChange) run(cmd *cobra.Command, commandLine auth.Command, done func
 	if err != nil && out.User.Name == "" {
 		return c.Explain(err)
 	}
+	warnIfUnconfined(cmd, &out.User)
 	shown := ""
 	if out.SecretSet && !c.secret.stdin {
 		shown = commandLine.Secret
@@ -252,11 +252,14 @@ type userJSON struct {
 	Keys     []auth.Key   `json:"keys"`
 	Entries  []auth.Entry `json:"entries"`
 	File     string       `json:"file,omitempty"`
+	// Namespace is the namespace to which the user is confined.
+	Namespace string `json:"namespace,omitempty"`
 }
 
 func jsonOfUser(u auth.User) userJSON {
 	u = u.WithoutSecrets()
-	return userJSON{u.Name, u.Role, u.Disabled, append([]auth.Key{}, u.Keys...), append([]auth.Entry{}, u.Entries...), u.File}
+	confined, _ := u.Confinement()
+	return userJSON{u.Name, u.Role, u.Disabled, append([]auth.Key{}, u.Keys...), append([]auth.Entry{}, u.Entries...), u.File, confined}
 }
 
 // usersNamed returns the users with the given names, or all.
@@ -298,7 +301,7 @@ func newUserList() *cobra.Command {
 					continue
 				}
 				state := map[bool]string{false: "enabled", true: "disabled"}[u.Disabled]
-				rows.Add(u.Name, cmp.Or(string(u.Role), "-"), state, strconv.Itoa(len(u.Entries)), keysText(&u))
+				rows.Add(u.Name, roleText(&u), state, strconv.Itoa(len(u.Entries)), keysText(&u))
 			}
 			return rows.Print(cmd.OutOrStdout())
 		},

@@ -53,6 +53,9 @@ func (c *Connection) AddTo(cmd *cobra.Command) {
 		if err == nil {
 			err = c.Use(named)
 		}
+		if err == nil {
+			err = useNamespace(cmd, named)
+		}
 		if err != nil {
 			return err
 		}

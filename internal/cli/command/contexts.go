@@ -23,10 +23,11 @@ type contexts struct {
 	Contexts map[string]NamedCluster `json:"contexts"`
 }
 
-// NamedCluster has the defaults of the flags --nameserver and --cluster.
+// NamedCluster has the defaults of the flags --nameserver, --cluster and --namespace.
 type NamedCluster struct {
 	NameServers    []string         `json:"nameServers"`
 	Cluster        string           `json:"cluster,omitempty"`
+	Namespace      string           `json:"namespace,omitempty"`
 	AccessKey      string           `json:"accessKey,omitempty"`
 	SecretKey      string           `json:"secretKey,omitempty"`
 	TLS            tlsconfig.Client `json:"tls,omitzero"`
@@ -155,6 +156,7 @@ func (c *NamedCluster) Merge(given *NamedCluster, changed func(flag string) bool
 		}
 	}
 	take("cluster", &c.Cluster, given.Cluster)
+	take(namespaceFlag, &c.Namespace, given.Namespace)
 	take("secret-key-file", &c.SecretKey, given.SecretKey)
 	take("cluster-key-file", &c.ClusterKeyFile, given.ClusterKeyFile)
 	take("tls-ca-file", &c.TLS.CAFile, given.TLS.CAFile)
@@ -176,6 +178,11 @@ func (c *NamedCluster) Prepare() (err error) {
 	}
 	if len(c.NameServers) == 0 {
 		return errors.New("no name servers: use --nameserver")
+	}
+	if c.Namespace != "" {
+		if err := CheckNamespace(c.Namespace); err != nil {
+			return err
+		}
 	}
 	if c.ClusterKeyFile != "" {
 		if c.ClusterKeyFile, err = filepath.Abs(c.ClusterKeyFile); err != nil {

@@ -87,12 +87,21 @@ func newContextList() *cobra.Command {
 				return render.PrintJSON(cmd.OutOrStdout(), all)
 			}
 			rows := render.Table{Head: []string{"NAME", "NAME SERVERS", "CLUSTER", "SELECTED"}}
+			withNamespaces := false // the column is left out unless a context has a namespace
+			for _, c := range all.Contexts {
+				withNamespaces = withNamespaces || c.Namespace != ""
+			}
+			if withNamespaces {
+				rows.Head = append(rows.Head, "NAMESPACE")
+			}
 			for _, name := range slices.Sorted(maps.Keys(all.Contexts)) {
 				selected := ""
 				if name == all.Current {
 					selected = "yes"
 				}
-				rows.Add(name, strings.Join(all.Contexts[name].NameServers, ";"), all.Contexts[name].Cluster, selected)
+				c := all.Contexts[name]
+				cells := []string{name, strings.Join(c.NameServers, ";"), c.Cluster, selected, c.Namespace}
+				rows.Add(cells[:len(rows.Head)]...)
 			}
 			return rows.Print(cmd.OutOrStdout())
 		},

@@ -43,6 +43,7 @@ func newContextSet() *cobra.Command {
 	}
 	cmd.Flags().VarP((*command.AddrList)(&given.NameServers), "nameserver", "n", "name servers, HOST:PORT separated by ; or ,")
 	cmd.Flags().StringVarP(&given.Cluster, "cluster", "c", "", "cluster, if the name servers have several")
+	cmd.Flags().StringVar(&given.Namespace, "namespace", "", "`name` of the namespace in which commands look for topics and groups")
 	cmd.Flags().StringVar(&given.AccessKey, "access-key", "", "access key, for brokers with access control")
 	cmd.Flags().StringVar(&secretFile, "secret-key-file", "", "file with the secret key; - for standard input")
 	cmd.Flags().StringVar(&given.ClusterKeyFile, "cluster-key-file", "", "`file` with the key of the cluster, for backups and changes of servers; only its path is stored")

@@ -30,6 +30,8 @@ func newClientList() *cobra.Command {
 			defer done()
 			return watch.Run(cmd, func() error {
 				clients, err := groupadmin.Clients(cmd.Context(), a, f.Target)
+				outside := func(c groupadmin.Client) bool { return !command.InNamespace(cmd, c.Group) }
+				clients = slices.DeleteFunc(clients, outside)
 				if len(args) > 0 {
 					clients = slices.DeleteFunc(clients, func(c groupadmin.Client) bool { return c.Group != args[0] })
 					if len(clients) == 0 && err == nil {

@@ -59,6 +59,9 @@ offsets, and only the first three faults are detected. The exit code is 1 if the
 				}
 			}
 			checks, err := groupadmin.CheckGroups(cmd.Context(), a, f.Target, group)
+			for _, c := range checks {
+				keepNamespace(cmd, c)
+			}
 			all := checks
 			if group != "" && f.Output.Value == "json" && err == nil { // the result for one group does not list the others
 				if all, err = groupadmin.CheckGroups(cmd.Context(), a, f.Target, ""); errors.Is(err, protocol.ErrNoRight) {
@@ -134,4 +137,12 @@ func printCheck(cmd *cobra.Command, format, group string, checks map[string]*pro
 	}
 	_, err := fmt.Fprintf(out, "no faults in consumer groups (%d with members)\n", len(groups))
 	return err
+}
+
+// keepNamespace removes the groups of other namespaces from the result of a check.
+func keepNamespace(cmd *cobra.Command, c *protocol.GroupCheck) {
+	outside := func(group string) bool { return !command.InNamespace(cmd, group) }
+	c.Groups = slices.DeleteFunc(c.Groups, outside)
+	c.Faults = slices.DeleteFunc(c.Faults, func(f protocol.GroupFault) bool { return outside(f.Group) })
+	maps.DeleteFunc(c.Throttled, func(group string, _ int64) bool { return outside(group) })
 }

@@ -39,6 +39,9 @@ func newGroupList() *cobra.Command {
 			}
 			defer done()
 			shown := func(group string) bool {
+				if !command.InNamespace(cmd, group) {
+					return false
+				}
 				return all || !protocol.IsPredefinedGroup(group) && !strings.HasPrefix(group, protocol.SystemGroupPrefix)
 			}
 			return watch.Run(cmd, func() error {

@@ -6,6 +6,7 @@ package messagecmd
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -36,6 +37,7 @@ func newDLQList() *cobra.Command {
 			} else {
 				all = append(all, *one)
 			}
+			all = slices.DeleteFunc(all, func(d groupadmin.DeadLetters) bool { return !command.InNamespace(cmd, d.Group) })
 			return errors.Join(printDeadLetters(cmd, f.Output.Value, all), f.Explain(err))
 		},
 	}

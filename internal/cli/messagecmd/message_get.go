@@ -5,13 +5,13 @@ package messagecmd
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
@@ -55,7 +55,7 @@ func newMessageGet() *cobra.Command {
 				return err
 			}
 			defer done()
-			found, err := f.find(cmd.Context(), a, id, q)
+			found, err := f.find(cmd, a, id, q)
 			for _, m := range found {
 				if err := printStored(cmd.OutOrStdout(), f.Output.Value, m); err != nil {
 					return err
@@ -166,13 +166,20 @@ func (f *getFlags) query(id string, now time.Time) (messageadmin.KeyQuery, error
 	return q, err
 }
 
+var errOtherNamespace = errors.New("the message is not in the namespace: --namespace '' allows all namespaces")
+
 // find returns the messages of a query. If id is set, it may also be an offset id.
-func (f *getFlags) find(ctx context.Context, a *admin.Conn, id string, q messageadmin.KeyQuery) ([]*messageadmin.Stored, error) {
+func (f *getFlags) find(cmd *cobra.Command, a *admin.Conn, id string, q messageadmin.KeyQuery) ([]*messageadmin.Stored, error) {
 	search := messageadmin.ByKey
 	if id != "" {
 		search = messageadmin.ByID
 	}
-	found, err := search(ctx, a, f.Target, q)
+	found, err := search(cmd.Context(), a, f.Target, q)
+	for _, m := range found { // an offset id can lead to any topic
+		if !namespace.Holds(command.NamespaceOf(cmd), &m.Record) {
+			return nil, fmt.Errorf("%s: %w", id, errOtherNamespace)
+		}
+	}
 	if err == nil && len(found) == 0 && q.Topic == "" {
 		return nil, fmt.Errorf("%s: message id not found; add --topic to search by unique id", id)
 	}

@@ -22,7 +22,7 @@ func (f *getFlags) one(cmd *cobra.Command, a *admin.Conn, id string) (*messagead
 	if err != nil {
 		return nil, err
 	}
-	found, err := f.find(cmd.Context(), a, id, q)
+	found, err := f.find(cmd, a, id, q)
 	if len(found) == 0 {
 		return nil, err
 	}

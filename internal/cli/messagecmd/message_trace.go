@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
@@ -43,6 +44,7 @@ func newMessageTrace() *cobra.Command {
 		Example: "  goddard message trace 7F0000010EBB18B4AAC216E8B7B10000\n" +
 			"  goddard message trace --key 4711 --output json",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			f.topic = cmp.Or(f.topic, namespace.Full(command.NamespaceOf(cmd), protocol.TopicTrace))
 			q, err := f.query(args, time.Now())
 			if err != nil {
 				return err
@@ -55,7 +57,7 @@ func newMessageTrace() *cobra.Command {
 			traces, err := messageadmin.Trace(cmd.Context(), a, f.Target, q)
 			if errors.Is(err, admin.ErrNoTopic) {
 				return fmt.Errorf("trace topic %s does not exist: set traceTopicEnable=true on the brokers, or specify the topic of your clients with --trace-topic",
-					cmp.Or(f.topic, protocol.TopicTrace))
+					f.topic)
 			}
 			if traces == nil {
 				return f.Explain(err)
@@ -80,7 +82,8 @@ func newMessageTrace() *cobra.Command {
 	f.AddTo(cmd)
 	flags := cmd.Flags()
 	flags.StringVarP(&f.key, "key", "k", "", "messages with this key")
-	flags.StringVar(&f.topic, "trace-topic", "", "topic that contains the trace events (default "+protocol.TopicTrace+")")
+	flags.StringVar(&f.topic, "trace-topic", "",
+		"full name of the topic that contains the trace events (default "+protocol.TopicTrace+", in the namespace)")
 	flags.StringVar(&f.since, "from", "", "only events stored since a time (2026-01-31T08:00:00, @SECONDS, @MILLISECONDS) or duration before now (10m)")
 	flags.StringVar(&f.until, "until", "", "only events stored before this time")
 	flags.IntVarP(&f.limit, "limit", "m", 0, "maximum number of trace messages per broker, the newest ones (default 64)")

@@ -72,6 +72,7 @@ func newTimerList() *cobra.Command {
 				return err
 			}
 			defer done()
+			q.Namespace = command.NamespaceOf(cmd)
 			found, err := messageadmin.Timers(cmd.Context(), a, f.Target, q)
 			if len(found) == 0 && err == nil {
 				render.ReportNone(cmd, f.Output.Value, "pending timed messages")
@@ -123,6 +124,7 @@ func newTimerCount() *cobra.Command {
 			}
 			defer done()
 			counts, err := messageadmin.TimerCounts(cmd.Context(), a, f.Target)
+			maps.DeleteFunc(counts, func(topic string, _ int64) bool { return !command.InNamespace(cmd, topic) })
 			if len(counts) == 0 && err == nil {
 				render.ReportNone(cmd, f.Output.Value, "pending timed messages")
 			}
@@ -205,6 +207,10 @@ func (f *cancelFlags) cancelNamed(cmd *cobra.Command, a *admin.Conn, names []str
 				errs = append(errs, fmt.Errorf("%s: %w", name, err))
 				continue
 			}
+		}
+		if h, _ := protocol.ParseRecallHandle(handle); !command.InNamespace(cmd, h.Topic) {
+			errs = append(errs, fmt.Errorf("%s: %w", name, errOtherNamespace))
+			continue
 		}
 		handles = append(handles, handle)
 	}

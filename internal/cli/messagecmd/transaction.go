@@ -47,6 +47,7 @@ func newTransactionList() *cobra.Command {
 				return err
 			}
 			defer done()
+			q.Namespace = command.NamespaceOf(cmd)
 			found, err := messageadmin.Transactions(cmd.Context(), a, f.Target, q)
 			if q.Max > 0 {
 				found = found[:min(len(found), q.Max)]
@@ -120,7 +121,8 @@ func newTransactionShow() *cobra.Command {
 				return err
 			}
 			defer done()
-			found, err := messageadmin.Transactions(cmd.Context(), a, f.Target, messageadmin.TransactionQuery{IDs: args})
+			q := messageadmin.TransactionQuery{Namespace: command.NamespaceOf(cmd), IDs: args}
+			found, err := messageadmin.Transactions(cmd.Context(), a, f.Target, q)
 			if err == nil && len(found) == 0 {
 				err = fmt.Errorf("%s: %w", args[0], messageadmin.ErrNoTransaction)
 			}
@@ -216,7 +218,7 @@ func (f *endFlags) done() string {
 }
 
 func (f *endFlags) query(cmd *cobra.Command, ids []string) (messageadmin.TransactionQuery, error) {
-	q := messageadmin.TransactionQuery{IDs: ids, Topic: f.topic, Group: f.group}
+	q := messageadmin.TransactionQuery{Namespace: command.NamespaceOf(cmd), IDs: ids, Topic: f.topic, Group: f.group}
 	switch {
 	case len(ids) == 0 && f.group == "":
 		return q, errors.New("no transaction specified: use an ID or --group")

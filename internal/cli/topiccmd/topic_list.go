@@ -6,6 +6,7 @@ package topiccmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -35,6 +36,7 @@ func newTopicList() *cobra.Command {
 			if err != nil {
 				return f.Explain(err)
 			}
+			topics = slices.DeleteFunc(topics, func(topic string) bool { return !command.InNamespace(cmd, topic) })
 			return f.Explain(printTopics(cmd, a, &f, topics, long))
 		},
 	}

@@ -43,7 +43,7 @@ const clock = { hour: "2-digit", minute: "2-digit", hourCycle: "h23" };
 const notice = store.take("notice");
 if (notice) toast(notice);
 
-// Menu, theme, language and cluster.
+// Menu, theme, language, cluster and namespace.
 document.addEventListener("click", event => {
   const on = selector => event.target.closest?.(selector);
   const account = document.querySelector(".account[open]");
@@ -70,7 +70,7 @@ document.addEventListener("click", event => {
     showTab(button);
   }
 });
-for (const select of all("[data-cookie]")) select.addEventListener("change", () => { remember(select.dataset.cookie, select.value); location.href = own("/"); });
+for (const select of all("[data-cookie]")) select.addEventListener("change", () => { remember(select.dataset.cookie, select.value); location.href = own(select.dataset.then ?? "/"); });
 document.addEventListener("keydown", event => {
   const account = document.querySelector(".account[open]");
   if (event.key === "Escape" && account) account.open = false;
