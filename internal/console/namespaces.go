@@ -66,7 +66,7 @@ func (c *call) enterNamespace(r *http.Request, o *operation, in any) error {
 	creates := o.method == http.MethodPost && (o.path == "/topics" || o.path == "/groups")
 	parameters := reflect.ValueOf(in).Elem()
 	for _, f := range reflect.VisibleFields(parameters.Type()) {
-		if key := nameOf(f); key != "topic" && key != "group" && (key != "name" || !creates) {
+		if key := nameOf(f); key != "topic" && key != "group" && key != "laneOf" && (key != "name" || !creates) {
 			continue
 		}
 		field := parameters.FieldByIndex(f.Index)

@@ -51,6 +51,11 @@ func textOf(fields header.Fields) string {
 func TestRequestsAndResponses(t *testing.T) {
 	t.Parallel()
 	const queue = `{"brokerName":"b","queueId":1,"topic":"@t"}`
+	groupConfig := func(attributes map[string]string) string {
+		c := protocol.NewSubscriptionGroupConfig("@g")
+		c.Attributes = attributes
+		return string(javajson.Marshal(c, javajson.Bare))
+	}
 	for _, c := range []struct {
 		code                  int32
 		fields, body, returns string
@@ -58,6 +63,7 @@ func TestRequestsAndResponses(t *testing.T) {
 		{code: protocol.SendMessageV2, fields: "a=@p b=@t c=TBW102 i=PGROUP\x01@p\x02KEYS\x01t\x02 n=broker", body: "t"},
 		{code: protocol.SendMessage, fields: "topic=%RETRY%@g defaultTopic=@d properties=RETRY_TOPIC\x01@t\x02"},
 		{code: protocol.SendMessageV2, fields: "b=@t i=INNER_MULTI_DISPATCH\x01%LMQ%@a,%LMQ%@b\x02"},
+		{code: protocol.SendMessages, fields: "producerGroup=@p topic=@t bname=broker"},
 		{code: protocol.PullMessage, fields: "topic=@t topic=@again consumerGroup=@g"},
 		{code: protocol.PullMessage, fields: "topic=@TBW102"},
 		{code: protocol.GetRouteInfoByTopic, fields: "topic=TBW102"},
@@ -87,6 +93,11 @@ func TestRequestsAndResponses(t *testing.T) {
 			code: protocol.BatchAckMessage,
 			body: `{"acks":[{"b":"AQ==","c":"@g","it":1,"pt":2,"q":3,"r":"1","rq":4,"so":5,"t":"@t"}]}`,
 		},
+		{
+			code: protocol.UpdateAndCreateSubscriptionGroup,
+			body: groupConfig(map[string]string{"+lane.of": "@base", "+lite.bind.topic": "@t", "+order.by": "key"}),
+		},
+		{code: protocol.GetSubscriptionGroupConfig, fields: "group=@g", returns: groupConfig(map[string]string{"lane.of": "@base"})},
 		{code: protocol.InvokeBrokerToResetOffset, fields: "topic=@t group=@g", returns: `{"offsetTable":{` + queue + `:5}}`},
 		{code: protocol.QueryTopicConsumeByWho, fields: "topic=@t", returns: `{"groupList":["@g"]}`},
 	} {

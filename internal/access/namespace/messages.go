@@ -13,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/multisend"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -96,6 +97,16 @@ func fullBatch(flag string) func(*translation, *remoting.Exchange) error {
 		req.Body = batch
 		return err
 	}
+}
+
+// declineNames declines a merged send request if the properties of its messages hold names. The client then sends each
+// message in a request of its own.
+func declineNames(_ *translation, x *remoting.Exchange) error {
+	messages, _ := multisend.DecodeMessages(nil, x.Request.Body) // the handler refuses a malformed body
+	if slices.ContainsFunc(messages, func(m multisend.Message) bool { return hasNames(m.Properties) }) {
+		return protocol.Errorf(multisend.Declined, "in a namespace, send a message that names a topic or group by itself")
+	}
+	return nil
 }
 
 // appendShortRecords appends encoded messages to dst, with short names. A record that cannot be decoded is appended

@@ -76,6 +76,7 @@ var requests = map[int32]*entry{
 	protocol.SendMessageV2:      sendV2,
 	protocol.SendBatchMessage:   sendV2,
 	protocol.SendReplyMessageV2: sendV2,
+	protocol.SendMessages:       {fields: usualFields, request: declineNames},
 	protocol.EndTransaction:     inHeader,
 	protocol.RecallMessage:      inHeader,
 

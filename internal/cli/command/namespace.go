@@ -98,6 +98,7 @@ var namingFlags = map[string]func(namespace, value string) string{
 	"topic":     namespace.Full,
 	"group":     namespace.Full,
 	"to-group":  namespace.Full,
+	"lane-of":   namespace.Full,
 	"produce":   namespace.Full,
 	"consume":   namespace.Full,
 	"resource":  fullResource,
