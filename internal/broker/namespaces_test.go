@@ -169,7 +169,7 @@ func TestForwardedRequestKeepsItsNamespace(t *testing.T) {
 	master.readable("test%orders", 0, 1)
 
 	master.set(withNamespaces)
-	p := &popper{running: replica.running, topicName: "orders", groupName: "workers", options: own}
+	p := &popper{running: &replica.running, topicName: "orders", groupName: "workers", options: own}
 	if topic := string(p.gets("m")[0].Topic); topic != "orders" {
 		t.Errorf("popped a message of %s", topic)
 	}

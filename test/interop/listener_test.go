@@ -22,7 +22,7 @@ import (
 // The Java clients reach only a load balancer before three servers with access control and TLS. The server that is killed has a master, and
 // relays for a third of the connections.
 func TestJavaThroughOnePort(t *testing.T) {
-	grpc := grpcOnePort(t) // before TestExamples installs the same client
+	grpc := grpcJava(t, "GrpcOnePort") // before TestExamples installs the same client
 	t.Parallel()
 	ca := testcert.Authority(t)
 	cert := ca.Sign(t, &x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}})
@@ -94,16 +94,16 @@ func awaitReplicas(t *testing.T, c *rig.Cluster, env []string) string {
 	return string(regexp.MustCompile(`#MasterAddr\s+(\S+)`).FindSubmatch(out)[1])
 }
 
-// grpcOnePort compiles interop.GrpcOnePort with the client of the Java example, and returns its command without the address.
-func grpcOnePort(t *testing.T) *exec.Cmd {
+// grpcJava compiles a class of package interop with the client of the Java example, and returns its command without the address.
+func grpcJava(t *testing.T, class string) *exec.Cmd {
 	t.Helper()
 	const example = "../../examples/java"
 	built := t.TempDir()
 	runInExample(t, example, nil, "mvn", "-q", "-B", "dependency:copy-dependencies")
-	runInExample(t, ".", nil, "javac", "-proc:none", "-cp", example+"/lib/*", "-sourcepath", "java/src/main/java", "-d", built, "java/src/grpc/java/interop/GrpcOnePort.java")
+	runInExample(t, ".", nil, "javac", "-proc:none", "-cp", example+"/lib/*", "-sourcepath", "java/src/main/java", "-d", built, "java/src/grpc/java/interop/"+class+".java")
 	cmd := exec.Command("java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-Djava.security.manager=allow", "-Duser.home="+built,
 		"-Dorg.apache.rocketmq.shaded.io.grpc.netty.shaded.io.netty.transport.noNative=true", // native sockets would bypass the check of ports
-		"-cp", built+":"+example+"/lib/*", "interop.GrpcOnePort")
+		"-cp", built+":"+example+"/lib/*", "interop."+class)
 	cmd.Env = []string{"HOME=" + built} // gRPC would use a proxy also for loopback
 	return cmd
 }
