@@ -5,6 +5,7 @@ package broker
 
 import (
 	"maps"
+	"slices"
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
@@ -69,8 +70,8 @@ func TestNamespacesHaveTheirOwnTopics(t *testing.T) {
 	}
 	var listed protocol.TopicConfigWrapper
 	r.call(protocol.GetAllTopicConfig, inNamespace("prod", nil)).decode(&listed)
-	if len(listed.TopicConfigTable) != 1 || listed.TopicConfigTable["orders"] == nil {
-		t.Errorf("topics: %v", listed.TopicConfigTable)
+	if got := slices.Sorted(maps.Keys(listed.TopicConfigTable)); !slices.Equal(got, []string{"%RETRY%billing", "orders"}) {
+		t.Errorf("topics: %q", got)
 	}
 
 	r.set(func(c *Config) { c.Topics.Namespaces = false })
@@ -157,18 +158,14 @@ func TestTransactionCheckInNamespace(t *testing.T) {
 	r.readable("test%orders", 0, 1)
 }
 
-// A replica forwards full names, so even a master that ignores namespaces stores the message in the right topic.
+// The replica translates a request, and the master must not translate it or its response a second time.
 func TestForwardedRequestKeepsItsNamespace(t *testing.T) {
 	t.Parallel()
-	g := startReplicas(t, 2)
+	g := startReplicas(t, 2, withNamespaces)
 	master, replica := g.replicas[0], g.replicas[1]
-	master.topicCalled("test%orders")
-	replica.set(withNamespaces)
 	own := inNamespace("test", nil)
 	replica.until("the replica forwards", func() bool { return replica.trySend("orders", "m", own).Code == protocol.Success })
-	master.readable("test%orders", 0, 1)
-
-	master.set(withNamespaces)
+	master.until("the master has the message", func() bool { return master.pull("test%orders", "reader", 0, nil).bodies() == "m" })
 	p := &popper{running: &replica.running, topicName: "orders", groupName: "workers", options: own}
 	if topic := string(p.gets("m")[0].Topic); topic != "orders" {
 		t.Errorf("popped a message of %s", topic)

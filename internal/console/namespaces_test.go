@@ -92,8 +92,8 @@ func TestConfinedUserWorksInItsNamespace(t *testing.T) {
 	}
 	asEve("GET", "/messages?key=k", nil, http.StatusForbidden, "")
 
-	// The form that changes a password also sends the role that it shows.
-	r.must("PUT", "/users/eve", map[string]any{"role": "admin", "password": confinedPassword}, nil)
+	// The form that changes a user always sends the role that it shows.
+	r.must("PUT", "/users/eve", map[string]any{"role": "admin"}, nil)
 	asEve("GET", "/users", nil, http.StatusForbidden, "confined")
 	if status, text := r.call("PUT", "/users/admin", map[string]any{"role": "viewer"}, nil); status != http.StatusBadRequest {
 		t.Errorf("the last admin of the cluster gives up its role: %d %s", status, text)

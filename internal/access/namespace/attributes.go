@@ -6,10 +6,12 @@ package namespace
 import (
 	"slices"
 	"strings"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // namingAttributes are the attributes of a consumer group whose value is the name of a topic or of another group.
-var namingAttributes = []string{"lite.bind.topic", "lane.of"}
+var namingAttributes = []string{"lite.bind.topic", protocol.AttrLaneOf}
 
 // FullAttribute returns the value of a group's attribute. If the value is the name of a topic or group, it returns
 // the full name. The key may begin with "+", as in a request that sets the attribute.

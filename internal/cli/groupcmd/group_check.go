@@ -145,4 +145,5 @@ func keepNamespace(cmd *cobra.Command, c *protocol.GroupCheck) {
 	c.Groups = slices.DeleteFunc(c.Groups, outside)
 	c.Faults = slices.DeleteFunc(c.Faults, func(f protocol.GroupFault) bool { return outside(f.Group) })
 	maps.DeleteFunc(c.Throttled, func(group string, _ int64) bool { return outside(group) })
+	maps.DeleteFunc(c.Paused, func(group string, _ []string) bool { return outside(group) })
 }
