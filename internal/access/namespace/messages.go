@@ -17,11 +17,14 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
+// propReturnedByLane is the property in which a broker names the consumer lane that has returned a retry to its base.
+const propReturnedByLane = "RETURNED_BY_LANE"
+
 // holdsNames reports whether the value of a property is the name of a topic or group, or a list of such names.
 func holdsNames(property []byte) bool {
 	switch string(property) {
 	case message.PropRetryTopic, message.PropRealTopic, message.PropDLQOriginTopic, message.PropProducerGroup,
-		message.PropOriginGroup, message.PropMultiDispatch:
+		message.PropOriginGroup, message.PropMultiDispatch, propReturnedByLane:
 		return true
 	}
 	return false
