@@ -45,12 +45,13 @@ func (b *Broker) createBroadcasts(_ context.Context, d *Deps) error {
 	return nil
 }
 
-// hasProgress reports whether a name is that of a consumer group, or the internal name of a member. It does not block.
+// hasProgress reports whether a name is that of a consumer group or of a deleted lane that still returns messages, or
+// the internal name of a member. It does not block.
 func (b *Broker) hasProgress(name string) bool {
 	if protocol.IsMemberGroup(name) {
 		return b.broadcasts != nil && b.broadcasts.Label(name) != ""
 	}
-	return b.groups.Exists(name)
+	return b.groups.Exists(name) || (b.canary != nil && b.canary.Sides().IsLane(name))
 }
 
 // errSharedOffsets returns the refusal of a request that treats the offsets of a group with deliver.to=all as one

@@ -173,6 +173,19 @@ func TestDeletedLaneReturnsPoppedMessages(t *testing.T) {
 	})
 }
 
+// The message in flight passes through a retry topic of the lane, which is created after the lane's group is gone.
+func TestDeletedLaneWithoutRetriesReturnsMessageInFlight(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		f := start(t).family(false)
+		f.base.gets("")
+		f.define(nil)
+		f.sends("c")
+		f.lane.gets("c")
+		f.deleteLane()
+		f.base.gets("c")
+	})
+}
+
 func TestDeletedLaneReturnsDelayedRetries(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		f := start(t).family(false)
@@ -299,7 +312,10 @@ func TestInvalidLanesAreRefused(t *testing.T) {
 			"from 0 to 100":      {"+lane.percent": "101"},
 			"at least 1s":        {"+lane.fallback": "0"},
 			"must be orderly":    other(func(c *protocol.SubscriptionGroupConfig) { c.ConsumeMessageOrderly = true }),
-			"no retry queue":     other(func(c *protocol.SubscriptionGroupConfig) { c.RetryQueueNums = 0 }),
+			"to all members": other(func(c *protocol.SubscriptionGroupConfig) {
+				c.Attributes = map[string]string{"+deliver.to": "all"}
+			}),
+			"no retry queue": other(func(c *protocol.SubscriptionGroupConfig) { c.RetryQueueNums = 0 }),
 		} {
 			f.refused(f.tryDefine(changes), want)
 		}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/environ"
@@ -157,7 +158,7 @@ func (c *cluster) use(servers []*server) {
 		if c.master = masters[0]; c.masterServer() == nil {
 			return fmt.Errorf("the master is still %s", c.master.Addr)
 		}
-		_, err = a.Ask(c.t.Context(), c.master.Addr, request(protocol.ReadForMirror, fields{"part": protocol.MirrorRange})) // needs a settled master
+		_, err = a.Ask(c.t.Context(), c.master.Addr, request(protocol.ReadForMirror, rangeRequest)) // needs a settled master
 		return err
 	}))
 }
@@ -259,7 +260,7 @@ func (s *server) kill() {
 func (c *cluster) replaceLog() {
 	s := &subject{cluster: c, name: "filler"}
 	logRange := func() (h protocol.ReadForMirrorResponse) {
-		c.must(header.Decode(s.ask(protocol.ReadForMirror, fields{"part": protocol.MirrorRange}).Fields, &h))
+		c.must(header.Decode(s.ask(protocol.ReadForMirror, rangeRequest).Fields, &h))
 		return h
 	}
 	s.createTopic()
@@ -269,3 +270,6 @@ func (c *cluster) replaceLog() {
 	}
 	s.becomes("the old log files are removed", "true", func() string { return strconv.FormatBool(logRange().Begin >= end) })
 }
+
+// rangeRequest asks for the range of the log. Without the format, the master would take the sender for an older mirror.
+var rangeRequest = fields{"part": protocol.MirrorRange, "dataFormat": dataformat.Current}
