@@ -100,7 +100,7 @@ func (o *model) repeatLocked(g *group, m *message, d delivery) *rule {
 	case o.elections.overlap(r.first, saved) && slices.ContainsFunc(o.losses, func(l loss) bool { return l.rule == ruleMirror }):
 		return ruleForcedSite
 	case g.members > 1 && !g.ordered:
-		for _, list := range []periods{o.restarts, o.growths, o.faults, m.topic.changes} {
+		for _, list := range []periods{o.restarts, o.growths, o.faults, m.topic.changes, g.pauses} {
 			if list.overlap(r.first.Add(-rebalanceTime), saved) {
 				return ruleQueueMoved
 			}

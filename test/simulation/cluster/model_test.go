@@ -67,6 +67,7 @@ type group struct {
 	members     int       // that pull
 	startsAtEnd bool      // of a queue in which it has no offset
 	pausedAt    time.Time // since when one of its members is paused, or zero
+	pauses      periods   // the commands that have paused or resumed one of its members
 	receipts    map[*message]*receipt
 	handled     map[*message]time.Time         // when last. A reset removes the entries
 	newest      map[string]map[string]*message // that was handled, by key and queue

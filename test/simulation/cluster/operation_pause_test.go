@@ -50,15 +50,18 @@ func (w *world) unlessPaused(g *group) handler {
 func pauseMember(w *world, rng *rand.Rand) {
 	g := pick(rng, w.model.topics[pausableTopic].groups)
 	const member = applicationHost + "@" + sickInstance
+	ended := w.model.begin(&g.pauses)
 	w.doEverywhere("pause a member of "+g.name, func() error {
 		return errOf(groupadmin.PauseMember(w.ctx, w.admin(), everywhere, g.name, member))
 	})
+	ended()
 	w.model.locked(func() { g.pausedAt = time.Now() })
 	w.sleep(3*time.Second + upTo(rng, 10*time.Second))
 	until := time.Now()
 	w.eventually("the other member of "+g.name+" consumes everything",
 		func() error { return w.model.unconsumed(until) })
 	w.model.locked(func() { g.pausedAt = time.Time{} })
+	defer w.model.begin(&g.pauses)()
 	w.doEverywhere("resume the member of "+g.name, func() error {
 		configs, err := groupadmin.Group(w.ctx, w.admin(), everywhere, g.name)
 		if err != nil || len(configs.PausedMembers()) == 0 { // an earlier attempt may have had its effect
