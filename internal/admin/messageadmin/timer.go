@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -75,7 +74,7 @@ func timersAt(ctx context.Context, a *admin.Conn, b admin.Broker, q *TimerQuery)
 			if !q.Until.IsZero() && t.DeliverAt > q.Until.UnixMilli() || q.Max > 0 && len(found) == q.Max {
 				return found, nil
 			}
-			if namespace.Contains(q.Namespace, t.Topic) {
+			if inNamespace(q.Namespace, t.Topic) {
 				found = append(found, Timer{t, b})
 			}
 			h.From, h.FromOffset = t.DeliverAt, t.PhysicalOffset+1
@@ -84,6 +83,11 @@ func timersAt(ctx context.Context, a *admin.Conn, b admin.Broker, q *TimerQuery)
 			return found, nil
 		}
 	}
+}
+
+// inNamespace reports whether a topic belongs to a namespace. The empty namespace stands for all topics.
+func inNamespace(namespace, topic string) bool {
+	return namespace == "" || protocol.NamespaceOf(topic) == namespace
 }
 
 // pageOf returns the number of entries to request if at most limit are wanted; 0 means all.

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -115,7 +114,8 @@ func permittedEvents(ctx context.Context, a *admin.Conn, t admin.Target, q Trace
 	denied := map[string]bool{"": false}                                         // by topic
 	hidden := map[string]bool{}                                                  // by message id: the events of consumers name no topic
 	for _, e := range events {
-		topic := namespace.Full(namespace.OfName(q.Topic), e.Topic) // the trace topic of a namespace has short names
+		// The events in the trace topic of a namespace name their topics without that namespace.
+		topic := protocol.WrapNamespace(protocol.NamespaceOf(q.Topic), e.Topic)
 		switch _, known := denied[e.Topic]; {
 		case known:
 		case q.MayRead != nil:

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -41,7 +40,7 @@ type TransactionQuery struct {
 
 func (q *TransactionQuery) matches(t *protocol.PendingTransaction) bool {
 	return (q.Topic == "" || t.Topic == q.Topic) && (q.Group == "" || t.Group == q.Group) &&
-		namespace.Contains(q.Namespace, t.Topic) &&
+		inNamespace(q.Namespace, t.Topic) &&
 		(len(q.IDs) == 0 || slices.Contains(q.IDs, t.ID)) && (q.Before.IsZero() || t.StoreTimestamp <= q.Before.UnixMilli())
 }
 
