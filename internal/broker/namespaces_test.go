@@ -166,8 +166,11 @@ func TestForwardedRequestKeepsItsNamespace(t *testing.T) {
 	own := inNamespace("test", nil)
 	replica.until("the replica forwards", func() bool { return replica.trySend("orders", "m", own).Code == protocol.Success })
 	master.until("the master has the message", func() bool { return master.pull("test%orders", "reader", 0, nil).bodies() == "m" })
-	p := &popper{running: &replica.running, topicName: "orders", groupName: "workers", options: own}
-	if topic := string(p.gets("m")[0].Topic); topic != "orders" {
-		t.Errorf("popped a message of %s", topic)
+	queue := protocol.MessageQueue{BrokerName: "broker-a", Topic: "orders"}
+	lock := protocol.LockBatchBody{ClientID: "c", ConsumerGroup: "workers", MQSet: []protocol.MessageQueue{queue}}
+	var locked protocol.LockBatchResponse
+	replica.call(protocol.LockBatchMQ, own, javajson.Marshal(lock, javajson.Bare)...).decode(&locked)
+	if !slices.Equal(locked.LockOKMQSet, lock.MQSet) || master.lockQueue("test%workers", "other", "test%orders", 0) {
+		t.Errorf("locked %v, and not the queue of the namespace at the master", locked.LockOKMQSet)
 	}
 }
