@@ -100,6 +100,9 @@ func checkLaneDeletion(ctx context.Context, a *admin.Conn, t admin.Target, lane 
 			return admin.Invalid("%s: %s", l.Broker, l.Undeletable)
 		}
 	}
+	if absent := a.Absent(t); err == nil && len(absent) > 0 {
+		err = &admin.AbsentError{Groups: absent}
+	}
 	if err != nil && orderly && !errors.Is(err, ErrNoCheck) {
 		return fmt.Errorf("an orderly lane is deleted only if it is empty at all brokers: %w", err)
 	}

@@ -143,6 +143,7 @@ func (s *Service) checkRule(c *group.Config) error {
 // checkFamily returns an error if a family cannot take another lane, or cannot change a rule now.
 func (s *Service) checkFamily(c, before *group.Config, changed map[string]*group.Config) error {
 	base := c.LaneOf()
+	e := s.view().lanes[c.GroupName]
 	if before.LaneOf() == "" {
 		lanes := s.definedLanes(base)
 		for name, other := range changed {
@@ -153,8 +154,11 @@ func (s *Service) checkFamily(c, before *group.Config, changed map[string]*group
 		if len(lanes) > maxLanes {
 			return refusef("group %s can have at most %d lanes: delete a lane first", base, maxLanes)
 		}
-	} else if e := s.view().lanes[c.GroupName]; before.Lane().Takes() == c.Lane().Takes() || (e != nil && !e.Lane.Active()) {
+	} else if before.Lane().Takes() == c.Lane().Takes() || (e != nil && !e.Lane.Active()) {
 		return nil // there is no cut-over
+	}
+	if e.isRollback(ruleOf(c.Lane(), false)) {
+		return nil
 	}
 	if err := s.checkCutOver(base, c.ConsumeMessageOrderly || s.readsInOrder(base, c.GroupName)); err != nil {
 		return refusef("lane %s cannot be changed now: %v", c.GroupName, err)

@@ -66,8 +66,10 @@ func (r *reconciler) create(name string, d protocol.LaneDefinition) error {
 
 // beginPeriod gives a lane a new rule. It modifies next, which is the entry of a new, active or inactive lane.
 func (r *reconciler) beginPeriod(next *entry, rule split.Rule) error {
-	if err := r.checkCutOver(next.base(), next.Orderly); err != nil {
-		return err
+	if !next.isRollback(rule) {
+		if err := r.checkCutOver(next.base(), next.Orderly); err != nil {
+			return err
+		}
 	}
 	isNew := next.Deleted || r.view().lanes[next.name()] == nil
 	err := r.cutOver(next, func(at int64) error {
@@ -78,7 +80,7 @@ func (r *reconciler) beginPeriod(next *entry, rule split.Rule) error {
 			next.Lane.Floor = at
 		}
 		if next.Orderly {
-			next.Lane.Hold = at
+			next.addHold(at)
 		}
 		next.Deleted = false
 		next.row.IdleSince = 0
@@ -118,14 +120,14 @@ func (s *Service) checkCutOver(base string, orderly bool) error {
 	}
 	// A lane that does not read its messages would keep the base waiting at the cut-over.
 	for _, e := range s.view().lanesOf(base) {
-		topics := slices.DeleteFunc(s.familyTopics(base), func(topic string) bool { return s.reads(e.name(), topic) })
+		topics := slices.DeleteFunc(s.topicsToFinish(e), func(topic string) bool { return s.reads(e.name(), topic) })
 		topic, err := s.unreadTopic(e.name(), topics, s.d.Store.Released())
 		if err != nil {
 			return err
 		}
 		if topic != "" {
 			return obstaclef("group %s is orderly, and no member of its lane %s reads the lane's messages in topic "+
-				"%s: start a member, or skip the messages with 'goddard offset reset'", base, e.name(), topic)
+				"%s: start a member, or roll the lane back with --lane-percent 0", base, e.name(), topic)
 		}
 	}
 	return nil
@@ -150,7 +152,7 @@ func (s *Service) checkReturn(e *entry, before int64) error {
 	if reason == "" {
 		return nil
 	}
-	topic, err := s.unreadTopic(e.name(), s.familyTopics(e.base()), before)
+	topic, err := s.unreadTopic(e.name(), s.topicsToFinish(e), before)
 	if err != nil || topic == "" {
 		return err
 	}
@@ -160,18 +162,51 @@ func (s *Service) checkReturn(e *entry, before int64) error {
 
 // whyNoReturn returns why the base cannot take the unread messages of a lane, or "" if it can.
 func (s *Service) whyNoReturn(e *entry) string {
-	members := s.d.Members.Consumers(e.base())
 	switch {
 	case e.Orderly || s.readsInOrder(e.base(), e.name()):
 		return "group " + e.base() + " consumes in order"
-	case members == nil:
-		return ""
-	case members.Model == protocol.Broadcasting:
-		return "the members of group " + e.base() + " are in broadcasting mode, and read no retries"
-	case members.Type == protocol.ConsumeActively && members.Subscriptions[protocol.RetryTopic(e.base())] == nil:
-		return "the members of group " + e.base() + " pull by themselves, and read no retries"
+	case s.readsNoRetries(e):
+		return "the members of group " + e.base() + " are lite pull or broadcasting consumers, and read no retries"
 	}
 	return ""
+}
+
+// readsNoRetries reports whether the members of a lane's base read no retry topic. While the base has no members, the
+// result is that for its last members.
+func (s *Service) readsNoRetries(e *entry) bool {
+	members := s.d.Members.Consumers(e.base())
+	switch {
+	case members == nil:
+		return e.NoRetries
+	case members.Model == protocol.Broadcasting:
+		return true
+	}
+	return members.Type == protocol.ConsumeActively && members.Subscriptions[protocol.RetryTopic(e.base())] == nil
+}
+
+// stopDeleted stops a deleted lane. The master that has checked the deletion knew only its own queues, so the lane may
+// have unread messages here that it cannot return. The lane is then rolled back, and keeps these messages.
+func (r *reconciler) stopDeleted(ctx context.Context, e *entry) error {
+	var err error
+	if r.mustBeEmpty(e) { // this first check needs no pause of the family
+		err = r.checkReturn(e, r.d.Store.Released())
+	}
+	if err == nil {
+		err = r.stop(ctx, e, true)
+	}
+	switch {
+	case !isObstacle(err):
+		return err
+	case !e.rule().TakesNothing():
+		return r.beginPeriod(e.clone(), ruleOf(protocol.LaneDefinition{}, e.Orderly))
+	}
+	return obstaclef("%v. Before that, run 'goddard group create %s --lane-of %s --lane-percent 0'",
+		err, e.name(), e.base())
+}
+
+// mustBeEmpty reports whether a lane can stop only if it has no unread message.
+func (s *Service) mustBeEmpty(e *entry) bool {
+	return e.Lane.Active() && s.d.Groups.Exists(e.base()) && s.whyNoReturn(e) != ""
 }
 
 // stop ends the period of a lane that falls back or was deleted.
@@ -179,7 +214,7 @@ func (r *reconciler) stop(ctx context.Context, e *entry, deleted bool) error {
 	next := e.clone()
 	next.Deleted = deleted
 	err := r.cutOver(next, func(at int64) error {
-		if !deleted && r.whyNoReturn(e) != "" {
+		if r.mustBeEmpty(e) {
 			if err := r.awaitReadable(ctx, at); err != nil {
 				return err
 			}
@@ -196,7 +231,7 @@ func (r *reconciler) stop(ctx context.Context, e *entry, deleted bool) error {
 		}
 		next.row.IdleSince = r.d.Store.TimeOfDay().UnixMilli()
 		next.endPeriod(at)
-		topics := r.familyTopics(e.base())
+		topics := r.topicsToReturn(e)
 		for i := range next.Lane.Periods {
 			if p := &next.Lane.Periods[i]; !p.Limited {
 				p.Limited = true

@@ -12,6 +12,7 @@
 //   - A rule says which messages a lane takes. A period is a range of the log in which one rule applies.
 //   - A cut-over ends a period, begins a period, or both. It is one physical offset, and so applies to all queues.
 //     The manual calls it a switch point. It has nothing to do with the cut-over to a mirror.
+//   - To roll back means to give an active lane a share of 0 percent.
 //   - To fall back means to end the period of a lane that has no member.
 //   - To return messages means to copy the unfinished messages of a lane to the retry topic of its base.
 //
@@ -24,8 +25,8 @@
 //	                                 a member is back, or created again
 //
 // Each master compares the definitions with its entries in the table of subgroups, and takes the next step for each
-// lane (reconcile.go). One goroutine makes all changes. All progress is in that table and in the consumer offsets, so a
-// new master continues where the last master has stopped.
+// lane (reconcile.go). One goroutine makes all changes, except that the deletion of a base drops its old rules at once.
+// All progress is in that table and in the consumer offsets, so a new master continues where the last has stopped.
 //
 // During a cut-over, the family gets no messages (cutover.go). Otherwise the base could pass over a message because of
 // a new rule, and a failover could then lose the rule but keep the message.

@@ -25,6 +25,8 @@ type laneData struct {
 	Deleted bool `json:"deleted,omitempty"`
 	// Orderly is true if a side of the family has ever consumed in order. Such members may be away when it matters.
 	Orderly bool `json:"orderly,omitempty"`
+	// NoRetries is true if the base had members that read no retry topic when it last had members.
+	NoRetries bool `json:"noRetries,omitempty"`
 }
 
 func (e *entry) name() string { return e.Lane.Name }
@@ -67,9 +69,24 @@ func (e *entry) endPeriod(at int64) {
 	}
 }
 
+// addHold makes the family wait at a physical offset, after it has passed the lane's present Hold.
+func (e *entry) addHold(at int64) {
+	if e.Lane.Hold == 0 {
+		e.Lane.Hold = at
+	} else {
+		e.Lane.NextHold = at
+	}
+}
+
+// isRollback reports whether a rule leaves an active lane without new messages. e may be nil. A rollback is never
+// refused, because each other remedy for a broken lane could be overtaken by the lane's next message.
+func (e *entry) isRollback(rule split.Rule) bool {
+	return e != nil && e.Lane.Active() && rule.TakesNothing()
+}
+
 // confine moves all positions above the end of the log to that end, and reports whether there were any.
 func (e *entry) confine(end int64) (changed bool) {
-	positions := []*int64{&e.Lane.Floor, &e.Lane.Hold}
+	positions := []*int64{&e.Lane.Floor, &e.Lane.Hold, &e.Lane.NextHold}
 	for i := range e.Lane.Periods {
 		p := &e.Lane.Periods[i]
 		positions = append(positions, &p.From, &p.To, &p.Rank)

@@ -33,7 +33,7 @@ func (s *Service) readsInOrder(base, lane string) bool {
 }
 
 // releaseHold lets the queues of a family continue in which all sides have reached the Hold. When that is true for all
-// queues, it removes the Hold. It reports whether a queue still waits.
+// queues, it removes the Hold. It reports whether a queue still waits, which may be at the next Hold.
 func (r *reconciler) releaseHold(base string) (holds bool, err error) {
 	hold := r.Families().ByBase[base].Hold
 	if hold == 0 {
@@ -68,19 +68,21 @@ func (r *reconciler) releaseHold(base string) (holds bool, err error) {
 	if holds {
 		return true, nil
 	}
-	return false, r.removeHold(base)
+	err = r.removeHold(base, hold)
+	return r.Families().ByBase[base].Hold != 0, err
 }
 
 // readersByTopic returns the sides that have to finish their messages in each topic of a family. The base is left out
 // of the topics that it does not consume.
 func (s *Service) readersByTopic(base string) map[string][]string {
 	readers := map[string][]string{}
-	lanes := s.sidesOf(base)[1:]
-	for _, topic := range s.familyTopics(base) {
-		readers[topic] = slices.Clone(lanes)
+	for _, e := range s.view().lanesOf(base) {
+		for _, topic := range s.topicsToFinish(e) {
+			readers[topic] = append(readers[topic], e.name())
+		}
 	}
 	for _, topic := range s.topicsOf(base) {
-		if !s.ignores(base, topic) {
+		if s.d.Groups.Exists(base) && !s.ignores(base, topic) {
 			readers[topic] = append(readers[topic], base)
 		}
 	}
@@ -96,12 +98,13 @@ func (s *Service) anyUnread(sides []string, q store.QueueName, before int64) (bo
 	return false, nil
 }
 
-func (r *reconciler) removeHold(base string) error {
+func (r *reconciler) removeHold(base string, hold int64) error {
 	var rows []subgroup.Subgroup
 	for _, e := range r.view().lanesOf(base) {
-		if e.Lane.Hold != 0 {
+		if e.Lane.Hold == hold {
 			next := e.clone()
-			next.Lane.Hold = 0
+			next.Lane.Hold = e.Lane.NextHold
+			next.Lane.NextHold = 0
 			rows = append(rows, next.encode())
 		}
 	}

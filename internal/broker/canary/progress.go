@@ -46,6 +46,44 @@ func (s *Service) familyTopics(base string) (topics []string) {
 	return slices.Compact(topics)
 }
 
+// topicsToReturn returns the topics whose unread messages a lane can return, because its base reads them. It is sorted.
+func (s *Service) topicsToReturn(e *entry) []string {
+	ofBase := s.topicsOf(e.base())
+	return slices.DeleteFunc(s.familyTopics(e.base()), func(topic string) bool {
+		known := slices.Contains(ofBase, topic) || s.d.Pop().Pops(e.base(), topic)
+		return !known || s.baseHasLeft(e, topic)
+	})
+}
+
+// topicsToFinish returns the topics in which the unread messages of a lane can delay a change. These are the topics of
+// the family, except those that the base has left and that no lane reads.
+func (s *Service) topicsToFinish(e *entry) []string {
+	lanes := s.sidesOf(e.base())[1:]
+	return slices.DeleteFunc(s.familyTopics(e.base()), func(topic string) bool {
+		isReader := func(lane string) bool {
+			members := s.d.Members.Consumers(lane)
+			return (members != nil && members.Subscriptions[topic] != nil) || s.d.Pop().Pops(lane, topic)
+		}
+		return s.baseHasLeft(e, topic) && !slices.ContainsFunc(lanes, isReader)
+	})
+}
+
+// baseHasLeft reports whether the base of a lane has only old offsets in a topic: its members do not subscribe to the
+// topic, and it has passed over no message of the lane there. It may read the disk.
+func (s *Service) baseHasLeft(e *entry, topic string) bool {
+	if !s.ignores(e.base(), topic) {
+		return false
+	}
+	offsets := s.d.Offsets.Offsets(topic, e.base())
+	for queueID, next := range offsets {
+		start, err := s.StartOffset(&e.Lane, topic, queueID)
+		if err != nil || next > start {
+			return false
+		}
+	}
+	return len(offsets) > 0
+}
+
 // retryTopicsOf returns the retry topics of a group's pull consumers and of its POP consumers.
 func (s *Service) retryTopicsOf(group string) []string {
 	topics := []string{protocol.RetryTopic(group)}

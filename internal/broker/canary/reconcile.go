@@ -98,6 +98,8 @@ func (r *reconciler) round(ctx context.Context) (pause time.Duration, err error)
 	if r.d.Refusal() != nil {
 		return roundPause, nil
 	}
+	r.changing.Lock()
+	defer r.changing.Unlock()
 	errs := []error{r.saveAgain()}
 	pause = 24 * time.Hour
 	r.mu.Lock()
@@ -128,6 +130,9 @@ func (r *reconciler) round(ctx context.Context) (pause time.Duration, err error)
 			pause = min(pause, holdPause)
 		}
 		errs = append(errs, err, r.dropOldPeriods(base))
+		if !r.d.Groups.Exists(base) && len(r.d.Offsets.TopicsOf(base)) == 0 { // RemoveGroup was interrupted
+			errs = append(errs, r.dropDeletedLanesLocked(base))
+		}
 	}
 	return pause, errors.Join(errs...)
 }
@@ -161,17 +166,29 @@ func (r *reconciler) step(ctx context.Context, name string, g *group.Config) err
 		return nil // saveAgain has failed, and reports the reason
 	case g.LaneOf() != e.base():
 		return r.stepDeleted(ctx, e)
-	case !e.Orderly && r.readsInOrder(e.base(), name):
-		next := e.clone()
-		next.Orderly = true
-		if err := r.d.Subgroups.Put(next.encode()); err != nil {
-			return err
-		}
-		return errMore
-	case e.Lane.Active():
+	}
+	if err := r.rememberMembers(e); err != nil {
+		return err
+	}
+	if e.Lane.Active() {
 		return r.stepActive(ctx, e, g.Lane())
 	}
 	return r.stepInactive(e, g.Lane())
+}
+
+// rememberMembers stores how the members of a family consume, because they may be away when it matters. It returns
+// errMore if it has changed the entry.
+func (r *reconciler) rememberMembers(e *entry) error {
+	next := e.clone()
+	next.Orderly = e.Orderly || r.readsInOrder(e.base(), e.name())
+	next.NoRetries = r.readsNoRetries(e)
+	if next.Orderly == e.Orderly && next.NoRetries == e.NoRetries {
+		return nil
+	}
+	if err := r.d.Subgroups.Put(next.encode()); err != nil {
+		return err
+	}
+	return errMore
 }
 
 func (r *reconciler) stepActive(ctx context.Context, e *entry, d protocol.LaneDefinition) error {
@@ -210,7 +227,7 @@ func (r *reconciler) stepInactive(e *entry, d protocol.LaneDefinition) error {
 
 func (r *reconciler) stepDeleted(ctx context.Context, e *entry) error {
 	if !e.Deleted {
-		return r.stop(ctx, e, true)
+		return r.stopDeleted(ctx, e)
 	}
 	if _, err := r.returnMessages(e); err != nil {
 		return err
@@ -228,8 +245,13 @@ func ruleOf(d protocol.LaneDefinition, orderly bool) split.Rule {
 
 // hasMember reports whether a lane has a member at this broker.
 func (s *Service) hasMember(lane string) bool {
-	// A lane whose members are all paused counts as having no member.
-	if members := s.d.Members.Consumers(lane).Active(s.d.Groups.Get(lane)); members != nil && len(members.Members) > 0 {
+	// Members that are paused or in broadcasting mode get no messages, and do not count.
+	members := s.d.Members.Consumers(lane).Active(s.d.Groups.Get(lane))
+	isServed := func(c group.Client) bool {
+		_, model, _ := s.d.Members.Joined(lane, c.ID)
+		return model != protocol.Broadcasting
+	}
+	if members != nil && slices.ContainsFunc(members.Members, isServed) {
 		s.Asked(lane)
 		return true
 	}
@@ -258,7 +280,7 @@ func (r *reconciler) fallbackIsDue(lane string, fallback time.Duration) bool {
 // setStartOffsets gives a lane an offset in each queue of its base in which it has none. Its messages then count as
 // lag, also before a member has asked for them.
 func (r *reconciler) setStartOffsets(e *entry) error {
-	for _, q := range r.queuesOf(r.topicsOf(e.base())) {
+	for _, q := range r.queuesOf(r.topicsToReturn(e)) {
 		if _, ok := r.d.Offsets.Query(q.Topic, e.name(), q.QueueID); ok {
 			continue
 		}

@@ -129,6 +129,28 @@ func (r *reconciler) dropOldPeriods(base string) error {
 	}
 }
 
+// dropDeletedLanesLocked removes the periods of the deleted lanes of a base that was deleted with its offsets. A new
+// group of that name would otherwise pass over the messages of these periods. The caller holds Service.changing.
+func (s *Service) dropDeletedLanesLocked(base string) error {
+	for _, e := range s.view().entries {
+		var err error
+		switch {
+		case e.base() != base:
+		case e.Lane.Retired:
+			err = s.d.Subgroups.Replace(e.row.Name)
+		case !s.defines(e) && len(e.Lane.Periods) > 0: // the entry stays until retire has deleted the lane's progress
+			next := e.clone()
+			next.Deleted = true
+			next.Lane = split.Lane{Name: e.name(), Floor: e.Lane.Floor}
+			err = s.d.Subgroups.Put(next.encode())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // oldestEnded returns the lane of a family whose first period has ended first, or nil. It leaves out the lanes that
 // still return messages.
 func (r *reconciler) oldestEnded(base string) (oldest *entry) {
@@ -143,14 +165,18 @@ func (r *reconciler) oldestEnded(base string) (oldest *entry) {
 	return oldest
 }
 
-// needsPeriod reports whether a side of a family has not yet passed the end of a period in some queue.
+// needsPeriod reports whether a side of a family has not yet passed the end of a period in some queue. Old offsets
+// in a topic to which a side no longer subscribes do not count, unless a lane keeps messages from the base there.
 func (r *reconciler) needsPeriod(base string, p split.Period) (bool, error) {
+	ofBase := slices.DeleteFunc(r.topicsOf(base), func(topic string) bool { return r.ignores(base, topic) })
 	for _, side := range r.sidesOf(base) {
 		_, lane := r.sides.Of(side)
 		if lane != nil && lane.Floor >= p.To {
 			continue
 		}
-		topics := r.topicsOf(side)
+		topics := slices.DeleteFunc(r.topicsOf(side), func(topic string) bool {
+			return r.ignores(side, topic) && !slices.Contains(ofBase, topic)
+		})
 		if p.Limited {
 			topics = slices.DeleteFunc(topics, func(topic string) bool { return !slices.Contains(p.Topics, topic) })
 		}

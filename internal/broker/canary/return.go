@@ -160,6 +160,9 @@ func (r *reconciler) returnBatch(e *entry, q store.QueueName, from, end int64) (
 		return 0, err
 	}
 	records = slices.DeleteFunc(records, func(m message.Record) bool { return m.QueueOffset >= end })
+	if !split.Divides(q.Topic) {
+		records = r.retriesForBase(e, records)
+	}
 	next = min(res.Next, end)
 	if len(records) == 0 {
 		return next, nil
@@ -176,6 +179,26 @@ func (r *reconciler) returnBatch(e *entry, q store.QueueName, from, end int64) (
 		delete(r.progressOf(e.name()).copied, records[i].PhysicalOffset)
 	}
 	return next, nil
+}
+
+// retriesForBase removes the retries that name a topic which the base does not read, or that name no topic. The base
+// may have no right to such messages, and a POP consumer would never get past them.
+func (r *reconciler) retriesForBase(e *entry, retries []message.Record) []message.Record {
+	topics := r.topicsOf(e.base())
+	for _, p := range e.Lane.Periods {
+		topics = append(topics, p.Topics...)
+	}
+	all := len(retries)
+	retries = slices.DeleteFunc(retries, func(m message.Record) bool {
+		origin := retry.ClaimedOrigin(r.d.Topics, string(m.Topic), redelivery.Origin(&m))
+		// A client may send a retry to a broker that lacks its topic. The base has no offset in that topic here.
+		return !split.Divides(origin) || (r.d.Topics.Exists(origin) && !slices.Contains(topics, origin))
+	})
+	if len(retries) < all {
+		r.d.Logger.Warn("retries of a consumer lane are not returned, because the base does not read their topics",
+			"lane", e.name(), "base", e.base(), "retries", all-len(retries))
+	}
+	return retries
 }
 
 // copyToBase appends copies of messages to the retry topic of the base, and blocks until they are on disk.

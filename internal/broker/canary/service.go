@@ -66,6 +66,9 @@ type Service struct {
 	// logEndAtLead is where the log ended when the broker became the master.
 	logEndAtLead atomic.Int64
 
+	// changing is held while entries are read and then replaced. It is taken before mu.
+	changing vsync.Mutex
+
 	mu vsync.Mutex
 	// watched has the lanes that are defined or not yet retired, by name.
 	watched map[string]*watch
@@ -148,9 +151,15 @@ func (s *Service) Reserved(name string) bool {
 }
 
 // RemoveGroup is state.State.RemoveGroup for any group. A lane keeps its progress until its messages are returned, and
-// then always loses it.
+// then always loses it. The progress of a base includes the rules of its deleted lanes.
 func (s *Service) RemoveGroup(name string, progress bool) error {
-	return s.d.State.RemoveGroup(name, progress && s.view().lanes[name] == nil)
+	err := s.d.State.RemoveGroup(name, progress && s.view().lanes[name] == nil)
+	if err != nil || !progress || s.Families().ByBase[name] == nil {
+		return err
+	}
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	return s.dropDeletedLanesLocked(name)
 }
 
 // DeletesLater reports whether a topic holds the retries of a deleted lane. Tools delete a group and then its retry

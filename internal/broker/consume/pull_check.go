@@ -53,6 +53,9 @@ func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
 	} else {
 		refusal = h.recheck(p)
 	}
+	if refusal == nil {
+		refusal = h.checkLaneMember(p)
+	}
 	if refusal != nil {
 		return refusal
 	}

@@ -12,6 +12,22 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
+// checkLaneMember refuses a pull in broadcasting mode from a lane. Such a client commits no offset, so the lane would
+// never become empty, and would return messages that it has handled.
+func (h *Reader) checkLaneMember(p *pulling) *pullRefusal {
+	if p.group.LaneOf() == "" {
+		return nil
+	}
+	name := p.group.GroupName
+	_, model, _ := h.d.Members.Joined(name, h.d.Members.Consumers(name).OnConn(p.req.Peer.ID()))
+	if model != protocol.Broadcasting && p.req.RequestSource != protocol.SourceProxyBroadcast {
+		return nil
+	}
+	return forbidPull(protocol.ForbiddenBroadcast,
+		"group %s is a lane, so its members must commit offsets: set the message model of the client to CLUSTERING",
+		name)
+}
+
 // admitSide prepares the read of a group that has lanes, or is a lane.
 func (h *Reader) admitSide(p *pulling) {
 	if !h.isPaused(p) {

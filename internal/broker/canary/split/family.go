@@ -38,7 +38,7 @@ type Period struct {
 	To   int64 `json:"to,omitempty"`
 	Open bool  `json:"open,omitempty"`
 	// If Limited is true, the period applies only to Topics, which is sorted. These are the topics from which the
-	// lane's unread messages were returned. Nobody had read the other topics, so the base gets all of their messages.
+	// lane's unread messages were returned. The base did not read the other topics, so it keeps all of their messages.
 	Limited bool     `json:"limited,omitempty"`
 	Topics  []string `json:"topics,omitempty"`
 }
@@ -53,6 +53,8 @@ type Lane struct {
 	// Hold, if not 0, is the physical offset of a cut-over in an orderly group. No side reads a queue from there on
 	// until all sides have finished the earlier messages of that queue.
 	Hold int64 `json:"hold,omitempty"`
+	// NextHold, if not 0, is the Hold of a rollback that came while the lane still had a Hold.
+	NextHold int64 `json:"nextHold,omitempty"`
 	// Retired is true if the lane is deleted and has returned all messages. Its periods remain, so that a base with lag
 	// does not get the messages that the lane has handled. Its name may belong to a new group.
 	Retired bool `json:"retired,omitempty"`
@@ -66,10 +68,11 @@ type Family struct {
 	Base string
 	// Lanes has the lanes that are not retired, by name.
 	Lanes map[string]*Lane
-	// Hold is the highest Hold of the lanes.
+	// Hold is the lowest Hold of the lanes, or 0 if no lane has a Hold.
 	Hold int64
 
-	claims []claim // sorted by Rank
+	nextHold int64   // the second lowest Hold or NextHold of the lanes, or 0
+	claims   []claim // sorted by Rank
 }
 
 // claim is a period in the form in which messages are compared with it.
@@ -82,11 +85,12 @@ type claim struct {
 // NewFamily returns the family of a base group. A filter that does not compile matches no message.
 func NewFamily(base string, lanes []*Lane, compile func(string) (*filter.Expr, error)) *Family {
 	f := &Family{Base: base, Lanes: map[string]*Lane{}}
+	var holds []int64
 	for _, l := range lanes {
 		if !l.Retired {
 			f.Lanes[l.Name] = l
 		}
-		f.Hold = max(f.Hold, l.Hold)
+		holds = append(holds, l.Hold, l.NextHold)
 		for _, p := range l.Periods {
 			c := claim{Period: p, lane: l}
 			if p.Rule.Filter != "" {
@@ -95,6 +99,11 @@ func NewFamily(base string, lanes []*Lane, compile func(string) (*filter.Expr, e
 			f.claims = append(f.claims, c)
 		}
 	}
+	holds = slices.DeleteFunc(holds, func(hold int64) bool { return hold == 0 })
+	slices.Sort(holds)
+	holds = append(slices.Compact(holds), 0, 0)
+	f.Hold = holds[0]
+	f.nextHold = holds[1]
 	slices.SortStableFunc(f.claims, func(a, b claim) int { return cmp.Compare(a.Rank, b.Rank) })
 	return f
 }

@@ -163,7 +163,7 @@ func (g *gate) holdIn(f *Family, topic string, queueID int32) int64 {
 		return 0
 	}
 	if p := g.passed[f.Base]; p.Hold == f.Hold && p.Queues[store.QueueName{Topic: topic, QueueID: queueID}] {
-		return 0
+		return f.nextHold
 	}
 	return f.Hold
 }
