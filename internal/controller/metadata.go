@@ -167,6 +167,31 @@ func (c *Controller) BrokerGroups() map[string]string {
 	return groups
 }
 
+// MasterReplaced implements metadata.Cluster. Elections and changes of the metadata are events of one raft log, so the
+// State has every election that came before the last change of its metadata.
+func (c *Controller) MasterReplaced(group string) bool {
+	c.view.mu.Lock()
+	defer c.view.mu.Unlock()
+	return c.view.state.masterReplaced(group, c.view.id)
+}
+
+// masterReplaced reports whether the broker group exists, and has no master on the server with the given id.
+func (s *State) masterReplaced(group string, server uint64) bool {
+	g := s.Group(group)
+	if g == nil {
+		return false
+	}
+	master := g.Replica(g.Master)
+	if master == nil {
+		return true
+	}
+	if master.Server == nodeName(server) {
+		return false
+	}
+	node := s.ServerOf(master)
+	return node == nil || node.ID != server
+}
+
 // FormerSources implements metadata.Cluster.
 func (c *Controller) FormerSources() []string {
 	c.view.mu.Lock()

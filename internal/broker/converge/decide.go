@@ -24,6 +24,10 @@ type agreement struct {
 	Position int64 `json:"position,omitempty"`
 }
 
+// changedHash is an agreement.Hash that no settings have, because hashOf returns only odd numbers. See
+// Master.markChanged.
+const changedHash = 2
+
 func hashOf(settings []byte) int64 {
 	h := fnv.New64a()
 	_, _ = h.Write(settings)

@@ -27,8 +27,12 @@ import (
 
 // controllers is a metadata.Cluster that can be cut off.
 type controllers struct {
-	cut     atomic.Bool
-	changed chan struct{}
+	cut atomic.Bool
+	// loseResponse cuts the controllers off just after they have received the next change.
+	loseResponse atomic.Bool
+	// replaced is the result of MasterReplaced.
+	replaced atomic.Bool
+	changed  chan struct{}
 
 	mu     sync.Mutex
 	source string
@@ -38,6 +42,7 @@ type controllers struct {
 
 func (c *controllers) MetadataChanged() <-chan struct{} { return c.changed }
 func (c *controllers) BrokerGroups() map[string]string  { return map[string]string{"a": "C"} }
+func (c *controllers) MasterReplaced(string) bool       { return c.replaced.Load() }
 func (c *controllers) FormerSources() []string          { return c.former }
 
 func (c *controllers) MetadataSince(string, int64) (metadata.Update, error) {
@@ -53,6 +58,11 @@ func (c *controllers) MetadataSince(string, int64) (metadata.Update, error) {
 func (c *controllers) ChangeMetadata(_ context.Context, change *metadata.Change) (int64, error) {
 	if c.cut.Load() {
 		return 0, metadata.ErrUnavailable
+	}
+	if !change.Empty() && c.loseResponse.Swap(false) {
+		c.cut.Store(true)
+		_, err := c.apply(change)
+		return 0, errors.Join(err, metadata.ErrUnavailable)
 	}
 	return c.apply(change)
 }

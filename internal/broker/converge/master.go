@@ -417,8 +417,25 @@ func (m *Master) agree(list []*compared, settings func(*compared) []byte) {
 // again.
 const perReport = 500
 
+// errReplaced is the error of a round in which a former master has changes to report.
+var errReplaced = errors.New("the controllers no longer list this broker as the master of its group, " +
+	"so its changes are left to the next master")
+
 // report changes the definitions of the listed items, so that they match what this broker has.
+//
+// A master that was replaced must not report, because it would undo the changes of its successor:
+//
+//  1. The master is cut off, and changes a topic. It cannot report the change.
+//  2. The controllers elect another master, which changes the topic again and reports that.
+//  3. The network recovers. The old master gets the new definition before it learns of its new role. Both sides have
+//     changed, so it reports its own settings, and the new master takes them.
+//
+// So report checks who the master is, after the items were compared. If this broker is still the master, the compared
+// revisions are older than any report of a successor, and such a report makes this one fail with a conflict.
 func (m *Master) report(ctx context.Context, list []*compared) error {
+	if m.d.Store.MasterReplaced(m.d.Group) {
+		return errReplaced
+	}
 	all, uniform := m.brokerGroups()
 	var ops []metadata.Op
 	var differing []string
@@ -447,6 +464,9 @@ func (m *Master) report(ctx context.Context, list []*compared) error {
 		ops = append(ops, op.If(c.revision))
 	}
 	if _, err := m.d.Store.Change(ctx, ops...); err != nil {
+		if errors.Is(err, metadata.ErrUnavailable) {
+			m.markChanged(list)
+		}
 		return err
 	}
 	if len(differing) > 0 {
@@ -456,6 +476,27 @@ func (m *Master) report(ctx context.Context, list []*compared) error {
 	}
 	m.agree(list, func(c *compared) []byte { return c.local })
 	return nil
+}
+
+// markChanged records in the agreements that the listed items have changed at this broker. It is called after a report
+// that got no response, and which the controllers may have stored nevertheless.
+//
+// An administrator may then restore the agreed settings at this broker. Without the mark, only the definition would
+// seem to have changed, and the master would take the settings of its own outdated report.
+func (m *Master) markChanged(list []*compared) {
+	for _, c := range list {
+		if c.agreed == nil || c.local == nil || hashOf(c.local) == c.agreed.Hash {
+			continue
+		}
+		m.d.Agreements.update([]string{c.key()}, func(_ string, old *agreement) *agreement {
+			if old != c.agreed { // Remove has changed the agreement since the comparison.
+				return old
+			}
+			marked := *old
+			marked.Hash = changedHash
+			return &marked
+		}, m.d.Record)
+	}
 }
 
 // put returns the Op that stores a definition. If all broker groups have a consumer group, its definition also applies

@@ -23,6 +23,9 @@ type Cluster interface {
 	MetadataChanged() <-chan struct{}
 	// BrokerGroups returns the broker groups with a broker on a server with a controller, each with the name of its broker cluster.
 	BrokerGroups() map[string]string
+	// MasterReplaced reports whether the controllers know the broker group, and its master is not on this server. The
+	// result is at least as new as every update that MetadataSince has returned. It does not block.
+	MasterReplaced(group string) bool
 	// FormerSources returns the sources of the tables that the present table has continued after a recovery.
 	FormerSources() []string
 	// ChangeMetadata has a change decided, and returns the revision of the table after it. With ErrConflict, it returns the revision, too.

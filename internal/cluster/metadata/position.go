@@ -63,6 +63,15 @@ func (s *Store) BrokerGroups() map[string]string {
 	return cluster.BrokerGroups()
 }
 
+// MasterReplaced reports whether the controllers know the broker group, and its master is not on this server. The
+// result is at least as new as every entry that was read from the Store before the call.
+func (s *Store) MasterReplaced(group string) bool {
+	s.mu.RLock()
+	cluster := s.cluster
+	s.mu.RUnlock()
+	return cluster != nil && cluster.MasterReplaced(group)
+}
+
 // Lineage returns the source of the table, followed by those of the tables that it has continued after a recovery. They identify the cluster.
 func (s *Store) Lineage() []string {
 	s.mu.RLock()
