@@ -22,6 +22,7 @@ func TestJavaInNamespaces(t *testing.T) {
 		`initAuthenticationUser={"username":"root","password":"secret-of-root"}`,
 		"transactionTimeOut=500", "transactionCheckInterval=500", "transactionCheckMax=1000",
 		"messageDelayLevel=1s 1s 1s",
+		"defaultMessageRequestMode=POP", // for the classic consumer that lets the broker assign its queues
 	} {
 		flags = append(flags, "--set", setting)
 	}
@@ -42,7 +43,6 @@ func TestJavaInNamespaces(t *testing.T) {
 			goddard(strings.ReplaceAll(line, "NS", namespace))
 		}
 	}
-	goddard("mqadmin setConsumeMode -c DefaultCluster -t pop%orders -g pop%billing -m POP")
 
 	classicClient := rig.JavaClient(t, "v5", nameServer)
 	classicClient.Args[slices.Index(classicClient.Args, "interop.Main")] = "interop.Namespaces"
