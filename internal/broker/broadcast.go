@@ -26,7 +26,6 @@ func (b *Broker) createBroadcasts(_ context.Context, d *Deps) error {
 		Subgroups:   b.subgroups,
 		Store:       b.store,
 		Now:         func() int64 { return now().UnixMilli() },
-		Leads:       b.state.Leads,
 		SaveOffsets: b.state.SaveOffsets,
 	})
 	b.broadcasts = s

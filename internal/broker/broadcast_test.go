@@ -4,11 +4,14 @@
 package broker
 
 import (
+	"fmt"
 	"maps"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -148,15 +151,12 @@ func TestBroadcastSwitchAndReset(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		p := start(t).popper()
 		a, b := p.as("a@1"), p.as("b@1")
-		for _, id := range []string{"a@1", "b@1"} {
-			p.join(p.dial(nil), id, p.groupName, protocol.Clustering, subscription(t, p.topicName, "*", 1))
-		}
 		p.sends("shared backlog")
 		a.ack(a.gets("shared")...)
 		time.Sleep(time.Second)
 		p.setDeliverTo(protocol.DeliverToAll)
 		a.ack(a.gets("backlog")...)
-		b.ack(b.gets("backlog")...)
+		b.gets("")
 
 		p.success(protocol.InvokeBrokerToResetOffset,
 			ext{"group": p.groupName, "topic": p.topicName, "timestamp": 0, "isForce": true})
@@ -243,4 +243,122 @@ func TestBroadcastAndLanesExcludeEachOther(t *testing.T) {
 	base := protocol.NewSubscriptionGroupConfig(f.base.groupName)
 	deliverToAll(base)
 	refused(f.call(protocol.UpdateAndCreateSubscriptionGroup, nil, javajson.Marshal(base, javajson.Bare)...))
+}
+
+func TestBroadcastBacklogWaitsForTheFirstReader(t *testing.T) {
+	for _, next := range []string{protocol.DeliverToAll, protocol.DeliverToOne} {
+		virtual.Run(t, next, func(t *testing.T) {
+			p := start(t).popper()
+			p.sends("failed backlog")
+			p.hide(p.gets("failed")[0], 1)
+			time.Sleep(time.Minute)
+			p.setDeliverTo(protocol.DeliverToAll)
+			elsewhere := &popper{p.running, p.topic(), p.groupName, ext{}}
+			elsewhere.begins("a@1")
+			p.setDeliverTo(next)
+			time.Sleep(time.Minute)
+			if err := p.broadcasts.Lead(); err != nil { // a new master has only what was saved
+				t.Fatal(err)
+			}
+			time.Sleep(time.Hour)
+			member := p.as("b@1")
+			got := poppedBodies(append(member.take(nil), member.take(nil)...))
+			if got != "failed backlog" && got != "backlog failed" {
+				t.Errorf("popped %q", got)
+			}
+		})
+	}
+}
+
+func TestBroadcastTopicThatIsGivenUpHasNoLag(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		p := start(t).popper(deliverToAll)
+		hasOffsets := func() bool { return len(p.offsets.GroupsOf(p.topicName)) > 0 }
+		conn := p.dial(nil)
+		p.join(conn, "a@1", p.groupName, protocol.Clustering, subscription(t, p.topicName, "*", 1))
+		p.begins("a@1")
+		p.sends("unread")
+		time.Sleep(30 * time.Second)
+		if !hasOffsets() {
+			t.Error("a member that subscribes, but does not ask, has no lag")
+		}
+		conn.Close()
+		time.Sleep(30 * time.Second)
+
+		other := &popper{p.running, p.topic(), p.groupName, ext{}}
+		p.join(p.dial(nil), "a@2", p.groupName, protocol.Clustering, subscription(t, other.topicName, "*", 2))
+		other.begins("a@2")
+		time.Sleep(2 * time.Second)
+		if hasOffsets() {
+			t.Error("the group has offsets in the topic that only the earlier client has read")
+		}
+		p.as("a@2").gets("unread")
+	})
+}
+
+func TestBroadcastManyMembersStartAtOnce(t *testing.T) {
+	t.Parallel()
+	p := start(t).popper(deliverToAll)
+	since := time.Now().Add(-time.Second)
+	p.sends("m")
+	var members sync.WaitGroup
+	for i := range 40 {
+		member := p.as(fmt.Sprintf("host%d@1", i))
+		member.options["memberSince"] = since.UnixMilli()
+		members.Go(func() { member.gets("m") })
+	}
+	members.Wait()
+	if n := len(p.subgroups.All()); n != 40 {
+		t.Errorf("%d members are saved", n)
+	}
+}
+
+func TestBroadcastRetryWithLongProperties(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		p := start(t).popper(deliverToAll)
+		good, bad := p.begins("a@1"), p.begins(strings.Repeat("b", 64)+"@1")
+		p.send(p.topicName, "probe", props("x=x"))
+		good.ack(good.gets("probe")...)
+		bad.ack(bad.gets("probe")...)
+		room := p.cfg.Store.PropertyLimit() - len(p.first(p.topicName, 0).Properties)
+		fail := func(body string, spare int) {
+			p.send(p.topicName, body, props("x="+strings.Repeat("x", room-spare)))
+			good.ack(good.gets(body)...)
+			bad.hide(bad.gets(body)[0], 1)
+			time.Sleep(time.Second)
+			good.gets("")
+		}
+		fail("no-room", 0)
+		p.readable(protocol.DeadLetterTopic(p.groupName), 0, 1)
+		fail("room-for-the-member", 100)
+		bad.gets("room-for-the-member")
+	})
+}
+
+func TestBroadcastPopAtTheOldMaster(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		g := startReplicas(t, 2)
+		old, next := g.replicas[0], g.replicas[1]
+		c := protocol.NewSubscriptionGroupConfig(name("G"))
+		deliverToAll(c)
+		for _, r := range g.replicas { // the controller of the test does not report formats
+			r.noError(r.server.Broker().format.Raise(dataformat.V6))
+		}
+		old.success(protocol.UpdateAndCreateSubscriptionGroup, nil, javajson.Marshal(c, javajson.Bare)...)
+		g.accepts(old, "before")
+		g.elect(next.id, old.id)
+		g.accepts(next, "after")
+		old.until("it forwards", func() bool { return old.trySend(g.topic, "forwarded", nil).Code == protocol.Success })
+
+		conn := old.dial(nil)
+		old.join(conn, "10.0.0.1@1", c.GroupName, protocol.Clustering, subscription(t, g.topic, "*", 1))
+		got := old.callOn(conn, protocol.PopMessage, ext{
+			"consumerGroup": c.GroupName, "topic": g.topic, "queueId": -1, "maxMsgNums": 1, "invisibleTime": 1000,
+			"pollTime": 0, "initMode": 1,
+		}, nil)
+		members := next.server.Broker().subgroups.All()
+		if len(members) != 1 || !strings.Contains(members[0].Data, "10.0.0.1@1") {
+			t.Errorf("pop: %d %s; members at the master: %v", got.Code, got.Remark, members)
+		}
+	})
 }

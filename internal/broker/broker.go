@@ -408,6 +408,7 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 		Background:   b.background,
 		Isolated:     b.pendingPulls.WakeAll,
 		Subscription: b.subscriptionOf,
+		MemberID:     b.memberOn,
 		Reopened:     d.reopened,
 		Inherit:      b.inherited.Fetch,
 		ClockOffset:  d.ClockOffset,

@@ -69,9 +69,6 @@ func (b *Broker) groupReplaced(before, after *group.Config) {
 		b.log.Info("the paused members of a consumer group have changed", "group", after.GroupName, "paused", paused)
 		b.members.Notify(after.GroupName)
 	}
-	if b.broadcasts != nil { // nil while the tables are opened
-		b.broadcasts.GroupReplaced(before, after)
-	}
 }
 
 // pausedMembers returns the entries of protocol.AttrPausedMembers by group: for one group, or with "" for all groups.

@@ -39,6 +39,11 @@ func (h popHandler) identify(x *remoting.Exchange, group string, member *protoco
 	}
 }
 
+// memberOn returns the client id of the member of a group that has sent heartbeats on a connection, or "".
+func (b *Broker) memberOn(conn uint64, group string) string {
+	return b.members.Consumers(group).OnConn(conn)
+}
+
 // inline returns a handler that leaves a request to its lane while the service may block.
 func (h popHandler) inline(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {

@@ -130,6 +130,19 @@ func (h popControlHandler) renewHeld(x *remoting.Exchange) (*remoting.Command, e
 	return nil, h.view.Pop.StartRenewHeld(&req, &committedReply{x.ReplyTo(), okAnswer})
 }
 
+// pullerMark follows the client id of an HTTP program in the id under which a server pulls for that program.
+// The rest of that id is random. See package httpconsumer.
+const pullerMark = "@goddard-http#"
+
+// pausesProgram reports whether a group has paused the sender of a request, under its own id or that of a puller.
+func pausesProgram(g *group.Config, req *protocol.ConsumeModeHeader) bool {
+	if req.MemberID == "" {
+		return false
+	}
+	isPuller := func(entry string) bool { return strings.HasPrefix(entry, req.MemberID+pullerMark) }
+	return g.Pauses(req.MemberID, req.ClientAddr) || slices.ContainsFunc(g.PausedMembers(), isPuller)
+}
+
 func (h popControlHandler) mode(x *remoting.Exchange) (*remoting.Command, error) {
 	return answerQuery(x, func(req *protocol.ConsumeModeHeader) (*protocol.ConsumeMode, error) {
 		t := h.view.Topics.Get(req.Topic)
@@ -146,7 +159,7 @@ func (h popControlHandler) mode(x *remoting.Exchange) (*remoting.Command, error)
 			Poppable: t.QueueType != topic.BatchQueue && !t.IsRetry() && !holdsWaiting(req.Topic) && g.LiteParent() == "",
 			Paused:   awaited || !g.ConsumeEnable || !protocol.CanRead(t.Perm&h.cfg.Load().Identity.Perm) || !h.view.Groups.Readable([]byte(req.Group), []byte(req.Topic)),
 			Orderly:  g.ConsumeMessageOrderly, Retries: g.RetryMaxTimes, PullMembers: members,
-			MemberPaused: req.MemberID != "" && g.Pauses(req.MemberID, req.ClientAddr), DeliversToAll: g.DeliversToAll(),
+			MemberPaused: pausesProgram(g, req), DeliversToAll: g.DeliversToAll(),
 		}
 		if !mode.DeliversToAll {
 			return mode, nil

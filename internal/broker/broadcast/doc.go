@@ -21,8 +21,10 @@
 //   - An adoption never skips messages: the member goes back to the first receive of its new client if it is ahead of
 //     that time. So a wrong guess about a departure causes duplicates, but no loss.
 //   - All members share the retry and dead-letter topics of the group. A retry names its member in a property.
-//   - The offsets of the group itself follow the slowest member that is present (progress.go). So lag, drain and
-//     retention need not know about members, and departed members hold nothing back.
+//   - The offsets of the group itself follow the slowest present member that reads the topic (progress.go). So lag,
+//     drain and retention need not know about members, and departed members hold nothing back.
+//   - The offsets from before deliver.to=all stay until a member reads their topic. That member starts at them. So the
+//     backlog goes to one member, as it would have before, and the switch needs no state and no time limit.
 //
 // Only the numbers and clients of the members are replicated. A new master gives all members time to connect, and
 // begins their expiry anew.

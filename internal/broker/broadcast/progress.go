@@ -51,16 +51,15 @@ func (s *Service) Run(ctx context.Context) error {
 func (s *Service) sweep(group string) error {
 	g := s.d.Groups.Get(group)
 	present, departed := s.Members(group)
+	members := slices.Concat(present, departed)
 	switch {
 	case g.DeliversToAll():
-		if !s.switching(group) {
-			s.follow(group, present)
-		}
+		s.follow(group, members, func(topic string) []string { return s.readers(group, topic) })
 		s.expire(group, g.MemberExpiry())
-	case g != nil && len(present)+len(departed) > 0:
+	case g != nil && len(members) > 0:
 		// The attribute was removed. From now on the members share the messages, beginning with the oldest message that
 		// one of them lacks.
-		s.follow(group, slices.Concat(present, departed))
+		s.follow(group, members, func(string) []string { return members })
 		s.GroupRemoved(group)
 	default:
 		s.GroupRemoved(group)
@@ -68,49 +67,45 @@ func (s *Service) sweep(group string) error {
 	return s.removeLeaving(group)
 }
 
-// switching reports whether a group got deliver.to=all so recently that its members may still need its offsets.
-func (s *Service) switching(group string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	r := s.rosters[group]
-	return r != nil && s.d.Now()-r.switchedAt < switchTime
-}
-
-// follow sets the offsets of a group to the lowest offsets of some members. In a topic that none of them reads, the
-// group gets no offsets, so it has no lag there.
-func (s *Service) follow(group string, members []string) {
-	lowest := map[string]map[int32]int64{} // by topic and queue
+// follow sets the offsets of a group in each topic in which one of its members has offsets. counted returns the members
+// that count in a topic. The offsets in other topics stay, because they wait for their first reader: see HasReader.
+func (s *Service) follow(group string, members []string, counted func(topic string) []string) {
+	topics := map[string]bool{}
 	for _, name := range members {
 		for _, topic := range s.d.Offsets.TopicsOf(name) {
-			if lowest[topic] == nil {
-				lowest[topic] = map[int32]int64{}
-			}
-			for id, offset := range s.d.Offsets.Offsets(topic, name) {
-				if known, ok := lowest[topic][id]; !ok || offset < known {
-					lowest[topic][id] = offset
-				}
+			topics[topic] = true
+		}
+	}
+	for topic := range topics {
+		s.followTopic(group, topic, counted(topic))
+	}
+}
+
+// followTopic sets the offsets of a group in a topic to the lowest offsets of some members. If none of them has offsets
+// there, the group gets no lag in the topic.
+func (s *Service) followTopic(group, topic string, members []string) {
+	lowest := map[int32]int64{} // by queue
+	for _, name := range members {
+		for id, offset := range s.d.Offsets.Offsets(topic, name) {
+			if known, ok := lowest[id]; !ok || offset < known {
+				lowest[id] = offset
 			}
 		}
 	}
-	for _, topic := range s.d.Offsets.TopicsOf(group) {
-		switch {
-		case lowest[topic] != nil || topic == protocol.RetryTopic(group): // package pop reads the second for the group
-		case protocol.IsRetryTopic(topic): // the deletion of the group finds its retry topics by these offsets
-			lowest[topic] = map[int32]int64{}
-			for id := range s.d.Offsets.Offsets(topic, group) {
-				_, lowest[topic][id] = s.d.Store.QueueRange(topic, id)
-			}
-		default:
-			s.d.Offsets.Remove(topic, group)
+	switch {
+	case len(lowest) > 0 || topic == protocol.RetryTopic(group): // package pop reads the second for the group
+	case protocol.IsRetryTopic(topic): // the deletion of the group finds its retry topics by these offsets
+		for id := range s.d.Offsets.Offsets(topic, group) {
+			_, lowest[id] = s.d.Store.QueueRange(topic, id)
 		}
+	default:
+		s.d.Offsets.Remove(topic, group)
 	}
-	for topic, offsets := range lowest {
-		for id, offset := range offsets {
-			// A reset from before the group had members would otherwise stay pending, and hide the new offset.
-			s.d.Offsets.TakeReset([]byte(topic), []byte(group), id)
-			if committed, ok := s.d.Offsets.Query(topic, group, id); !ok || committed != offset {
-				s.d.Offsets.CommitBytes([]byte(topic), []byte(group), id, offset)
-			}
+	for id, offset := range lowest {
+		// A reset from before the group had members would otherwise stay pending, and hide the new offset.
+		s.d.Offsets.TakeReset([]byte(topic), []byte(group), id)
+		if committed, ok := s.d.Offsets.Query(topic, group, id); !ok || committed != offset {
+			s.d.Offsets.CommitBytes([]byte(topic), []byte(group), id, offset)
 		}
 	}
 }
@@ -155,7 +150,7 @@ func (s *Service) removeLeaving(group string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r.leaving = r.leaving[len(names):]
-	if s.d.Now()-r.switchedAt >= switchTime+2*sweepInterval.Milliseconds() && len(r.byClient)+len(r.leaving) == 0 {
+	if len(r.byClient)+len(r.leaving) == 0 {
 		delete(s.rosters, group)
 	}
 	return nil
@@ -164,10 +159,9 @@ func (s *Service) removeLeaving(group string) error {
 // Slowest returns the internal name of the present member that is furthest behind in a queue. It returns the name of
 // the group if no such member reads the queue.
 func (s *Service) Slowest(group, topic string, queueID int32) string {
-	present, _ := s.Members(group)
 	slowest := group
 	var lowest int64
-	for _, name := range present {
+	for _, name := range s.readers(group, topic) {
 		offset, ok := s.d.Offsets.Query(topic, name, queueID)
 		if ok && (slowest == group || offset < lowest) {
 			slowest = name
@@ -186,8 +180,8 @@ func (s *Service) Reset(group, topic string, offsets map[int32]int64) error {
 	})
 	if len(members) == 0 {
 		return protocol.Errorf(protocol.InvalidParameter,
-			"group %s has deliver.to=all and no member that reads topic %s, and a new member starts at the newest "+
-				"message: start the members, and then reset the offsets", group, topic)
+			"group %s has deliver.to=all and no member that reads topic %s: "+
+				"start the members, and then reset the offsets", group, topic)
 	}
 	for _, name := range members {
 		for id, offset := range offsets {

@@ -38,6 +38,9 @@ type member struct {
 	presentUntil int64
 	connected    bool // the client was in group.Members when the broker last looked
 
+	readsUntil    map[string]int64 // is like presentUntil, for each topic that the client has asked for
+	readsAllUntil int64            // until when a new master assumes that the client reads all topics of the member
+
 	unsaved bool      // the table of subgroups may lack the member or its client
 	adopted bool      // the member has a new client, and has not been moved back to Since yet
 	gaveUp  []*member // the members that the client had before, which are removed once this one is saved
@@ -69,6 +72,22 @@ func (m *member) observe(connected bool, now int64) {
 	m.connected = connected
 }
 
+// ask records a request that waits for messages of a topic until a time.
+func (m *member) ask(topic string, now, until int64) {
+	end := max(now, until) + presentFor
+	m.askedAt = now
+	m.presentUntil = max(m.presentUntil, end)
+	if m.readsUntil == nil {
+		m.readsUntil = map[string]int64{}
+	}
+	m.readsUntil[topic] = max(m.readsUntil[topic], end)
+}
+
+// asksFor reports whether the client has recently asked for messages of a topic.
+func (m *member) asksFor(topic string, now int64) bool {
+	return now < max(m.readsUntil[topic], m.readsAllUntil)
+}
+
 func (m *member) present(now int64) bool { return m.connected || now < m.presentUntil }
 
 // roster holds the members of one group. It does no I/O.
@@ -77,8 +96,6 @@ type roster struct {
 	byClient map[string]*member
 	// leaving holds the members that have no client any more, and still have to be removed from the table.
 	leaving []*member
-	// switchedAt is when the group got deliver.to=all at this master, in Unix milliseconds, or 0.
-	switchedAt int64
 }
 
 // moment is a time in Unix milliseconds that is known only roughly, because it comes from another machine.

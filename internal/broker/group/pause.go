@@ -77,6 +77,28 @@ func (c *Consumers) OnConn(conn uint64) string {
 	return ""
 }
 
+// MayRead reports whether a client is a member of a group, and its heartbeats either subscribe to a topic or name no
+// topic at all.
+func (m *Members) MayRead(group, clientID, topic string) bool {
+	g := m.consumers.Get(group)
+	if g == nil {
+		return false
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	view := g.view.Load()
+	if view == nil {
+		return false
+	}
+	client, found := view.Find(clientID)
+	if !found {
+		return false
+	}
+	subs := g.members[client.Conn].subs
+	named := func(s *protocol.SubscriptionData) bool { return s.Topic == topic }
+	return len(subs) == 0 || slices.ContainsFunc(subs, named)
+}
+
 // Joined returns when a client has joined a group on its newest connection, and the message model of its heartbeats. ok
 // is false if the client is not a member.
 func (m *Members) Joined(group, clientID string) (at time.Time, model protocol.MessageModel, ok bool) {

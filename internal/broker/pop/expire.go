@@ -304,16 +304,21 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	own := len(m.Properties)
 	setDefault(message.PropFirstPopTime, strconv.FormatInt(x.popTime, 10))
 	setDefault(message.PropOriginGroup, group)
+	limit := b.PropertyLimit
 	if group != x.queue.group {
-		setDefault(message.PropOriginMember, s.d.Broadcast.Label(x.queue.group))
+		limit -= maxMemberProperty
 	}
-	if len(m.Properties) > b.PropertyLimit {
+	if len(m.Properties) > limit {
 		// With PropFirstPopTime and PropOriginGroup, which were just added, the properties exceed their size limit. So
 		// store the message without these two. Also remove PropRetryTopic, because a message that has only this one of
 		// the three properties looks like the retry of a pull consumer.
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
-	if x.last || (!x.uncounted && r.ReconsumeTimes >= s.retries(group)) {
+	last := x.last
+	if group != x.queue.group && !nameMember(&m, s.d.Broadcast.Label(x.queue.group), b.PropertyLimit) {
+		last = true // a retry that names no member would go to all members
+	}
+	if last || (!x.uncounted && r.ReconsumeTimes >= s.retries(group)) {
 		dead, err := s.d.Topics.EnsureDLQ(group)
 		if err != nil {
 			return m, err

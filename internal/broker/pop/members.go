@@ -10,7 +10,11 @@ package pop
 
 import (
 	"context"
+	"errors"
+	"slices"
+	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/redelivery"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -41,6 +45,17 @@ func (s *Service) isPaused(r *request) bool {
 	return g.Pauses(r.member.MemberID, addr)
 }
 
+const (
+	// maxStarting is the number of requests that may wait until a new member is on disk and at the replicas.
+	// Each of them occupies a worker of the pull lane, which all groups share. By default, it has at least 18 workers.
+	maxStarting = 8
+	// startPause is the time after which a request beyond maxStarting is answered without messages.
+	startPause = 100 * time.Millisecond
+)
+
+// errNotStarted means that the member of a request is not ready, and that a later request of its client starts it.
+var errNotStarted = errors.New("the member has not started yet")
+
 // admitMember finds out whether the sender of a request is paused. In a group with deliver.to=all, it gives the request
 // the name of its member. It may block.
 func (s *Service) admitMember(p *poll, c settings) error {
@@ -51,21 +66,40 @@ func (s *Service) admitMember(p *poll, c settings) error {
 	if err := s.admitPop(); err != nil {
 		return err
 	}
-	a, err := s.d.Broadcast.Admit(c.group, p.member, p.deadline)
+	a, err := s.d.Broadcast.Admit(c.group, p.topic, p.member, p.deadline)
 	if err != nil {
 		return err
 	}
 	p.group = a.Name
 	p.label = a.Label
-	if s.Pops(p.group, p.topic) || len(s.d.Offsets.Offsets(p.topic, p.group)) > 0 {
+	started := s.Pops(p.group, p.topic) || len(s.d.Offsets.Offsets(p.topic, p.group)) > 0
+	if started && !a.Unsaved {
 		return nil
 	}
-	return s.startMember(p.name, a.Since, a.Continues)
+	waiting := s.startingMembers.Add(1)
+	defer s.startingMembers.Add(-1)
+	if waiting > maxStarting {
+		return errNotStarted
+	}
+	if a.Unsaved {
+		if err := s.d.Broadcast.Save(c.group); err != nil {
+			return err
+		}
+	}
+	switch {
+	case !s.d.Broadcast.Serves(p.group, p.member.MemberID):
+		return errNotStarted
+	case started:
+		return nil
+	}
+	return s.startMember(p.name, a.Since)
 }
 
 // startMember gives a member its offsets in all queues of a topic and of its retry topics, at a time in Unix
-// milliseconds. With continues, the offsets of the group take precedence. It blocks until the start is committed.
-func (s *Service) startMember(n name, since int64, continues bool) error {
+// milliseconds. The first reader of a topic starts at the offsets that the group has from before deliver.to=all, where
+// there are any. startMember blocks until the start is committed.
+func (s *Service) startMember(n name, since int64) error {
+	continues := !s.d.Broadcast.HasReader(n.base(), n.topic)
 	starts := map[key]int64{}
 	for _, stored := range n.storedTopics() {
 		t := s.d.Topics.Get(stored)
@@ -103,7 +137,11 @@ func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader
 	if err != nil {
 		return err
 	}
-	return s.admitMember(p, c)
+	err = s.admitMember(p, c)
+	if errors.Is(err, errNotStarted) { // the first pop starts the member, at the same time in the topic
+		return nil
+	}
+	return err
 }
 
 // outdated reports whether a waiting request has to be answered without messages, so that its client asks again. That
@@ -137,6 +175,22 @@ func groupOfHandle(group string, reviveQueue int32) (string, error) {
 		return protocol.MemberGroup(group, member), nil
 	}
 	return group, nil
+}
+
+// maxMemberProperty is an upper bound for the bytes of the property ORIGIN_MEMBER, with its name and separators.
+const maxMemberProperty = 100
+
+// nameMember adds the property ORIGIN_MEMBER to a copy of a message, if necessary in place of expendable properties. If
+// the properties would still exceed limit bytes, it returns false and leaves the copy unchanged.
+func nameMember(m *store.Message, label string, limit int) bool {
+	named := store.Message{
+		Properties: message.AppendProperty(slices.Clone(m.Properties), message.PropOriginMember, label),
+	}
+	if redelivery.Fit(&named, limit) != nil {
+		return false
+	}
+	m.Properties = named.Properties
+	return true
 }
 
 // memberFilter selects the retries of one member. Retries that name no member, such as resent dead letters, are for all

@@ -5,6 +5,7 @@ package pop
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/group"
@@ -215,6 +216,10 @@ func (s *Service) serve(p *poll, kind, expression string) {
 	}
 	if err == nil {
 		err = s.admitMember(p, c)
+	}
+	if errors.Is(err, errNotStarted) {
+		time.AfterFunc(startPause, func() { p.end(nil) })
+		return
 	}
 	if err != nil {
 		p.end(err)

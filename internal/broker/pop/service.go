@@ -108,6 +108,8 @@ func (p localPeer) Gone() bool {
 // Service serves POP consumers. All methods may be called concurrently. Errors that are meant for clients have the
 // type *protocol.Error.
 type Service struct {
+	startingMembers atomic.Int32 // requests that wait for the start of a member, see maxStarting
+
 	d         Deps
 	polls     polls
 	available atomic.Pointer[func(group, topic string)]

@@ -129,6 +129,7 @@ func (f *forwarder) ask(x *remoting.Exchange, by router.ServedBy, handle router.
 		f.gate.Caller(x).CarryIn(req)
 	}
 	vouched := f.d.Config().Controller && f.d.Key != nil && x.User != ""
+	f.nameMember(x, req, vouched)
 	var pull *forwardedPull
 	if isPull(req.Code) {
 		if x.Conn.Backlogged() {
@@ -181,6 +182,19 @@ func (f *forwarder) ask(x *remoting.Exchange, by router.ServedBy, handle router.
 			return resp
 		case <-time.After(f.mode.forwardRetry()):
 		}
+	}
+}
+
+// nameMember adds the client id of a classic consumer to req, which is the copy of x for the master, if x is a pop or a
+// notification. Brokers know such a consumer by its connection, and the master does not see that connection.
+func (f *forwarder) nameMember(x *remoting.Exchange, req *remoting.Command, vouched bool) {
+	const field = "memberId" // see protocol.MemberFields
+	pops := req.Code == protocol.PopMessage || req.Code == protocol.Notification
+	if !pops || req.Fields.Text(field) != "" || !mayChangeFields(x, vouched) {
+		return
+	}
+	if id := f.d.MemberID(x.Conn.ID(), req.Fields.Text("consumerGroup")); id != "" {
+		setField(req, field, id)
 	}
 }
 

@@ -82,6 +82,8 @@ type Deps struct {
 	// Subscription returns a client's subscription to a topic. The argument conn identifies the client's connection.
 	// The result is nil if the broker knows no such subscription, or if the consumer group must not read the topic.
 	Subscription func(conn uint64, group, topic string) *protocol.SubscriptionData
+	// MemberID returns the client id of the member of a consumer group that has sent heartbeats on a connection, or "".
+	MemberID func(conn uint64, group string) string
 	// Reopened says why the broker was closed and is now being opened again. It is the error that the previous Role.Run
 	// returned. It is nil when the process opens the broker for the first time.
 	Reopened *ReopenError

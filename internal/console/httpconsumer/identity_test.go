@@ -4,10 +4,14 @@
 package httpconsumer
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/budget/metered"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -62,5 +66,62 @@ func TestPausedProgramGetsNothing(t *testing.T) {
 		r.programGets(r.a, Program{Addr: "10.0.0.3:1"}, "first#1")
 		r.ask(request(protocol.PauseMember, &protocol.PauseMemberHeader{Group: "G", Member: "worker-1", Resume: true}))
 		r.programGets(r.a, Program{Name: "worker-1", Addr: "10.0.0.1:1"}, "second#1")
+	})
+}
+
+func TestNamedProgramsNeedTheSameSubscription(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t, false)
+		r.programGets(r.a, Program{Name: "worker-1"}, "")
+		for _, other := range []Program{{Name: "worker-2"}, {}} {
+			memory := metered.FromContext(r.Context()).Reservation()
+			_, err := r.a.Receive(r.Context(), Subscription{Group: "G", Topic: "T", Tag: "x"}, other, 1, 0, &memory)
+			if _, conflict := errors.AsType[*ConflictError](err); !conflict {
+				t.Errorf("%+v receives with another tag: %v", other, err)
+			}
+			r.programGets(r.a, other, "")
+		}
+	})
+}
+
+func TestUnnamedProgramKeepsTheBacklogAtTheSwitch(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t, false)
+		unnamed := Program{Addr: "10.0.0.2:1"}
+		r.send(0, "done backlog")
+		r.answer(r.a, r.programGets(r.a, unnamed, "done#1"), nil, 0)
+		r.ask(&remoting.Command{
+			Code: protocol.UpdateAndCreateSubscriptionGroup,
+			Body: []byte(`{"groupName":"G","attributes":{"+deliver.to":"all"}}`),
+		})
+		time.Sleep(time.Second)
+		r.programGets(r.a, unnamed, "backlog#1")
+	})
+}
+
+func TestPausedProgramInAGroupThatPulls(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t, false)
+		worker := Program{Name: "worker-1", Addr: "10.0.0.1:1"}
+		r.send(0, "forgotten")
+		r.programGets(r.a, worker, "forgotten#1")
+		time.Sleep(ackTime + time.Second) // now it is in the retry topic of POP
+		r.pull(func(string) error { return nil })
+		r.programGets(r.a, worker, "forgotten#2")
+		r.programGets(r.a, worker, "")
+
+		byName, err := groupadmin.PauseMember(r.Context(), r.a.admin, admin.Target{}, "G", worker.Name)
+		r.must(err)
+		if len(byName.Clients) != 1 || !strings.Contains(byName.Clients[0], pullerInstance) {
+			t.Fatalf("the name matches the members %q", byName.Clients)
+		}
+		listed := byName.Clients[0]
+		r.ask(request(protocol.PauseMember, &protocol.PauseMemberHeader{Group: "G", Member: listed}))
+		r.ask(request(protocol.PauseMember, &protocol.PauseMemberHeader{Group: "G", Member: worker.Name, Resume: true}))
+		time.Sleep(idleTime + ackTime) // the puller stops, and the retry is due again
+		r.programGets(r.a, worker, "")
+		r.programGets(r.b, worker, "")
+		r.ask(request(protocol.PauseMember, &protocol.PauseMemberHeader{Group: "G", Member: listed, Resume: true}))
+		r.programGets(r.a, worker, "forgotten#3")
 	})
 }

@@ -199,7 +199,7 @@ func (m *member) join(ctx context.Context, sources []source) (p *puller, pops bo
 	case time.Now().Before(m.pullUntil):
 		if p == nil {
 			m.withdrawLocked()
-			p, err = m.s.startPuller(m.Subscription, sources[0].ConsumeMode)
+			p, err = m.s.startPuller(m.Subscription, m.clientID(), sources[0].ConsumeMode)
 			m.puller.Store(p)
 		}
 		return p, false, err

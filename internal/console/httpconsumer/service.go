@@ -87,11 +87,15 @@ func (s *Service) use(sub Subscription, from Program) (*member, error) {
 	defer s.mu.Unlock()
 	key := memberKey(sub.Group, from.Name)
 	m := s.members[key]
+	peer := m
+	if peer == nil {
+		peer = s.anyMemberLocked(sub.Group)
+	}
 	switch {
 	case s.closed:
 		return nil, client.ErrClosed
-	case m != nil && m.Subscription != sub:
-		return nil, &ConflictError{m.Subscription}
+	case peer != nil && peer.Subscription != sub:
+		return nil, &ConflictError{peer.Subscription}
 	case m == nil && len(s.members) >= maxGroups:
 		return nil, LimitError(maxGroups)
 	case m == nil:
@@ -102,6 +106,16 @@ func (s *Service) use(sub Subscription, from Program) (*member, error) {
 	}
 	m.requests++
 	return m, nil
+}
+
+// anyMemberLocked returns a member of a group, or nil. All members of a group have the same subscription.
+func (s *Service) anyMemberLocked(group string) *member {
+	for _, m := range s.members {
+		if m.Group == group {
+			return m
+		}
+	}
+	return nil
 }
 
 func (s *Service) release(m *member) {
