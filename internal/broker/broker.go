@@ -501,17 +501,18 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 		return fmt.Errorf("register metrics: %w", err)
 	}
 	b.settings = &settingsHandler{
-		inventory:  b.inventory,
-		sharing:    b.sharing,
-		inherited:  b.inherited,
-		cfg:        b.cfg,
-		gate:       b.Gate(),
-		log:        b.log,
-		apply:      b.applySettings,
-		registered: b.WaitRegistered,
-		applyRole:  b.role.ApplyIdentity,
-		clock:      d.Clock,
-		version:    protocol.NewDataVersion(d.Clock.Now()),
+		inventory:    b.inventory,
+		sharing:      b.sharing,
+		inherited:    b.inherited,
+		cfg:          b.cfg,
+		gate:         b.Gate(),
+		log:          b.log,
+		apply:        b.applySettings,
+		registered:   b.WaitRegistered,
+		applyRole:    b.role.ApplyIdentity,
+		checkUpgrade: b.checkUpgradeFor,
+		clock:        d.Clock,
+		version:      protocol.NewDataVersion(d.Clock.Now()),
 	}
 	main, fast := b.routes(d)
 	main, fast = b.cutover.AddTo(main, b.lanes.admin), b.cutover.AddTo(fast, b.lanes.admin)

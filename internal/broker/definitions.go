@@ -159,7 +159,7 @@ func (h *definitionHandler) check(x *remoting.Exchange, d *protocol.Definitions,
 	}
 	invalid := h.settings.try(values)
 	for _, kv := range values {
-		err := h.settings.check(x, kv.Key)
+		err := h.settings.check(x, kv)
 		if err == nil && !converge.Shareable(kv.Key) {
 			err = errors.New("each broker has its own value, or it is a secret: set it in the configuration of the server")
 		}

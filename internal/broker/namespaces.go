@@ -12,6 +12,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/registration"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -31,6 +33,36 @@ func (c *Config) registered() registration.Broker {
 	broker := c.Identity.registered()
 	broker.Namespaces = c.Topics.Namespaces
 	return broker
+}
+
+// checkUpgradeFor returns an error if a setting would turn namespaces on while a server of version 1.0 can still become
+// the master, which would mix them. A master also raises the data format, so that no such server can join afterwards.
+// checkUpgradeFor may block.
+func (b *Broker) checkUpgradeFor(setting config.KV) error {
+	if setting.Key != namespace.Setting {
+		return nil
+	}
+	next := *b.cfg.Load()
+	wasEnabled := next.Topics.Namespaces
+	_, _ = config.Set(&next, setting.Key, setting.Value) // the caller reports an invalid value
+	if wasEnabled || !next.Topics.Namespaces {
+		return nil
+	}
+	if b.format.Finished() < dataformat.V6 {
+		b.upgrade.Status(b.background.Context()) // learns whether the controllers have just finished the upgrade
+	}
+	var err error
+	switch {
+	case b.format.Finished() < dataformat.V6:
+		err = dataformat.ErrNotFinished
+	case b.refusal() == nil && !b.mirrors():
+		err = b.format.Require(dataformat.V6)
+	}
+	if err != nil {
+		return protocol.Errorf(protocol.IllegalOperation,
+			"cannot set %s=true, because version 1.0 would mix the namespaces: %v", namespace.Setting, err)
+	}
+	return nil
 }
 
 // withinNamespace returns a handler that calls handle, unless the request names a namespace and refers to a stored

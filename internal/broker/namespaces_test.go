@@ -5,11 +5,15 @@ package broker
 
 import (
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -173,4 +177,52 @@ func TestForwardedRequestKeepsItsNamespace(t *testing.T) {
 	if !slices.Equal(locked.LockOKMQSet, lock.MQSet) || master.lockQueue("test%workers", "other", "test%orders", 0) {
 		t.Errorf("locked %v, and not the queue of the namespace at the master", locked.LockOKMQSet)
 	}
+}
+
+func (r *running) setNamespaces(value string) answer {
+	r.Helper()
+	return r.call(protocol.UpdateBrokerConfig, nil, []byte(namespace.Setting+"="+value)...)
+}
+
+func (r *running) refusesNamespaces(remedy string) {
+	r.Helper()
+	a := r.setNamespaces("true")
+	if a.Code != protocol.IllegalOperation || !strings.Contains(a.Remark, remedy) || r.Config().Topics.Namespaces {
+		r.Errorf("got %s %q, want a refusal with %q", protocol.ResponseName(a.Code), a.Remark, remedy)
+	}
+}
+
+func TestNamespacesWaitForTheFinishedUpgrade(t *testing.T) {
+	t.Parallel()
+	r := start(t)
+	r.send(r.topic(), "a", nil)
+	r.stop()
+	root := r.cfg.Store.Root
+	r.noError(os.WriteFile(filepath.Join(root, "config", "upgrade.json"), []byte(`{"finishedFormat":5}`), 0o600))
+	r.noError(os.Remove(filepath.Join(root, "inventory")))
+	r = startWith(t, r.cfg)
+	r.refusesNamespaces("goddard cluster upgrade finish")
+	r.setNamespaces("false").is(protocol.Success, "")
+	r.noError(r.upgrade.Finish(t.Context()))
+	r.setNamespaces("true").is(protocol.Success, "")
+}
+
+func TestNamespacesWaitForAnOlderReplica(t *testing.T) {
+	t.Parallel()
+	master := startMaster(t)
+	master.connectAsOlder(master.slaves.Addr().String(), make([]byte, 8))
+	master.until("the older slave is connected", func() bool {
+		return strings.Contains(master.log.String(), "slave connected")
+	})
+	master.refusesNamespaces("upgrade the broker on 127.0.0.1")
+}
+
+func TestNewGroupCanTurnNamespacesOn(t *testing.T) {
+	t.Parallel()
+	master := startMaster(t)
+	slave := startSlave(t, master)
+	slave.copied(master)
+	slave.setNamespaces("true").is(protocol.Success, "")
+	master.setNamespaces("true").is(protocol.Success, "")
+	master.hasFormat(dataformat.V6)
 }

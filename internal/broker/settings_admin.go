@@ -40,6 +40,8 @@ type settingsHandler struct {
 	log       *slog.Logger
 	// apply passes changed settings to components that do not read them at each use.
 	apply func(keys []string) error
+	// checkUpgrade returns an error if a value must wait until the upgrade is finished.
+	checkUpgrade func(config.KV) error
 	// applyRole opens the broker again if its role was changed, and reports whether it does so.
 	applyRole func() bool
 	// registered blocks until the name servers have all changes, or until ctx ends.
@@ -104,10 +106,11 @@ func (h *settingsHandler) update(x *remoting.Exchange) (*remoting.Command, error
 	for i := range properties {
 		p := h.cfg.Load().Identity.asMapped(properties[i])
 		properties[i] = p
-		if err := h.check(x, p.Key); err != nil {
+		setting := config.KV{Key: p.Key, Value: strings.TrimSpace(p.Value)}
+		if err := h.check(x, setting); err != nil {
 			return nil, err
 		}
-		values = append(slices.DeleteFunc(values, func(kv config.KV) bool { return kv.Key == p.Key }), config.KV{Key: p.Key, Value: strings.TrimSpace(p.Value)})
+		values = append(slices.DeleteFunc(values, func(kv config.KV) bool { return kv.Key == p.Key }), setting)
 	}
 	return h.sharing.serve(x, scoped{
 		decide: func(ctx context.Context, groups []string, all bool) (converge.Decision, error) {
@@ -133,8 +136,12 @@ func checkSetting(cfg *config.Live[Config], key string) error {
 }
 
 // check returns an error if a request may not change a setting.
-func (h *settingsHandler) check(x *remoting.Exchange, key string) error {
-	if err := checkSetting(h.cfg, key); err != nil || !slices.Contains(clusterSettings, key) {
+func (h *settingsHandler) check(x *remoting.Exchange, setting config.KV) error {
+	key := setting.Key
+	if err := checkSetting(h.cfg, key); err != nil {
+		return err
+	}
+	if err := h.checkUpgrade(setting); err != nil || !slices.Contains(clusterSettings, key) {
 		return err
 	}
 	return h.gate.Check(h.gate.Caller(x), router.Internal.On(router.Cluster), "changing "+key)

@@ -141,7 +141,9 @@ func keysWithin[V any](name string, table map[string]V) map[string]V {
 func (s *snapshot) namespaces(selected string) []string {
 	found := map[string]bool{selected: true}
 	for _, topic := range s.Topics {
-		found[namespace.OfName(topic)] = true
+		if !protocol.IsRetryTopic(topic) { // such a name can be ambiguous, see namespace.OfName
+			found[namespace.OfName(topic)] = true
+		}
 	}
 	maps.DeleteFunc(found, func(name string, _ bool) bool { return namespace.Check(name) != nil })
 	return slices.Sorted(maps.Keys(found))

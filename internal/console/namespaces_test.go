@@ -127,3 +127,23 @@ func TestChoosingANamespace(t *testing.T) {
 		t.Errorf("a link to a topic outside of the namespace: %s", page)
 	}
 }
+
+func TestRightToTheTraceTopicOfANamespace(t *testing.T) {
+	t.Parallel()
+	g := auth.NewGuard(auth.Config{})
+	prefix := auth.Resource{Kind: auth.Topic, Name: "test%", Prefix: true}
+	g.SetUsers([]auth.User{{Name: "app", Entries: []auth.Entry{{Resource: prefix, Actions: auth.Sub}}}})
+	tail := &operation{method: "GET", path: "/topics/{topic}/tail"}
+	for n, want := range map[names]bool{
+		{Topic: "test%RMQ_SYS_TRACE_TOPIC"}:                                          true,
+		{Topic: "RMQ_SYS_TRACE_TOPIC"}:                                               false,
+		{Topic: "test%RMQ_SYS_TRACE_TOPIC", confinedTo: "test", everyTopic: "test%"}: true,
+		{Topic: "test%RMQ_SYS_TRACE_TOPIC", confinedTo: "test"}:                      false, // denied a topic
+	} {
+		k := g.Begin(auth.Caller{User: "app"}, "")
+		tail.require(k, n)
+		if got := k.Passes(); got != want {
+			t.Errorf("%+v: allowed is %v, want %v", n, got, want)
+		}
+	}
+}

@@ -36,6 +36,7 @@ type names struct {
 	ToTopic bool `json:"toTopic"`
 
 	everyTopic string // see call.everyTopic
+	confinedTo string // the namespace to which the user is confined, or ""
 }
 
 // require adds the ACL rights that the operation needs to the access check k. The argument n names the operation's
@@ -45,7 +46,8 @@ type names struct {
 // for all topics.
 func (o *operation) require(k *auth.Check, n names) {
 	topic := func(actions auth.Actions, name string) {
-		if namespace.Short(namespace.OfName(name), name) == protocol.TopicTrace && actions == auth.Sub {
+		isTrace := name == protocol.TopicTrace || name == namespace.Full(n.confinedTo, protocol.TopicTrace)
+		if isTrace && actions == auth.Sub {
 			// Trace messages reveal the message keys and tags of all topics. So require the right to read all topics,
 			// which the empty name stands for.
 			name = ""
@@ -148,6 +150,7 @@ func (c *call) checkRights(o *operation, in any) error {
 	}
 	k := guard.Begin(caller, o.method+" "+o.path)
 	n.everyTopic = c.everyTopic(o, n)
+	n.confinedTo = c.user.namespace
 	o.require(k, n)
 	holdsCopies := protocol.IsRetryTopic(n.Topic) || protocol.IsDeadLetterTopic(n.Topic)
 	if c.user.byKey && strings.HasSuffix(o.path, "/messages") && holdsCopies {

@@ -9,8 +9,10 @@ package nameserver
 
 import (
 	"log/slog"
+	"strconv"
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -26,6 +28,17 @@ func (t *routeTable) namespaceMode() namespace.Mode {
 		mode = namespace.Off
 	}
 	return mode
+}
+
+// namespaceSetting returns the response to a request with namespace.QueryField.
+func (t *routeTable) namespaceSetting() (*remoting.Command, error) {
+	mode := t.namespaceMode()
+	if mode == namespace.Unknown {
+		return nil, protocol.Errorf(protocol.SystemError, "no broker is registered")
+	}
+	resp := &remoting.Command{Code: protocol.Success}
+	resp.Fields.Add(namespace.QueryField, strconv.FormatBool(mode == namespace.On))
+	return resp, nil
 }
 
 // checkNamespaces returns an error if a broker of the topic does not keep namespaces apart.

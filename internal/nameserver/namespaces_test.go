@@ -40,6 +40,9 @@ func TestNamespacesFollowTheBrokers(t *testing.T) {
 		}
 	}
 	expect(namespace.Unknown)
+	if _, err := table.namespaceSetting(); err == nil {
+		t.Error("a name server without brokers reports their setting")
+	}
 	register("a", 0, "a:1", false)
 	expect(namespace.Off, "test%at-a", "test%everywhere")
 	register("b", 0, "b:1", true)

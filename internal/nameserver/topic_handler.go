@@ -45,6 +45,9 @@ func (h *topicHandler) route(x *remoting.Exchange) (*remoting.Command, error) {
 		h.metrics.routes.WithLabelValues("not_ready").Inc()
 		return nil, &protocol.Error{Code: protocol.SystemError, Remark: "name server not ready"}
 	}
+	if _, asks := x.Request.Fields.Get(namespace.QueryField); asks {
+		return h.table.namespaceSetting()
+	}
 	if namespace.Of(x) != "" {
 		if err := h.table.checkNamespaces(q.Topic); err != nil {
 			return nil, err

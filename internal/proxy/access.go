@@ -239,13 +239,18 @@ func (s *service) guardUnary(
 	if err == nil {
 		return handle(context.WithValue(ctx, userKey{}, user), req)
 	}
+	return refusedUnary(info.FullMethod, req, err), nil
+}
+
+// refusedUnary is refusedResponse for a call with the one request req.
+func refusedUnary(method string, req any, err error) proto.Message {
 	// A refusal of ChangeInvisibleDuration must repeat the receipt handle of the request. Clients always replace their
 	// handle with the one in the response, even after an error. With an empty handle, the client could no longer
 	// acknowledge the message.
 	if change, ok := req.(*pb.ChangeInvisibleDurationRequest); ok {
-		return &pb.ChangeInvisibleDurationResponse{Status: statusOf(err), ReceiptHandle: change.ReceiptHandle}, nil
+		return &pb.ChangeInvisibleDurationResponse{Status: statusOf(err), ReceiptHandle: change.ReceiptHandle}
 	}
-	return refusedResponse(info.FullMethod, err), nil
+	return refusedResponse(method, err)
 }
 
 // guardedStream is a gRPC stream that checks the caller's rights for each request. If the caller later loses one of the

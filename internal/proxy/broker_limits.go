@@ -30,6 +30,8 @@ type brokerProfile struct {
 	// checksLeases is set if the broker refuses to change a lease that has ended. A Java broker would deliver the message once more.
 	checksLeases bool
 	namespaces   bool // the setting enableNamespaces
+	// refused is set if the endpoint may not read the settings. The other fields then have their defaults.
+	refused bool
 }
 
 func (c *cluster) fetchProfile(ctx context.Context, addr string) (brokerProfile, error) {
@@ -37,7 +39,7 @@ func (c *cluster) fetchProfile(ctx context.Context, addr string) (brokerProfile,
 	if err != nil && protocol.CodeOf(err) != protocol.NoPermission || resp == nil {
 		return brokerProfile{}, err
 	}
-	profile := brokerProfile{limits: defaultLimits}
+	profile := brokerProfile{limits: defaultLimits, refused: err != nil}
 	settings, err := config.ParseProperties(resp.Body)
 	if err != nil {
 		return profile, fmt.Errorf("decode the settings of broker %s: %w", addr, err)

@@ -170,6 +170,9 @@ func (c *cluster) brokersOf(ctx context.Context, topic string) ([]*remote, error
 		if err != nil {
 			return nil, err
 		}
+		if resp.Code != protocol.Success {
+			return nil, protocol.Errorf(resp.Code, "list the brokers: %s", resp.Remark)
+		}
 		var info protocol.ClusterInfo
 		if err := javajson.Unmarshal(resp.Body, &info); err != nil {
 			return nil, fmt.Errorf("decode the list of brokers: %w", err)

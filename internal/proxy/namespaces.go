@@ -61,7 +61,7 @@ func (s *service) enterNamespace(ctx context.Context, req any) (toRemove string,
 	}
 	enabled, err := s.cluster.hasNamespaces(ctx)
 	switch {
-	case err != nil:
+	case err != nil: // clients repeat a call after this code, which they also get if a broker is unreachable
 		return "", refuse(pb.Code_INTERNAL_SERVER_ERROR, "ask a broker whether namespaces are enabled: %v", err)
 	case !enabled:
 		s.namespaces.WarnIgnored(name, connectionOf(ctx).remote.String())
@@ -156,16 +156,41 @@ func (c *cluster) hasNamespaces(ctx context.Context) (bool, error) {
 	return c.namespaces.get(ctx, struct{}{}, recent)
 }
 
-// fetchNamespaces returns the setting enableNamespaces of the first broker that answers.
+// fetchNamespaces returns the setting enableNamespaces of the first broker that answers. If the endpoint has no right
+// to find or to read that setting, fetchNamespaces asks a name server for it.
 func (c *cluster) fetchNamespaces(ctx context.Context, _ struct{}) (bool, error) {
 	brokers, err := c.brokersOf(ctx, "")
+	if protocol.CodeOf(err) == protocol.NoPermission {
+		return c.namespacesAtNameServer(ctx)
+	}
 	for _, b := range brokers {
 		var profile brokerProfile
-		if profile, err = c.profiles.get(ctx, b.addr, justNow); err == nil {
+		profile, err = c.profiles.get(ctx, b.addr, justNow)
+		switch {
+		case err != nil:
+		case profile.refused:
+			return c.namespacesAtNameServer(ctx)
+		default:
 			return profile.namespaces, nil
 		}
 	}
 	return false, cmp.Or(err, errors.New("no broker is registered"))
+}
+
+// namespacesAtNameServer returns the setting enableNamespaces that the brokers have reported to a name server. It needs
+// no right. A name server that does not know namespaces looks up the route instead, and the result is then false.
+func (c *cluster) namespacesAtNameServer(ctx context.Context) (bool, error) {
+	req := &remoting.Command{Code: protocol.GetRouteInfoByTopic}
+	req.Fields.Add("topic", protocol.TopicDefault)
+	req.Fields.Add(namespace.QueryField, "true")
+	resp, err := c.nameServers().Call(ctx, req)
+	if err != nil {
+		return false, err
+	}
+	if resp.Code != protocol.Success && resp.Code != protocol.TopicNotExist {
+		return false, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+	}
+	return resp.Fields.Text(namespace.QueryField) == "true", nil
 }
 
 // checkHandleNamespace returns an error if a delivery is of a topic in a namespace, and its receipt handle refers to a
@@ -179,10 +204,14 @@ func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d deliver
 		return err
 	}
 	record, err := viewRecord(ctx, b, d.PhysicalOffset, errHandleSyntax)
-	if err == nil && !namespace.Holds(name, record) {
+	if err != nil {
+		return err
+	}
+	// A message of the named topic itself is always valid. That matters for a retry topic with an ambiguous name.
+	if string(record.Topic) != d.StoredTopic(d.group, d.topic) && !namespace.Holds(name, record) {
 		return errHandleSyntax
 	}
-	return err
+	return nil
 }
 
 // viewRecord returns the stored message at an offset of the commit log, or the error "missing" if there is none.

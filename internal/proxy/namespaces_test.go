@@ -12,8 +12,10 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -125,4 +127,66 @@ func TestServerTracesGoToTheNamespace(t *testing.T) {
 	if resp.Code == protocol.Success {
 		t.Error("the shared trace topic was created")
 	}
+}
+
+// refusingBroker is a broker at which the endpoint has no right.
+type refusingBroker struct{}
+
+func (refusingBroker) ServeCommand(x *remoting.Exchange) {
+	x.ReplyTo().Send(&remoting.Command{Code: protocol.NoPermission, Remark: "no right"})
+}
+
+// addRefusingBroker registers a refusingBroker without topics. The endpoint asks it first, because of its name.
+func (r *rig) addRefusingBroker() {
+	listener := testport.Listen(r.t)
+	server := remoting.NewServer(refusingBroker{}, remoting.DefaultConfig())
+	go func() { _ = server.Serve(listener) }()
+	r.t.Cleanup(func() { _ = server.Close() })
+	topics := protocol.TopicConfigWrapper{TopicConfigTable: map[string]*protocol.TopicConfig{}}
+	body := javajson.Marshal(&protocol.RegisterBrokerBody{Topics: topics}, javajson.Bare)
+	fields := &protocol.RegisterBrokerRequest{BrokerName: "a", BrokerAddr: listener.Addr().String(), ClusterName: "c"}
+	if resp := r.ask(r.cluster.NameServerText(), protocol.RegisterBroker, fields, body); resp.Code != protocol.Success {
+		r.t.Fatalf("register: %s", resp.Remark)
+	}
+}
+
+func TestEndpointThatMayNotReadTheSetting(t *testing.T) {
+	t.Parallel()
+	for enabled, queues := range map[bool]int{false: 1, true: 2} {
+		r := start(t, options{brokers: 1, broker: func(c *broker.Config) { c.Topics.Namespaces = enabled }})
+		r.topic("T", 1, "")
+		r.topic("test%T", 2, "")
+		r.addRefusingBroker()
+		if route := r.connectIn("test").route("T"); len(route.MessageQueues) != queues {
+			t.Errorf("enableNamespaces=%v: want %d queues in %v", enabled, queues, route)
+		}
+	}
+}
+
+// A client replaces its receipt handle with the one in the response, also after an error.
+func TestRefusedNamespaceKeepsTheReceiptHandle(t *testing.T) {
+	t.Parallel()
+	c := start(t, options{broker: withNamespaces}).connectIn("a%b")
+	change := &pb.ChangeInvisibleDurationRequest{Topic: named("T"), Group: named("G"), ReceiptHandle: "handle"}
+	resp, err := c.ChangeInvisibleDuration(c.ctx, change)
+	must(t, err)
+	expect(t, pb.Code_BAD_REQUEST, resp)
+	if resp.ReceiptHandle != change.ReceiptHandle {
+		t.Errorf("receipt handle %q", resp.ReceiptHandle)
+	}
+}
+
+// The group G has no namespace, and its retry topic %RETRY%G_test%T looks like one of the namespace G_test.
+func TestDeadLetterOfARetryWithFullNames(t *testing.T) {
+	t.Parallel()
+	r := start(t, options{broker: withNamespaces})
+	r.topic("test%T", 1, "")
+	c := r.connect()
+	c.begin("test%T")
+	c.send(newMessage("test%T", "m"))
+	c.take(1, receiveOf("test%T", time.Millisecond))
+	retry := c.take(1, receiveOf("test%T", time.Hour))[0]
+	forward := &pb.ForwardMessageToDeadLetterQueueRequest{Topic: named("test%T"), Group: named("G")}
+	forward.ReceiptHandle = handleOf(retry)
+	expect(t, pb.Code_OK, answered(c.ForwardMessageToDeadLetterQueue(c.ctx, forward)))
 }

@@ -100,7 +100,9 @@ func (s *service) serveUnary(ctx context.Context, method string, handle grpc.Met
 		checkRights = s.guardUnary
 	}
 	var toRemove string // the namespace to remove from the response
+	var request any
 	resp, err := handle(s, context.WithValue(ctx, readerKey{}, reader), func(req any) error {
+		request = req
 		// Normally, authenticate the caller first, so that no memory is spent on decoding the request of an unknown
 		// caller.
 		//
@@ -120,7 +122,7 @@ func (s *service) serveUnary(ctx context.Context, method string, handle grpc.Met
 	}, checkRights)
 	if _, refused := errors.AsType[*refusal](err); refused {
 		reader.Discard()
-		return refusedResponse(method, err), nil
+		return refusedUnary(method, request, err), nil
 	}
 	if err != nil {
 		return nil, err

@@ -223,7 +223,11 @@ func (k *Check) Need(actions Actions, kind Kind, name []byte) {
 		k.scratch = append(append(k.scratch, k.member...), name...)
 	}
 	if !k.free && !k.guard.cfg.NoAuthorization {
-		if r, about := k.guard.decide(k.account, need{kind: kind, name: name}, k.member, actions, k.login.source()); !r.allows() {
+		r, about := k.guard.decide(k.account, need{kind: kind, name: name}, k.member, actions, k.login.source())
+		if r.allows() && k.escapes(kind, about) {
+			r = nil
+		}
+		if !r.allows() {
 			k.deny(about.resource(), actions, r)
 			return
 		}

@@ -38,7 +38,7 @@ func ConfinedEntries(name string, role Role) []Entry {
 		entries = append(entries, Entry{Resource: Resource{Kind: Topic, Name: marker + prefix, Prefix: true}, Actions: topics})
 	}
 	// Tools read without a group of their own as TOOLS_CONSUMER. All namespaces share that group, so its retries and
-	// dead letters must stay out of reach.
+	// dead letters must stay out of reach. Check.escapes limits the right to the group further.
 	return append(entries,
 		Entry{Resource: toolsGroup, Actions: Sub},
 		Entry{Resource: Resource{Kind: Topic, Name: protocol.RetryTopic(protocol.GroupTools)}, Actions: All, Deny: true},
@@ -47,6 +47,26 @@ func ConfinedEntries(name string, role Role) []Entry {
 }
 
 var toolsGroup = Resource{Kind: Group, Name: protocol.GroupTools}
+
+// toolRequests are the names of the requests with which a tool reads as TOOLS_CONSUMER. Each of them concerns one
+// topic, and needs the right to it. The empty name is that of a check that only reviews the right of such a request.
+var toolRequests = []string{
+	"",
+	protocol.CodeName(protocol.PullMessage),
+	protocol.CodeName(protocol.LitePullMessage),
+	protocol.CodeName(protocol.QueryConsumerOffset),
+	protocol.CodeName(protocol.UpdateConsumerOffset),
+}
+
+// escapes reports whether a confined caller uses its right to TOOLS_CONSUMER for more than reading one of its topics.
+// The offsets, members and retries of that group are those of all namespaces. kind is what the request needs a right
+// to, and granted is the resource whose rule has given that right.
+func (k *Check) escapes(kind Kind, granted need) bool {
+	if k.account.namespace == "" || granted.kind != Group || string(granted.name) != protocol.GroupTools {
+		return false
+	}
+	return kind != Group || !slices.Contains(toolRequests, k.request)
+}
 
 // Confinement returns the namespace to which the user is confined, and its role there. The namespace is "" if the user
 // is not confined, for example because it has since been given a role, or a right outside of the namespace.

@@ -39,6 +39,7 @@ func TestConfinedUser(t *testing.T) {
 		{NoRole, Sub, Topic, "%LMQ%prod%inbox"},
 		{NoRole, Sub, Topic, "%LMQ%$prod%chats$test%a"},
 		{NoRole, Pub | Sub, Topic, "%RETRY%TOOLS_CONSUMER"},
+		{NoRole, Get | Sub, Topic, "%RETRY%TOOLS_CONSUMER+prod%orders"},
 		{NoRole, Pub | Sub, Topic, "%DLQ%TOOLS_CONSUMER"},
 		{NoRole, Pub | Sub, Topic, "RMQ_SYS_TRACE_TOPIC"},
 		{NoRole, Sub, Topic, "rmq_sys_wheel_timer"},
@@ -80,5 +81,31 @@ func TestRightsOutsideEndConfinement(t *testing.T) {
 	u := User{Role: Viewer, Entries: ConfinedEntries("test", Viewer)}
 	if name, _ := u.Confinement(); name != "" {
 		t.Error("a user with a role is confined")
+	}
+}
+
+func TestConfinedUserOnlyReadsAsTheToolsGroup(t *testing.T) {
+	t.Parallel()
+	g := NewGuard(Config{})
+	g.SetUsers([]User{{Name: "confined", Entries: ConfinedEntries("test", Admin)}, {Name: "viewer", Role: Viewer}})
+	for request, allowed := range map[string]bool{
+		"PULL_MESSAGE":                 true,
+		"QUERY_CONSUMER_OFFSET":        true,
+		"UPDATE_CONSUMER_OFFSET":       true,
+		"GET_CONSUME_STATS":            false,
+		"GET_CONSUMER_CONNECTION_LIST": false,
+		"GET_CONSUMER_LIST_BY_GROUP":   false,
+		"CONSUMER_SEND_MSG_BACK":       false,
+		"HEART_BEAT":                   false,
+		"POP_MESSAGE":                  false,
+		"ReceiveMessage":               false,
+	} {
+		for user, want := range map[string]bool{"confined": allowed, "viewer": true} {
+			k := g.Begin(Caller{User: user}, request)
+			k.Need(Sub|Get, Group, []byte("TOOLS_CONSUMER"))
+			if got := k.Passes(); got != want {
+				t.Errorf("%s may send %s: %v, want %v", user, request, got, want)
+			}
+		}
 	}
 }

@@ -14,6 +14,10 @@ import (
 // Field is the header field in which a client names its namespace.
 const Field = "ns"
 
+// QueryField is a header field of GET_ROUTEINFO_BY_TOPIC, which needs no right. A name server answers a request that
+// has this field with no route, but with the same field, whose value is the brokers' setting enableNamespaces.
+const QueryField = "goddardNamespaces"
+
 // Mode says whether a server translates names.
 type Mode uint8
 

@@ -54,6 +54,9 @@ func split(name string) (before, rest string) {
 }
 
 // OfName returns the namespace of a full name, or "" if the name has none.
+//
+// One kind of name is ambiguous. %RETRY%a_b%c is the retry topic of the group c in the namespace a_b, which OfName
+// assumes. It is also that of a POP group a, which has no namespace and reads the topic b%c. For a message, use Holds.
 func OfName(name string) string {
 	_, rest := split(name)
 	namespace, _, found := strings.Cut(rest, separator)
@@ -66,14 +69,18 @@ func OfName(name string) string {
 // Contains reports whether a topic or group belongs to a namespace. The empty namespace contains all names.
 func Contains(namespace, name string) bool { return namespace == "" || OfName(name) == namespace }
 
-// Holds reports whether a stored message belongs to a namespace. A message that waits in a system topic belongs to
-// the namespace of the topic to which it was sent.
+// Holds reports whether a stored message belongs to a namespace. A message that waits in a system topic, and a
+// retry of a POP consumer, belong to the namespace of the topic to which they were sent.
 func Holds(namespace string, r *message.Record) bool {
 	topic := r.Topic
 	if protocol.IsSystemTopic(string(topic)) {
 		topic, _ = message.FindProperty(r.Properties, message.PropRealTopic)
 	}
-	return Contains(namespace, string(topic))
+	name := string(topic)
+	if group, _ := message.FindProperty(r.Properties, message.PropOriginGroup); len(group) > 0 {
+		name, _ = protocol.SplitPopRetryTopic(string(group), name)
+	}
+	return Contains(namespace, name)
 }
 
 // Full returns the full name of a topic or group. It returns an empty name, and one that the namespace contains
@@ -100,20 +107,22 @@ func fullTopicOfGroup(namespace, group, name string) string {
 }
 
 // Short returns the short name of a topic or group. It returns a name of another namespace unchanged.
+//
+// Clients use the result in later requests, so Full always turns it into the given name again. For that reason,
+// %RETRY%test%billing_test%orders keeps its second prefix: without the group, Full cannot find the topic in the name.
 func Short(namespace, name string) string {
 	if namespace == "" || !Contains(namespace, name) {
 		return name
 	}
 	before, rest := split(name)
 	rest = rest[len(namespace)+len(separator):]
-	if before == protocol.RetryPrefix { // the retry topic of a POP consumer has the namespace twice
-		for _, joint := range [...]string{"+", "_"} {
-			if group, topic, found := strings.Cut(rest, joint+Prefix(namespace)); found {
-				return before + group + joint + topic
-			}
-		}
+	if before == protocol.RetryPrefix {
+		rest = strings.Replace(rest, "+"+Prefix(namespace), "+", 1) // %RETRY%GROUP+TOPIC has the namespace twice
 	}
-	return before + rest
+	if short := before + rest; Full(namespace, short) == name {
+		return short
+	}
+	return name
 }
 
 // CheckTopicLength returns an error if the namespace has made the full name of a topic too long.

@@ -54,8 +54,44 @@ func TestRetryTopicOfPopConsumer(t *testing.T) {
 			t.Errorf("group %s names %s: got %q, want %q", group, name, got, full)
 		}
 	}
-	if got := Short("test", full); got != "%RETRY%a_b_c_d" {
-		t.Errorf("short name %q", got)
+	short := Short("test", full)
+	for _, group := range []string{"", "a_b", "other"} {
+		if got := fullTopicOfGroup("test", group, short); got != full {
+			t.Errorf("group %q names %s: got %q, want %q", group, short, got, full)
+		}
+	}
+}
+
+// A client can use each name from a list in its next request.
+func TestShortNamesTranslateBack(t *testing.T) {
+	t.Parallel()
+	for full, want := range map[string]string{
+		"%RETRY%test%billing_test%orders": "%RETRY%billing_test%orders",
+		"%RETRY%test%billing_orders":      "%RETRY%billing_orders",
+		"%RETRY%test%billing+orders":      "%RETRY%test%billing+orders",
+		"test%test%orders":                "test%test%orders",
+		"test%%DLQ%billing":               "test%%DLQ%billing",
+	} {
+		if short := Short("test", full); short != want || Full("test", short) != full {
+			t.Errorf("Short(%q) = %q, want %q; it means %q", full, short, want, Full("test", short))
+		}
+	}
+}
+
+func TestPopRetryBelongsToTheNamespaceOfItsTopic(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ topic, originGroup, own, other string }{
+		{"%RETRY%audit_test%orders", "audit", "test", "audit_test"},
+		{"%RETRY%audit+test%orders", "audit", "test", "audit"},
+		{"%RETRY%audit_test%orders", "", "audit_test", "test"}, // the retry of a pull consumer
+		{"%RETRY%test%billing_test%orders", "test%billing", "test", "billing_test"},
+		{"%DLQ%test%billing", "test%billing", "test", "prod"},
+	} {
+		properties := message.AppendProperty(nil, message.PropOriginGroup, c.originGroup)
+		r := &message.Record{Topic: []byte(c.topic), Properties: properties}
+		if !Holds(c.own, r) || Holds(c.other, r) {
+			t.Errorf("%+v: the message is in the wrong namespace", c)
+		}
 	}
 }
 
