@@ -10,7 +10,7 @@ import java.util.Arrays;
 
 /**
  * Main NAMESERVERS SCENARIO...: runs the scenarios and prints "@passed NAME" or "@failed NAME ERROR" for each.
- * Main NAMESERVERS member TOPIC GROUP, sender TOPIC, onePort PREFIX, admin: runs a command for each line of its input.
+ * Main NAMESERVERS member TOPIC GROUP, sender TOPIC, onePort PREFIX, canary TOPIC, admin: runs a command for each line of its input.
  * Main NAMESERVERS traced TOPIC GROUP: sends and consumes a message with message trace enabled.
  * Main NAMESERVERS worker|load|async|transactions|timed ARGUMENT...: consumes or sends messages until its input ends.
  */
@@ -44,6 +44,10 @@ public final class Main {
     }
     if (args[1].equals("onePort")) {
       new OnePort(args[0], args[2]).run(out);
+      Runtime.getRuntime().halt(0);
+    }
+    if (args[1].equals("canary")) {
+      Deployments.serve(out, new Canary(args[0], args[2]));
       Runtime.getRuntime().halt(0);
     }
     String[] words = Arrays.copyOfRange(args, 2, args.length);
