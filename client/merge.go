@@ -46,6 +46,10 @@ type outbox struct {
 	shares  queueShares
 }
 
+// maxOutboxes is the number of outboxes at which an idle merger drops all of them. Without this limit, a producer that
+// sends to ever new topics would keep an outbox for each.
+const maxOutboxes = 4096
+
 // noteOffer records the offer in the response to a single send to q, if there is one. conn may be nil.
 func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *remoting.Command) {
 	if _, offers := resp.Fields.Get(multisend.FieldOffer); !offers || conn == nil || !multisend.MergeableTopic(topic) {
@@ -59,6 +63,9 @@ func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *rem
 	}
 	box := m.outboxes[topic]
 	if box == nil {
+		if len(m.outboxes) >= maxOutboxes && !m.running {
+			clear(m.outboxes) // all are empty, and the topics in use get theirs again with the next offer
+		}
 		box = &outbox{offers: map[string]uint64{}}
 		m.outboxes[topic] = box
 	}
@@ -95,6 +102,13 @@ func (m *merger) add(a *asyncSend) bool {
 		go m.run()
 	}
 	return true
+}
+
+// busy reports whether some sends may not have been written to their connections yet.
+func (m *merger) busy() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.running
 }
 
 // run writes the sends of the ready outboxes until there are none. A write does not block, so a slow broker delays no
@@ -172,6 +186,15 @@ func mergeable(sends []*asyncSend) int {
 // mergeSendsFrom is the number of concurrent calls of Send from which their messages are merged. With fewer calls, the
 // handover to the merger's goroutine costs more than the merging saves.
 const mergeSendsFrom = 8
+
+// mergesSend reports whether a call of Send hands its message to the merger. concurrent is the number of calls that
+// are in progress. A single call does so while the merger is busy, so that it does not overtake an earlier SendAsync.
+func (p *Producer) mergesSend(concurrent int) bool {
+	if p.cfg.selectQueue != nil || !p.merger.offered.Load() {
+		return false
+	}
+	return concurrent >= mergeSendsFrom || p.merger.busy()
+}
 
 // sendMerged sends m like SendAsync, so that it can share a request with other messages, and waits for the result.
 func (p *Producer) sendMerged(ctx context.Context, m *Message) (SendResult, error) {

@@ -424,3 +424,38 @@ func TestConcurrentSendsAreMerged(t *testing.T) {
 		}
 	})
 }
+
+func TestSendDoesNotOvertakeWaitingMessages(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := newScripted(t, "a")
+		p := mergingProducer(t, s)
+		messages := numberedMessages(2)
+		sent := make(chan error, 1)
+		Burst(t, p, func() {
+			p.SendAsync(t.Context(), messages[0], nil)
+			go func() {
+				_, err := p.Send(t.Context(), messages[1])
+				sent <- err
+			}()
+			synctest.Wait()
+		})
+		if err := <-sent; err != nil {
+			t.Fatal(err)
+		}
+		if got := s.brokers["a"].sentBodies(); got != "[[0 1]]" {
+			t.Fatalf("requests: %s", got)
+		}
+	})
+}
+
+func TestOutboxesAreLimited(t *testing.T) {
+	var m merger
+	var offer remoting.Command
+	offer.Fields.Add(multisend.FieldOffer, "1")
+	for i := range maxOutboxes + 1 {
+		m.noteOffer(fmt.Sprint("topic", i), Queue{Broker: "a"}, new(remoting.Conn), &offer)
+	}
+	if len(m.outboxes) != 1 {
+		t.Fatalf("%d outboxes, want only that of the last topic", len(m.outboxes))
+	}
+}

@@ -219,7 +219,7 @@ func (p *Producer) sendAndWait(ctx context.Context, m *Message, q Queue) (SendRe
 	}
 	concurrent := p.blocked.Add(1)
 	defer p.blocked.Add(-1)
-	if concurrent >= mergeSendsFrom && q == (Queue{}) && p.cfg.selectQueue == nil && p.merger.offered.Load() {
+	if q == (Queue{}) && p.mergesSend(int(concurrent)) {
 		return p.sendMerged(ctx, m)
 	}
 	o, err := p.cfg.outgoing(m, time.Now())
