@@ -218,6 +218,9 @@ func changeLanes(w *world, rng *rand.Rand) {
 
 // defineLane creates a lane or changes its rule, and lets its member run.
 func (w *world) defineLane(f *laneFamily, key, value string) {
+	if f.ordered && !f.exists {
+		w.awaitBase(f)
+	}
 	w.do(fmt.Sprintf("give %s the rule %s=%s", f.lane, key, value), func() error {
 		masters, err := w.admin().Masters(w.ctx, everywhere)
 		if err != nil {
@@ -242,6 +245,26 @@ func (w *world) defineLane(f *laneFamily, key, value string) {
 	})
 	f.exists = true
 	f.wanted.Store(true)
+}
+
+// awaitBase waits until the base consumes at every broker, as the manual asks before an orderly lane is created.
+func (w *world) awaitBase(f *laneFamily) {
+	w.eventually(f.name+" has offsets at every broker", func() error {
+		masters, err := w.admin().Masters(w.ctx, everywhere)
+		if err != nil {
+			return err
+		}
+		for _, b := range masters {
+			stats, err := groupadmin.ProgressAt(w.ctx, w.admin(), b, f.name, "")
+			if err != nil {
+				return err
+			}
+			if _, found := stats.OffsetTable[protocol.MessageQueue{BrokerName: b.Name, Topic: f.topic.name}]; !found {
+				return fmt.Errorf("there is none at %s", b.Name)
+			}
+		}
+		return nil
+	})
 }
 
 func (w *world) stopLaneMember(f *laneFamily) {
