@@ -179,6 +179,9 @@ func (s *Server) Run(ctx context.Context) error {
 			return nil
 		}
 		s.reopen(b, again)
+		if s.ctx.Err() != nil {
+			return nil // s.broker may still be b, which must not run a second time
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
@@ -73,4 +74,27 @@ func TestStopInterruptsTheReopening(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The stop arrives while the server waits for the earliest time of the next reopening.
+func TestStopBeforeReopeningEndsRun(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s, err := Open(t.Context(), testConfig(t), Deps{FS: faultfs.NewDisk()})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.reopened = time.Now().Add(time.Hour)
+		ended := make(chan error)
+		go func() { ended <- s.Run(t.Context()) }()
+		time.Sleep(time.Second)
+		s.JoinGroup(nil, nil, "")
+		time.Sleep(time.Second)
+		s.stop()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+		if err := s.Shutdown(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
 }
