@@ -104,3 +104,29 @@ func TestMastersDivideTheRate(t *testing.T) {
 		}
 	})
 }
+
+func TestNewMastersKeepTheRate(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const rate, elections, term = 2, 20, 5 * time.Second
+		var delivered int64
+		for range elections {
+			ctx, replace := context.WithCancel(t.Context())
+			c := startCluster(ctx)
+			c.rate.Store(rate)
+			for i := range c.backlog {
+				c.backlog[i].Store(1e6)
+				time.Sleep(100 * time.Millisecond) // so the first master sees no demand at the others
+			}
+			time.Sleep(term - 300*time.Millisecond)
+			replace()
+			synctest.Wait()
+			for i := range c.delivered {
+				delivered += c.delivered[i].Load()
+			}
+		}
+		if most := int64(rate * elections * term.Seconds()); delivered > most || delivered < most/2 {
+			t.Errorf("%d messages were delivered, want up to %d", delivered, most)
+		}
+	})
+}

@@ -95,6 +95,14 @@ func (l *Limiter) divide(demands map[string]Demand, complete bool) {
 		for name, demand := range answered {
 			shares[name] = shareOf(demand)
 		}
-		u.share, u.shares = shareOf(float64(u.demand)), shares
+		u.share = shareOf(float64(u.demand))
+		if u.shares == nil && len(l.others) > 0 {
+			// This is the first round of the group here, for example after an election. The other masters may be new
+			// too, and then report no demand yet. So take at most an equal share, and pay for the first message, which
+			// Allow has granted without a share.
+			u.share = min(u.share, 1/float64(len(l.others)+1))
+			u.tokens--
+		}
+		u.shares = shares
 	}
 }
