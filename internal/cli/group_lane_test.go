@@ -60,3 +60,17 @@ func TestLaneNeedsTheRightToChangeItsBase(t *testing.T) {
 	g.do("acl grant dev --resource Group:billing --action Create")
 	g.expect(keys, "group update canary-1 --lane-percent 100", true, "takes 100%")
 }
+
+func TestOrderlyLaneNeedsTheOffsetsOfItsBase(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, testcluster.Config{})
+	must(t, c, "", "topic", "create", "orders", "-q", "1")
+	must(t, c, "", "group", "create", "billing", "--orderly")
+	must(t, c, "", "produce", "orders", "old")
+	create := []string{"group", "create", "canary", "--lane-of", "billing", "--lane-percent", "5"}
+	if got := run(t, c, "", create...); !strings.Contains(got.err, "a lane could overtake it") {
+		t.Errorf("without offsets of the base, the command prints %q and %q", got.out, got.err)
+	}
+	must(t, c, "", "offset", "reset", "billing", "orders", "--to", "beginning", "--yes")
+	must(t, c, "", create...)
+}

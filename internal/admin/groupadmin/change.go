@@ -31,6 +31,11 @@ func CreateGroup(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 	if err != nil {
 		return nil, err
 	}
+	if base := cfg.Attributes["+"+protocol.AttrLaneOf]; base != "" && cfg.ConsumeMessageOrderly && len(there) == 0 {
+		if err := checkOrderlyBase(ctx, a, t, base); err != nil {
+			return nil, err
+		}
+	}
 	return setGroupAtAll(ctx, a, missing, t.IsWhole() && len(there) == 0, cfg)
 }
 

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -85,6 +86,44 @@ func LanesIn(checks map[string]*protocol.GroupCheck) (lanes []LaneAtBroker) {
 		return cmp.Or(cmp.Compare(a.Lane, b.Lane), cmp.Compare(a.Broker, b.Broker))
 	})
 	return lanes
+}
+
+// checkOrderlyBase returns an error unless the base of a new orderly lane has offsets at each master of its topics. A
+// master without these offsets does not know the topics of the base, so its lane would not wait for earlier messages.
+func checkOrderlyBase(ctx context.Context, a *admin.Conn, t admin.Target, base string) error {
+	const refusal = "group %s is orderly, and has no offset %s, so a lane could overtake it: " +
+		"let the group consume first, or set its offsets with 'goddard offset reset'"
+	masters, err := a.Masters(ctx, t)
+	if err != nil {
+		return err
+	}
+	brokersByTopic := map[string][]string{}
+	for _, master := range masters {
+		progress, err := ProgressAt(ctx, a, master, base, "")
+		if err != nil {
+			return fmt.Errorf("read the offsets of group %s at %s: %w", base, master.Name, err)
+		}
+		for queue := range progress.OffsetTable {
+			if !strings.HasPrefix(queue.Topic, protocol.RetryPrefix) {
+				brokersByTopic[queue.Topic] = append(brokersByTopic[queue.Topic], master.Name)
+			}
+		}
+	}
+	if len(brokersByTopic) == 0 {
+		return admin.Invalid(refusal, base, "in any topic")
+	}
+	for _, topic := range admin.SortedKeys(brokersByTopic) {
+		holders, err := a.MastersOfTopic(ctx, t, topic)
+		if err != nil && !errors.Is(err, admin.ErrNoTopic) {
+			return err
+		}
+		for _, master := range holders {
+			if !slices.Contains(brokersByTopic[topic], master.Name) {
+				return admin.Invalid(refusal, base, "in topic "+topic+" at "+master.Name)
+			}
+		}
+	}
+	return nil
 }
 
 // checkLaneDeletion returns an error if some master would refuse to delete a lane. The master that has a deletion
