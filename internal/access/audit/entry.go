@@ -78,12 +78,16 @@ func (e *Entry) limit() (source, int) {
 // Field is a detail of an entry.
 type Field struct{ Name, Value string }
 
-// Fields returns the details, sorted by name.
+// Fields returns the details that are shown to people, sorted by name. It leaves out the header fields whose names
+// begin with "goddard", with which tools and servers coordinate a change.
 func (e Entry) Fields() []Field {
 	var values map[string]json.RawMessage
 	_ = json.Unmarshal(e.Details, &values)
 	var list []Field
 	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if strings.HasPrefix(name, "goddard") {
+			continue
+		}
 		text := string(values[name])
 		_ = json.Unmarshal(values[name], &text) // a string loses its quotes
 		list = append(list, Field{name, text})

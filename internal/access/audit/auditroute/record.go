@@ -57,11 +57,14 @@ func Record(log *audit.Log, gate router.Gate, r router.Route) router.Route {
 	return r
 }
 
-// actionOf returns the action of an entry. The same codes serve for requests that only check a change.
+// actionOf returns the action of an entry. Some codes also serve for requests that only check a change, or undo it.
 func actionOf(action string, req *remoting.Command) string {
 	var scope protocol.Scope
 	var placement protocol.ChangePlacementRequest
+	var pause protocol.PauseMemberHeader
 	switch {
+	case req.Code == protocol.PauseMember && header.Decode(req.Fields, &pause) == nil && pause.Resume:
+		return "resume member"
 	case req.Code == protocol.ApplyDefinitions && header.Decode(req.Fields, &scope) == nil && scope == protocol.Scope{}:
 		return "check definitions"
 	case req.Code == protocol.ControllerChangePlacement && header.Decode(req.Fields, &placement) == nil && placement.DryRun:
