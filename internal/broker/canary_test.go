@@ -330,7 +330,7 @@ func TestInvalidLanesAreRefused(t *testing.T) {
 	})
 }
 
-func TestLaneWaitsForTheFinishedUpgrade(t *testing.T) {
+func TestLanesBroadcastingAndPausingWaitForTheFinishedUpgrade(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		f := start(t).family(false)
 		f.sends("a")
@@ -342,6 +342,16 @@ func TestLaneWaitsForTheFinishedUpgrade(t *testing.T) {
 		f.refused(f.tryDefine(nil), "goddard cluster upgrade finish")
 		if _, err := os.Stat(filepath.Join(config, "subgroups.json")); err == nil || f.groups.Exists(f.lane.groupName) {
 			t.Error("the refused lane has left its group or a file")
+		}
+
+		toAll := protocol.NewSubscriptionGroupConfig(f.base.groupName)
+		deliverToAll(toAll)
+		body := javajson.Marshal(toAll, javajson.Bare)
+		f.refused(f.call(protocol.UpdateAndCreateSubscriptionGroup, nil, body...), "goddard cluster upgrade finish")
+		pause := ext{"group": f.base.groupName, "member": "laptop"}
+		f.refused(f.call(protocol.PauseMember, pause), "goddard cluster upgrade finish")
+		if base := f.groups.Get(f.base.groupName); base.DeliversToAll() || base.HasPausedMembers() {
+			t.Errorf("the refused changes have left the attributes %v", base.Attributes)
 		}
 	})
 }

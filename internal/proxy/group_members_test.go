@@ -59,6 +59,32 @@ func TestPausedLiteConsumerGetsNothing(t *testing.T) {
 	})
 }
 
+func TestConsumerOfALaneGetsItsShare(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t, options{brokers: 1})
+		r.topic("T", 1, "")
+		r.group("base", func(*protocol.SubscriptionGroupConfig) {})
+		r.group("G", func(g *protocol.SubscriptionGroupConfig) {
+			g.Attributes = map[string]string{"+lane.of": "base", "+lane.percent": "100"}
+		})
+		lane, base := r.connect(), r.connect()
+		ofBase := receiveOf("T", time.Hour)
+		ofBase.Group = named("base")
+		lane.begin("T")
+		expect(t, pb.Code_MESSAGE_NOT_FOUND, base.receive(ofBase))
+		r.sendAt(r.brokers[0], "new")
+		expect(t, pb.Code_MESSAGE_NOT_FOUND, base.receive(ofBase))
+		lane.consume("new")
+
+		r.group("G", func(g *protocol.SubscriptionGroupConfig) { g.Attributes["+lane.percent"] = "0" })
+		r.sendAt(r.brokers[0], "old")
+		lane.consume()
+		if got := bodies(base.take(1, ofBase)); got[0] != "old" {
+			t.Errorf("the base received %q", got)
+		}
+	})
+}
+
 func TestEachMemberGetsEveryMessage(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		r := start(t, options{brokers: 2})

@@ -54,6 +54,30 @@ func TestEachProgramGetsEveryMessage(t *testing.T) {
 	})
 }
 
+func TestProgramOfALaneGetsItsShare(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t, false)
+		setShare := func(percent int) {
+			r.ask(&remoting.Command{
+				Code: protocol.UpdateAndCreateSubscriptionGroup,
+				Body: fmt.Appendf(nil, `{"groupName":"L","attributes":{"+lane.of":"G","+lane.percent":"%d"}}`, percent),
+			})
+		}
+		r.getsNothing(r.a)
+		setShare(100)
+		r.send(0, "new")
+		setShare(0)
+		r.send(0, "old")
+		r.answer(r.a, r.gets(r.a, "old#1"), nil, 0)
+		r.getsNothing(r.a)
+		memory := metered.FromContext(r.Context()).Reservation()
+		got, err := r.b.Receive(r.Context(), Subscription{Group: "L", Topic: "T"}, Program{}, 32, time.Second, &memory)
+		if err != nil || len(got) != 1 || string(got[0].Body) != "new" {
+			t.Errorf("the lane received %+v: %v", got, err)
+		}
+	})
+}
+
 func TestPausedProgramGetsNothing(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		r := start(t, false)
