@@ -59,6 +59,18 @@ func TestLaneNeedsTheRightToChangeItsBase(t *testing.T) {
 	g.expect(keys, "group create canary-3", true, "created")
 	g.do("acl grant dev --resource Group:billing --action Create")
 	g.expect(keys, "group update canary-1 --lane-percent 100", true, "takes 100%")
+
+	g.expect(keys, "group delete billing --yes", false, "Get and Delete on the group")
+	least := g.keys("acl grant least --resource Cluster:* --action Get")
+	const create = "group create canary-4 --lane-of billing --lane-percent 0"
+	g.expect(least, create, false, "List on Group:*")
+	g.do("acl grant least --resource Group:* --action List")
+	g.do("acl grant least --resource Group:canary-4 --action Create")
+	g.expect(least, create, false, "Create on its base")
+	g.do("acl grant least --resource Group:billing --action Create")
+	g.expect(least, create, true, "created")
+	g.do("acl grant least --resource Group:canary-4 --action Get,Delete")
+	g.expect(least, "group delete canary-4 --yes", true, "deleted")
 }
 
 func TestOrderlyLaneNeedsTheOffsetsOfItsBase(t *testing.T) {
@@ -73,4 +85,46 @@ func TestOrderlyLaneNeedsTheOffsetsOfItsBase(t *testing.T) {
 	}
 	must(t, c, "", "offset", "reset", "billing", "orders", "--to", "beginning", "--yes")
 	must(t, c, "", create...)
+}
+
+func TestLaneFilterThatComparesPropertiesGetsAWarning(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, testcluster.Config{})
+	must(t, c, "", "group", "create", "billing")
+	must(t, c, "", "group", "create", "canary", "--lane-of", "billing", "--lane-percent", "0")
+	for filter, warns := range map[string]bool{
+		"env=canary":              true,
+		"a = 'x' AND env <> prod": true,
+		"env = 'canary'":          false,
+		"env = 'it''s (a = b)'":   false,
+		"test = true OR n = 5":    false,
+	} {
+		got := run(t, c, "", "group", "update", "canary", "--lane-filter", filter)
+		if got.code != exitOK || strings.Contains(got.err, "compares the two properties") != warns {
+			t.Errorf("%s: %+v, want a warning: %v", filter, got, warns)
+		}
+	}
+	got := must(t, c, "", "group", "update", "canary", "--lane-fallback", "10s")
+	if !strings.Contains(got, "lane.fallback=10s") {
+		t.Errorf("the fallback is not confirmed: %s", got)
+	}
+}
+
+func TestConsumeEndsWhenItsLaneIsDeleted(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, testcluster.Config{})
+	must(t, c, "", "topic", "create", "orders", "-q", "1")
+	must(t, c, "", "group", "create", "billing")
+	must(t, c, "", "group", "create", "canary", "--lane-of", "billing", "--lane-percent", "5")
+	running := make(chan said, 1)
+	go func() { running <- run(t, c, "", "consume", "orders", "-g", "canary") }()
+	waitFor(t, "the member", func() bool {
+		return strings.Contains(must(t, c, "", "group", "describe", "canary"), "1 member")
+	})
+	must(t, c, "", "group", "delete", "canary", "--yes")
+	for _, got := range []said{<-running, run(t, c, "", "consume", "orders", "-g", "canary")} {
+		if got.code != exitFailed || !strings.Contains(got.err, "it is a deleted lane") {
+			t.Errorf("consume in the deleted lane: %+v", got)
+		}
+	}
 }

@@ -58,4 +58,21 @@ func TestGroupPauseAndResume(t *testing.T) {
 	prints(`group workers has no pause for "10.0.0.2"`, "group", "resume", "workers", "--member", "10.0.0.2")
 	prints("10.0.0.1 is resumed", "group", "resume", "workers", "--member", "10.0.0.1")
 	prints("--member is missing", "group", "pause", "workers")
+	for _, several := range []string{"a,b", "*", "10.0.0.*", "10.0.0.0/8", "a b"} {
+		prints("lists, wildcards and networks are not supported", "group", "pause", "workers", "--member", several)
+	}
+}
+
+func TestAuditLogShowsPauseAndResume(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, "--auth", "--console=false")
+	g.do("group create billing")
+	g.do("group pause billing --member laptop")
+	g.do("group resume billing --member laptop")
+	text := g.do("audit laptop")
+	for part, want := range map[string]bool{"pause member": true, "resume member": true, "goddard": false} {
+		if strings.Contains(text, part) != want {
+			t.Errorf("%q in the audit log: want %v:\n%s", part, want, text)
+		}
+	}
 }

@@ -119,6 +119,9 @@ func setGroupAtAll(ctx context.Context, a *admin.Conn, masters []admin.Broker, a
 	if parent := cfg.Attributes["+lite.bind.topic"]; len(done) > 0 && parent != "" {
 		checkParent(ctx, a, cfg.GroupName, parent)
 	}
+	if source := cfg.Attributes["+"+protocol.AttrLaneFilter]; len(done) > 0 && source != "" {
+		noteComparedProperties(a, cfg.GroupName, source)
+	}
 	if len(done) > 0 && attr.Group.MayBeIneffective(cfg.Attributes) {
 		groups, _ := GroupsAt(ctx, a, done[0].Addr) // the user may lack the right
 		if now := groups[cfg.GroupName]; now != nil {

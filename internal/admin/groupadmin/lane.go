@@ -11,10 +11,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/wire/filter"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -49,6 +51,32 @@ func SetLaneRule(changes, before map[string]string, filter string, percent int) 
 	changes["+"+set] = value
 	if _, found := before[removed]; found {
 		changes["-"+removed] = ""
+	}
+}
+
+// Patterns for the text of a compiled filter, which has each comparison in parentheses.
+var (
+	quotedText    = regexp.MustCompile(`'[^']*'`)
+	comparedNames = regexp.MustCompile(`\(([A-Za-z_$][\w$]*) (=|<>) ([A-Za-z_$][\w$]*)\)`)
+)
+
+// noteComparedProperties warns if the filter of a lane compares two properties. That is valid, but usually the quotes
+// around a value were forgotten, or were removed by the shell.
+func noteComparedProperties(a *admin.Conn, lane, source string) {
+	expr, err := filter.Compile(source)
+	if err != nil {
+		return
+	}
+	isConstant := func(name string) bool {
+		return slices.Contains([]string{"TRUE", "FALSE", "NULL"}, strings.ToUpper(name))
+	}
+	withoutTexts := quotedText.ReplaceAllString(expr.String(), "''")
+	for _, match := range comparedNames.FindAllStringSubmatch(withoutTexts, -1) {
+		left, operator, right := match[1], match[2], match[3]
+		if !isConstant(left) && !isConstant(right) {
+			a.Notice("the filter of lane %s compares the two properties %s and %s. If %s is a value, "+
+				"put it in single quotes: \"%s %s '%s'\"", lane, left, right, right, left, operator, right)
+		}
 	}
 }
 

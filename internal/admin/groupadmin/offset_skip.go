@@ -11,11 +11,25 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// PlanSkipAll returns the changes by which a group skips all messages of a topic. If the group pops, these include its retries.
-func PlanSkipAll(ctx context.Context, a *admin.Conn, t admin.Target, group, topic string) (*OffsetPlan, error) {
-	plan, err := PlanReset(ctx, a, t, group, topic, nil, Position{Latest: true})
+// PlanSkipAll returns the changes by which a group skips all messages of a queue, or of the whole topic if queue is
+// nil. In the whole topic, a group that pops also skips its retries. A group with deliver.to=all is refused, as brokers
+// refuse PlanSkip for it.
+func PlanSkipAll(
+	ctx context.Context, a *admin.Conn, t admin.Target, group, topic string, queue *QueueRef,
+) (*OffsetPlan, error) {
+	configs, err := Group(ctx, a, t.Around(topic), group)
 	if err != nil {
 		return nil, err
+	}
+	for _, c := range configs {
+		if c.DeliversToAll() {
+			return nil, admin.Invalid("group %s has deliver.to=all, so each member has its own offsets: "+
+				"move all of them with 'goddard offset reset'", group)
+		}
+	}
+	plan, err := PlanReset(ctx, a, t, group, topic, queue, Position{Latest: true})
+	if err != nil || queue != nil {
+		return plan, err
 	}
 	var brokers []admin.Broker
 	for i := range plan.Changes {

@@ -6,6 +6,7 @@ package groupadmin
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -71,6 +72,11 @@ func changePause(
 		return nil, notPaused(h, entries)
 	}
 	t.All = true
+	if !h.Resume {
+		if err := checkOneMember(ctx, a, t, h); err != nil {
+			return nil, err
+		}
+	}
 	masters, err := a.Masters(ctx, t)
 	if err != nil {
 		return nil, err
@@ -98,6 +104,29 @@ func changePause(
 		r.count(members, h, others)
 	}
 	return r, err
+}
+
+// checkOneMember returns an error if the value of a pause looks like a list, a pattern or a network, which brokers do
+// not expand. A client id can have any characters, so the value is accepted if it names a connected member.
+func checkOneMember(ctx context.Context, a *admin.Conn, t admin.Target, h *protocol.PauseMemberHeader) error {
+	_, err := netip.ParsePrefix(h.Member)
+	isNetwork := err == nil
+	if !isNetwork && !strings.ContainsAny(h.Member, ",*? ") {
+		return nil
+	}
+	members, err := ReadMembers(ctx, a, t, h.Group)
+	if members != nil {
+		for id, c := range members.Clients {
+			if protocol.NamesClient(h.Member, id, c.ClientAddr) {
+				return nil
+			}
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return admin.Invalid("no member of group %s is named %.255q, and lists, wildcards and networks are not supported: "+
+		"pause each client id, host name or IP address by itself", h.Group, h.Member)
 }
 
 // count sets the fields about the connected members. others are the entries that the request has not changed.

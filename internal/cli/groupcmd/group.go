@@ -4,6 +4,7 @@
 package groupcmd
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -104,5 +105,20 @@ func groupText(cfg *protocol.SubscriptionGroupConfig) string {
 	if cfg.ConsumeMessageOrderly {
 		text += ", orderly"
 	}
-	return text + laneText(cfg)
+	return text + laneText(cfg) + attributesText(cfg)
+}
+
+// attributesText returns the part of groupText for the attributes of broadcasting and for the fallback of a lane.
+func attributesText(cfg *protocol.SubscriptionGroupConfig) (text string) {
+	for _, key := range []string{protocol.AttrLaneFallback, protocol.AttrDeliverTo, protocol.AttrMemberExpiry} {
+		value := cmp.Or(cfg.Attributes["+"+key], cfg.Attributes[key])
+		_, removed := cfg.Attributes["-"+key]
+		switch {
+		case removed:
+			text += ", " + key + " removed"
+		case value != "":
+			text += ", " + key + "=" + value
+		}
+	}
+	return text
 }

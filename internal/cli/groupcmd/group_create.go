@@ -41,7 +41,7 @@ func newGroupCreate() *cobra.Command {
 			for _, group := range groups {
 				errs = append(errs, f.Explain(createGroup(cmd, a, &f, &s, group, ifNotExists)))
 			}
-			return errors.Join(errs...)
+			return withRights(errors.Join(errs...), ChangeRights)
 		},
 	}
 	f.AddTo(cmd)

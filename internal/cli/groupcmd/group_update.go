@@ -31,7 +31,7 @@ func newGroupUpdate() *cobra.Command {
 				return err
 			}
 			defer done()
-			return f.Explain(updateGroup(cmd, a, &f, &s, args[0], dryRun))
+			return withRights(f.Explain(updateGroup(cmd, a, &f, &s, args[0], dryRun)), ChangeRights)
 		},
 	}
 	f.AddTo(cmd)

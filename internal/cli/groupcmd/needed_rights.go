@@ -14,6 +14,10 @@ import (
 const (
 	CheckRights  = "the role viewer, or Get on the group (on Group:* to check all groups)"
 	PauseRights  = "the role operator, or Get on Cluster:*, List on Group:*, and Get and Update on the group"
+	ChangeRights = "the role operator, or Get on Cluster:*, List on Group:*, and Create on the group; " +
+		"a lane also needs Create on its base"
+	DeleteRights = "the role admin, or Get on Cluster:*, List on Group:*, and Get and Delete on the group; " +
+		"a lane also needs Create on its base"
 	OffsetRights = "the role operator, or Get on Cluster:*, List on Group:*, and Get and Update on the group and the topic; a dead letter also needs Sub on the topic"
 )
 

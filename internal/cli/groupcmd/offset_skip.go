@@ -57,10 +57,7 @@ func newOffsetSkip() *cobra.Command {
 						Group: args[0], Topic: args[1], Queue: *q, Offset: first, Count: max(count, 1), DeadLetter: deadLetter,
 					})
 				}
-				if q == nil {
-					return groupadmin.PlanSkipAll(cmd.Context(), a, f.Target, args[0], args[1])
-				}
-				return groupadmin.PlanReset(cmd.Context(), a, f.Target, args[0], args[1], q, groupadmin.Position{Latest: true})
+				return groupadmin.PlanSkipAll(cmd.Context(), a, f.Target, args[0], args[1], q)
 			})
 		},
 	}

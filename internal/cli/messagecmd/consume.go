@@ -107,7 +107,7 @@ func (f *consumeFlags) run(cmd *cobra.Command, topic string) error {
 	return f.Explain(err)
 }
 
-// checkTopic returns an error if no broker has the topic, or if access control refuses the group, because a member would wait forever. It
+// checkTopic returns an error if no broker has the topic, or if the brokers refuse the group, because a member would wait forever. It
 // prints a note if --from has no effect because the group has progress in the topic.
 func (f *consumeFlags) checkTopic(cmd *cobra.Command, topic string) error {
 	if err := protocol.CheckTopic(topic); err != nil {
@@ -127,6 +127,9 @@ func (f *consumeFlags) checkTopic(cmd *cobra.Command, topic string) error {
 	}
 	if err := groupadmin.MayConsume(cmd.Context(), a, route, topic, f.group); err != nil {
 		return fmt.Errorf("consume topic %s in group %s: %w", topic, f.group, err)
+	}
+	if _, err := f.checkGroup(cmd.Context(), a, route, topic); err != nil {
+		return err
 	}
 	if f.from == "" {
 		return nil
@@ -269,11 +272,12 @@ func (f *consumeFlags) member(cmd *cobra.Command, topic string, start client.Sta
 	if err != nil {
 		return errors.Join(err, c.Close())
 	}
-	<-ctx.Done()
+	refusal := f.watchGroup(ctx, topic)
+	cancel()
 	err = c.Close()
 	mu.Lock()
 	defer mu.Unlock()
-	return errors.Join(printErr, err)
+	return errors.Join(printErr, refusal, err)
 }
 
 // isOutage reports whether an error means that a broker is down, cut off or being replaced.

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package messagecmd
+
+// Ends 'consume --group' if the brokers will not serve the member. The client library would retry forever.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// groupCheckInterval is the time between two checks of the group while the command is a member.
+const groupCheckInterval = 5 * time.Second
+
+// checkGroup returns an error if the group does not exist, or has deliver.to=all. supported is false if the brokers do
+// not know the request.
+func (f *consumeFlags) checkGroup(
+	ctx context.Context, a *admin.Conn, route *protocol.TopicRouteData, topic string,
+) (supported bool, err error) {
+	err = groupadmin.MayShareQueues(ctx, a, route, topic, f.group)
+	switch {
+	case err == nil:
+		return true, nil
+	case errors.Is(err, groupadmin.ErrNoConsumeMode):
+		return false, nil
+	case errors.Is(err, groupadmin.ErrDeliversToAll):
+		err = fmt.Errorf("%w, as this command does: leave out --group to print all messages", err)
+	}
+	return true, fmt.Errorf("consume topic %s in group %s: %w", topic, f.group, err)
+}
+
+// watchGroup repeats checkGroup until that fails, and returns its error. It returns nil when ctx ends.
+func (f *consumeFlags) watchGroup(ctx context.Context, topic string) error {
+	a, err := f.Admin(0)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = a.Close() }()
+	for sleep.For(ctx, groupCheckInterval) {
+		route, err := a.TopicRoute(ctx, topic)
+		if err != nil {
+			continue // the member keeps its last route during an outage
+		}
+		supported, err := f.checkGroup(ctx, a, route, topic)
+		if err != nil {
+			return err
+		}
+		if !supported {
+			<-ctx.Done()
+		}
+	}
+	return nil
+}
