@@ -110,21 +110,21 @@ func TestLaneFilterThatComparesPropertiesGetsAWarning(t *testing.T) {
 	}
 }
 
-func TestConsumeEndsWhenItsLaneIsDeleted(t *testing.T) {
+func TestConsumeSaysThatItsLaneIsDeleted(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "orders", "-q", "1")
 	must(t, c, "", "group", "create", "billing")
 	must(t, c, "", "group", "create", "canary", "--lane-of", "billing", "--lane-percent", "5")
-	running := make(chan said, 1)
-	go func() { running <- run(t, c, "", "consume", "orders", "-g", "canary") }()
-	waitFor(t, "the member", func() bool {
-		return strings.Contains(must(t, c, "", "group", "describe", "canary"), "1 member")
-	})
+	var output lockedBuffer
+	ended := make(chan int, 1)
+	args := against(c, strings.Fields("consume orders -g canary --from beginning --max 1"))
 	must(t, c, "", "group", "delete", "canary", "--yes")
-	for _, got := range []said{<-running, run(t, c, "", "consume", "orders", "-g", "canary")} {
-		if got.code != exitFailed || !strings.Contains(got.err, "it is a deleted lane") {
-			t.Errorf("consume in the deleted lane: %+v", got)
-		}
+	go func() { ended <- Run(t.Context(), args, strings.NewReader(""), &output, &output) }()
+	waitFor(t, "the reason", func() bool { return strings.Contains(output.String(), "it is a deleted lane") })
+	must(t, c, "", "group", "create", "canary", "--lane-of", "billing", "--lane-percent", "100", "--lane-fallback", "never")
+	must(t, c, "", "produce", "orders", "a")
+	if code := <-ended; code != exitOK {
+		t.Errorf("exit code %d after the lane was created again: %s", code, output.String())
 	}
 }

@@ -128,7 +128,8 @@ func (f *consumeFlags) checkTopic(cmd *cobra.Command, topic string) error {
 	if err := groupadmin.MayConsume(cmd.Context(), a, route, topic, f.group); err != nil {
 		return fmt.Errorf("consume topic %s in group %s: %w", topic, f.group, err)
 	}
-	if _, err := f.checkGroup(cmd.Context(), a, route, topic); err != nil {
+	_, err = f.checkGroup(cmd.Context(), a, route, topic)
+	if err != nil && !errors.Is(err, groupadmin.ErrNoGroup) { // watchGroup reports a missing group
 		return err
 	}
 	if f.from == "" {
@@ -272,7 +273,7 @@ func (f *consumeFlags) member(cmd *cobra.Command, topic string, start client.Sta
 	if err != nil {
 		return errors.Join(err, c.Close())
 	}
-	refusal := f.watchGroup(ctx, topic)
+	refusal := f.watchGroup(ctx, log, topic)
 	cancel()
 	err = c.Close()
 	mu.Lock()

@@ -3,12 +3,13 @@
 
 package messagecmd
 
-// Ends 'consume --group' if the brokers will not serve the member. The client library would retry forever.
+// Tells the user of 'consume --group' why the brokers do not serve the member. The client library only retries.
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
@@ -37,8 +38,9 @@ func (f *consumeFlags) checkGroup(
 	return true, fmt.Errorf("consume topic %s in group %s: %w", topic, f.group, err)
 }
 
-// watchGroup repeats checkGroup until that fails, and returns its error. It returns nil when ctx ends.
-func (f *consumeFlags) watchGroup(ctx context.Context, topic string) error {
+// watchGroup repeats checkGroup until that fails, and returns its error. It returns nil when ctx ends. A missing group
+// is only logged, because scripts may start the command before they create the group.
+func (f *consumeFlags) watchGroup(ctx context.Context, log *slog.Logger, topic string) error {
 	a, err := f.Admin(0)
 	if err != nil {
 		return err
@@ -50,7 +52,9 @@ func (f *consumeFlags) watchGroup(ctx context.Context, topic string) error {
 			continue // the member keeps its last route during an outage
 		}
 		supported, err := f.checkGroup(ctx, a, route, topic)
-		if err != nil {
+		if errors.Is(err, groupadmin.ErrNoGroup) {
+			log.Warn("waiting for the consumer group", "err", err)
+		} else if err != nil {
 			return err
 		}
 		if !supported {
