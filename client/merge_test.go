@@ -407,17 +407,23 @@ func TestConcurrentSendsAreMerged(t *testing.T) {
 		s.all(protocol.SendMessageV2, after(time.Second, storedWithOffer))
 		s.all(protocol.SendMessages, resultsByBody(map[string]int32{"9": protocol.MessageIllegal}))
 		var sends sync.WaitGroup
-		Burst(t, p, func() {
-			for i, m := range numberedMessages(10) {
+		messages := numberedMessages(10)
+		send := func(from, to int) {
+			for i := from; i < to; i++ {
 				sends.Go(func() {
-					r, err := p.Send(t.Context(), m)
+					r, err := p.Send(t.Context(), messages[i])
 					if r.Stored() != (i != 9) || errors.Is(err, CodeMessageIllegal) != (i == 9) {
 						t.Errorf("message %d: %+v, %v", i, r, err)
 					}
 				})
 				synctest.Wait()
 			}
-		})
+		}
+		send(0, 7)
+		if p.mergesSend(7) || !p.mergesSend(8) {
+			t.Error("an idle merger must take sends from the eighth concurrent call on")
+		}
+		Burst(t, p, func() { send(7, 10) })
 		sends.Wait()
 		if sent := s.brokers["a"].sentBodies(); sent != "[[0] [1] [2] [3] [4] [5] [6] [7 8 9]]" {
 			t.Errorf("requests: %s", sent)
