@@ -182,7 +182,8 @@ func (r *reconciler) returnBatch(e *entry, q store.QueueName, from, end int64) (
 }
 
 // retriesForBase removes the retries that name a topic which the base does not read, or that name no topic. The base
-// may have no right to such messages, and a POP consumer would never get past them.
+// may have no right to such messages, and a POP consumer would never get past them. If the broker knows no topic of the
+// base yet, the base may read any topic, and dropping a retry could lose the message.
 func (r *reconciler) retriesForBase(e *entry, retries []message.Record) []message.Record {
 	topics := r.topicsOf(e.base())
 	for _, p := range e.Lane.Periods {
@@ -192,7 +193,8 @@ func (r *reconciler) retriesForBase(e *entry, retries []message.Record) []messag
 	retries = slices.DeleteFunc(retries, func(m message.Record) bool {
 		origin := retry.ClaimedOrigin(r.d.Topics, string(m.Topic), redelivery.Origin(&m))
 		// A client may send a retry to a broker that lacks its topic. The base has no offset in that topic here.
-		return !split.Divides(origin) || (r.d.Topics.Exists(origin) && !slices.Contains(topics, origin))
+		unread := len(topics) > 0 && r.d.Topics.Exists(origin) && !slices.Contains(topics, origin)
+		return !split.Divides(origin) || unread
 	})
 	if len(retries) < all {
 		r.d.Logger.Warn("retries of a consumer lane are not returned, because the base does not read their topics",
