@@ -38,7 +38,9 @@ func (h *groupCheckHandler) serve(x *remoting.Exchange) (*remoting.Command, erro
 	result := h.checker.Faults(req.Group)
 	result.Throttled = h.rates.Throttled(req.Group)
 	result.Lanes = h.canary.Status(req.Group)
-	result.Paused = pausedMembers(h.groups, req.Group)
+	if paused := pausedMembers(h.groups, req.Group); len(paused) > 0 {
+		result.Paused = paused
+	}
 	return jsonAnswer(result), nil
 }
 
