@@ -9,9 +9,12 @@ import (
 	"errors"
 	"maps"
 	"net/http"
+	"slices"
+	"strings"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -52,6 +55,15 @@ func (in *laneInput) changes(before map[string]string) (map[string]string, error
 	}
 	if in.LaneFallback != "" {
 		changes["+"+protocol.AttrLaneFallback] = in.LaneFallback
+	}
+	for _, change := range slices.Sorted(maps.Keys(changes)) {
+		key, isSet := strings.CutPrefix(change, "+")
+		if !isSet {
+			continue
+		}
+		if err := attr.Group.Check(key, changes[change]); err != nil {
+			return nil, invalid("%v", err)
+		}
 	}
 	return changes, nil
 }
