@@ -93,7 +93,13 @@ func (r *restartable) sdkFlows(ctx context.Context, nameServers ...string) []*fl
 		ordered.Load().delivered(string(m.Body))
 		return nil
 	}, client.Orderly(time.Second))
-	consume("requests", func(ctx context.Context, m *client.Received) error { return p.Reply(ctx, m, m.Body) })
+	consume("requests", func(ctx context.Context, m *client.Received) error {
+		err := p.Reply(ctx, m, m.Body)
+		if err != nil {
+			t.Logf("the reply to request %s has failed at %s: %v", m.Body, time.Now().Format(time.StampMilli), err)
+		}
+		return err
+	})
 	time.Sleep(3 * time.Second)
 	ordered.Store(startFlow(ctx, t, "ordered with the SDK", func(body string) error {
 		_, err := p.Send(t.Context(), &client.Message{Topic: "ordered", ShardingKey: body, Body: []byte(body)})
