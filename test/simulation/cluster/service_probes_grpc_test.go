@@ -59,7 +59,7 @@ func (p *probes) openChannel(endpoints []string) *grpcClient {
 
 func (p *probes) sendGRPC(c *grpcClient, body []byte) error {
 	request := &pb.SendMessageRequest{Messages: []*pb.Message{{
-		Topic:            resource(probeTopic),
+		Topic:            resource(p.topic),
 		Body:             body,
 		SystemProperties: &pb.SystemProperties{MessageId: fmt.Sprintf("02%032X", body)},
 	}}}
@@ -71,7 +71,7 @@ func (p *probes) sendGRPC(c *grpcClient, body []byte) error {
 // consumeGRPC receives from each queue of the route, and keeps a telemetry stream open, until the probes stop.
 func (p *probes) consumeGRPC(c *grpcClient) {
 	ctx := asClient(p.ctx, "member-of-"+probeReceiver)
-	g := &group{name: probeReceiver, topic: &topic{name: probeTopic}}
+	g := &group{name: probeReceiver, topic: &topic{name: p.topic}}
 	first, endFirst := context.WithCancel(ctx)
 	queues, err := c.subscribe(first, g)
 	endFirst()
@@ -119,7 +119,7 @@ func (p *probes) receiveGRPC(ctx context.Context, c *grpcClient, queue *pb.Messa
 		case part.GetMessage() != nil:
 			p.received(probeReceiver, part.GetMessage().Body)
 			p.running.Go(func() {
-				p.failed("a gRPC ack", acknowledgeProbe(ctx, c, part.GetMessage().SystemProperties))
+				p.failed("a gRPC ack", p.acknowledge(ctx, c, part.GetMessage().SystemProperties))
 			})
 		case part.GetStatus() != nil && part.GetStatus().Code != pb.Code_MESSAGE_NOT_FOUND:
 			refusal = statusError(part, nil)
@@ -127,12 +127,12 @@ func (p *probes) receiveGRPC(ctx context.Context, c *grpcClient, queue *pb.Messa
 	}
 }
 
-func acknowledgeProbe(ctx context.Context, c *grpcClient, probe *pb.SystemProperties) error {
+func (p *probes) acknowledge(ctx context.Context, c *grpcClient, probe *pb.SystemProperties) error {
 	ctx, cancel := context.WithTimeout(ctx, grpcTimeout)
 	defer cancel()
 	return statusError(c.AckMessage(ctx, &pb.AckMessageRequest{
 		Group:   resource(probeReceiver),
-		Topic:   resource(probeTopic),
+		Topic:   resource(p.topic),
 		Entries: []*pb.AckMessageEntry{{MessageId: probe.MessageId, ReceiptHandle: probe.GetReceiptHandle()}},
 	}))
 }

@@ -19,7 +19,6 @@ import (
 )
 
 const (
-	probeTopic, loadTopic    = "probes", "probe-load"
 	probePuller, probePopper = "probe-puller", "probe-popper"
 
 	loadBytes = 10_000 // of each message in loadTopic
@@ -35,6 +34,8 @@ type probes struct {
 	producer *client.Producer
 	groups   int      // broker groups
 	readers  []string // the consumer groups that must get each probe
+
+	topic, loadTopic string
 
 	mu       sync.Mutex
 	sent     []*probe // by the number in the body
@@ -66,12 +67,14 @@ type probe struct {
 
 // startProbes fills some log files, and then sends and consumes probes until stop is called.
 func (w *world) startProbes(nameServers []string) *probes {
-	for _, t := range []topic{{name: probeTopic}, {name: loadTopic}} {
+	w.probeRuns++ // a seed may have several disasters, and each needs empty topics
+	p := &probes{w: w, topic: fmt.Sprint("probes-", w.probeRuns), loadTopic: fmt.Sprint("probe-load-", w.probeRuns)}
+	for _, t := range []topic{{name: p.topic}, {name: p.loadTopic}} {
 		w.eventually("create topic "+t.name, func() error { return errOf(topicadmin.CreateTopic(w.ctx, w.admin(), everywhere, t.config())) })
 	}
 	masters, err := w.admin().Masters(w.ctx, everywhere)
 	w.must(err)
-	p := &probes{w: w, groups: len(masters)}
+	p.groups = len(masters)
 	p.ctx, p.cancel = context.WithCancel(w.ctx)
 	p.options = client.Options(w.clientOptionsFor(nameServers), client.RouteRefresh(30*time.Second))
 	p.producer, err = client.NewProducer(p.options)
@@ -118,7 +121,7 @@ func (p *probes) addLoad(rate int) {
 
 func (p *probes) sendLoad() {
 	padding := map[string]string{"padding": strings.Repeat("x", loadBytes)} // a body would be compressed
-	_, _ = p.producer.Send(p.ctx, &client.Message{Topic: loadTopic, Body: []byte("load"), Properties: padding})
+	_, _ = p.producer.Send(p.ctx, &client.Message{Topic: p.loadTopic, Body: []byte("load"), Properties: padding})
 }
 
 func (p *probes) send() { p.sendWithKey("") }
@@ -126,7 +129,7 @@ func (p *probes) send() { p.sendWithKey("") }
 // sendWithKey sends a probe with a sharding key, so that the client cannot choose another queue. "" is no key.
 func (p *probes) sendWithKey(key string) {
 	p.measure(func(body []byte) (string, error) {
-		r, err := p.producer.Send(p.ctx, &client.Message{Topic: probeTopic, Body: body, ShardingKey: key})
+		r, err := p.producer.Send(p.ctx, &client.Message{Topic: p.topic, Body: body, ShardingKey: key})
 		return r.Queue.Broker, err
 	})
 }
@@ -161,7 +164,7 @@ func (p *probes) pull(group string, options ...client.ConsumerOption) {
 		return nil
 	}
 	options = append(options, p.options, client.StartAt(client.Beginning()))
-	options = append(options, client.Subscribe(probeTopic, client.Tags("*"), handle))
+	options = append(options, client.Subscribe(p.topic, client.Tags("*"), handle))
 	c, err := client.NewConsumer(group, options...)
 	p.w.must(err)
 	defer func() { _ = c.Close() }()
@@ -171,7 +174,7 @@ func (p *probes) pull(group string, options ...client.ConsumerOption) {
 }
 
 func (p *probes) pop() {
-	c, err := client.NewSimpleConsumer(probePopper, probeTopic, p.options, client.StartAt(client.Beginning()))
+	c, err := client.NewSimpleConsumer(probePopper, p.topic, p.options, client.StartAt(client.Beginning()))
 	p.w.must(err)
 	defer func() { _ = c.Close() }()
 	for sleep.For(p.ctx, 10*latency) {
@@ -236,7 +239,7 @@ func (m *probe) problem(level serviceLevel, readers []string) string {
 func (p *probes) stored() error {
 	const reader = "the audit"
 	p.w.eventually("read the probes", func() error {
-		all, err := p.w.readTopic(p.w.ctx, probeTopic)
+		all, err := p.w.readTopic(p.w.ctx, p.topic)
 		for _, m := range all {
 			p.received(reader, m.Body)
 		}

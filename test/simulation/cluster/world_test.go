@@ -53,6 +53,8 @@ type world struct {
 	history *history
 	model   *model
 
+	probeRuns int // calls of startProbes
+
 	network   *virtual.Site
 	settings  map[string]string
 	diskBytes int64         // of each disk; negative: unlimited
