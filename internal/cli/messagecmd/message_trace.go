@@ -83,7 +83,7 @@ func newMessageTrace() *cobra.Command {
 	flags := cmd.Flags()
 	flags.StringVarP(&f.key, "key", "k", "", "messages with this key")
 	flags.StringVar(&f.topic, "trace-topic", "",
-		"full name of the topic that contains the trace events (default "+protocol.TopicTrace+", in the namespace)")
+		"topic that contains the trace events; --namespace applies only to the default (default "+protocol.TopicTrace+")")
 	flags.StringVar(&f.since, "from", "", "only events stored since a time (2026-01-31T08:00:00, @SECONDS, @MILLISECONDS) or duration before now (10m)")
 	flags.StringVar(&f.until, "until", "", "only events stored before this time")
 	flags.IntVarP(&f.limit, "limit", "m", 0, "maximum number of trace messages per broker, the newest ones (default 64)")
