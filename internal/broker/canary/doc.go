@@ -6,8 +6,8 @@
 //
 // # Terms
 //
-//   - A lane is a consumer group that gets some messages instead of another group, its base.
-//   - A family is a base with its lanes. Each of them is a side of the family.
+//   - A lane is a consumer group that takes some of the messages of another group, its base.
+//   - A family is a base with its lanes. The base and the lanes are the sides of the family.
 //   - A definition is what the user wants: the attributes of the lane's group, see protocol.LaneDefinition.
 //   - A rule says which messages a lane takes. A period is a range of the log in which one rule applies.
 //   - A cut-over ends a period, begins a period, or both. It is one physical offset, and so applies to all queues.
@@ -25,15 +25,16 @@
 //	                                 a member is back, or created again
 //
 // Each master compares the definitions with its entries in the table of subgroups, and takes the next step for each
-// lane (reconcile.go). One goroutine makes all changes, except that the deletion of a base drops its old rules at once.
-// All progress is in that table and in the consumer offsets, so a new master continues where the last has stopped.
+// lane (reconcile.go). One goroutine makes all changes. The only exception is the deletion of a base, which drops the
+// old rules of that base at once. All progress is in the table of subgroups and in the consumer offsets, so a new
+// master continues where the previous master has stopped.
 //
-// During a cut-over, the family gets no messages (cutover.go). Otherwise the base could pass over a message because of
-// a new rule, and a failover could then lose the rule but keep the message.
+// During a cut-over, the family gets no messages (cutover.go). Otherwise the base could skip a message that a new rule
+// gives to a lane. If a failover then lost the rule but kept the message, no side would get that message.
 //
 // An orderly family returns no messages, because retries arrive out of order. Its lanes fall back, and may be deleted,
-// only when they have no unread message. After its other cut-overs, each queue waits until all sides have finished the
-// earlier messages (order.go).
+// only when they have no unread message. At any other cut-over of an orderly family, delivery stops in each queue until
+// all sides have finished the messages before the cut-over (order.go).
 //
 // Package split applies the rules to the reads of consumers. RocketMQ has no counterpart of either package.
 package canary

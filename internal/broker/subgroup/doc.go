@@ -5,25 +5,28 @@
 //
 // # Terms
 //
-//   - A subgroup is a part of a consumer group that has its own offsets, POP leases and retry topics. The broker keeps
-//     these under the name of the subgroup, as if the subgroup were a consumer group.
+//   - A subgroup is a part of a consumer group that has its own offsets and POP leases. The broker keeps these under
+//     the name of the subgroup, as if the subgroup were a consumer group.
 //   - The base of a subgroup is the consumer group of which the subgroup is a part.
-//   - A consumer lane is a subgroup that gets some of the messages instead of its base.
-//   - A broadcast member is a subgroup for one member of a group in which each member gets every message.
+//   - A consumer lane is a subgroup that takes some of the messages of its base. It also has its own retry topics.
+//   - A broadcast member is a subgroup for one member of a group in which each member gets every message. It shares the
+//     retry topics of its base.
 //
 // The Table stores which subgroups exist. It is saved, replicated and backed up like all tables of package state. It
-// does not decide which messages a subgroup gets, or when a subgroup expires. The package of each Kind does that.
+// does not decide which messages a subgroup gets, or when a subgroup expires. Package canary decides that for consumer
+// lanes, and package broadcast for broadcast members.
 //
 // # How to use the table
 //
 //   - Table.Get and Table.Of read the table. They take no lock and do not allocate, so each request may call them.
 //   - Table.Put creates or replaces subgroups at the master. It blocks until the change is on disk and the replicas
-//     have it. Until the upgrade is finished, it returns an error with the remedy. Each call writes a record and the
-//     file, so call it when a member arrives or leaves, and not for each request.
+//     have it. Until the upgrade is finished, it returns an error that says what to do. Each call writes a record and
+//     the file, so call it when a member arrives or leaves, and not for each request.
 //   - Subgroup.Start is where a new subgroup starts in all queues: pass Table.LogEnd for "the newest message".
 //     Table.StartOffset turns it into an offset in a queue.
-//   - Subgroup.IdleSince is set by the user of the table when the last member leaves. Connections are not replicated,
-//     so a new master must give members time to connect before it acts on a subgroup without members.
+//   - Subgroup.IdleSince is set by the caller, not by the Table. Package canary sets it when a lane falls back or is
+//     deleted. Connections are not replicated, so a new master must give members time to connect before it acts on a
+//     subgroup without members.
 //   - Subgroup.Data holds whatever else a kind has to store.
 //   - Table.Remove deletes a subgroup with its offsets, leases and retry topics. If a crash or a failover interrupts
 //     the removal, the next master finishes it.

@@ -7,7 +7,7 @@
 // # Terms
 //
 //   - A merged request is one SEND_MESSAGES. Unlike the messages of a batch, each of its messages has its own queue,
-//     system flags, born time and result. The broker stores the same record as for a SEND_MESSAGE_V2.
+//     system flags, born time and result. For each message, the broker stores the same record as for a SEND_MESSAGE_V2.
 //   - An offer tells a client that a broker accepts merged requests. The client sets [FlagAsk] in a single send, and
 //     the broker adds [FieldOffer] to the response. Java brokers and Goddard 1.0 ignore the flag, so they make no
 //     offer.
