@@ -32,6 +32,8 @@ type merger struct {
 	outboxes map[string]*outbox // by topic
 	ready    []*outbox          // the outboxes that have sends
 	running  bool               // whether a goroutine executes merger.run
+	// written is closed when the next round of merger.run has written its sends. It is nil if nobody waits for that.
+	written chan struct{}
 }
 
 // outbox holds the sends for one topic. A topic gets its outbox with the first offer of one of its brokers. From then
@@ -111,18 +113,41 @@ func (m *merger) busy() bool {
 	return m.running
 }
 
+// awaitWritten blocks until the sends that are in the outboxes now have been added to the buffers of their connections.
+// A send that bypasses the outboxes calls it first, so that it does not overtake an earlier SendAsync.
+//
+// The wait needs no deadline. It lasts at most two rounds of merger.run, which never waits for the network.
+func (m *merger) awaitWritten() {
+	if !m.offered.Load() {
+		return
+	}
+	m.mu.Lock()
+	if m.running && m.written == nil {
+		m.written = make(chan struct{})
+	}
+	written := m.written
+	m.mu.Unlock()
+	if written != nil {
+		<-written
+	}
+}
+
 // run writes the sends of the ready outboxes until there are none. A write does not block, so a slow broker delays no
 // other broker.
 func (m *merger) run() {
 	var boxes []*outbox
 	var conns []*remoting.Conn
 	for {
-		boxes = m.takeReady(boxes[:0])
-		if len(boxes) == 0 {
-			return
-		}
+		var written chan struct{}
+		boxes, written = m.takeReady(boxes[:0])
 		for _, box := range boxes {
 			conns = box.write(conns)
+		}
+		if written != nil {
+			close(written)
+		}
+		if len(boxes) == 0 {
+			return
 		}
 		for _, conn := range conns {
 			conn.Flush()
@@ -132,8 +157,8 @@ func (m *merger) run() {
 }
 
 // takeReady appends the ready outboxes to boxes, and moves the waiting sends of each to its field writing. If no outbox
-// is ready, the merger's goroutine must end.
-func (m *merger) takeReady(boxes []*outbox) []*outbox {
+// is ready, the merger's goroutine must end. Unless written is nil, the caller must close it after writing the sends.
+func (m *merger) takeReady(boxes []*outbox) (ready []*outbox, written chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, box := range m.ready {
@@ -142,7 +167,9 @@ func (m *merger) takeReady(boxes []*outbox) []*outbox {
 	boxes = append(boxes, m.ready...)
 	m.ready = m.ready[:0]
 	m.running = len(boxes) > 0
-	return boxes
+	written = m.written
+	m.written = nil
+	return boxes, written
 }
 
 // write adds the sends in b.writing to the buffers of their connections. It appends these connections to conns.

@@ -454,6 +454,56 @@ func TestSendDoesNotOvertakeWaitingMessages(t *testing.T) {
 	})
 }
 
+func TestUnmergedSendsDoNotOvertakeWaitingMessages(t *testing.T) {
+	t.Parallel()
+	// Only the order of the requests matters here, not their results.
+	for method, send := range map[string]func(context.Context, *Producer){
+		"SendTo":     func(ctx context.Context, p *Producer) { _, _ = p.SendTo(ctx, Queue{Broker: "a"}, hello()) },
+		"SendOneway": func(ctx context.Context, p *Producer) { _ = p.SendOneway(ctx, hello()) },
+		"SendBatch":  func(ctx context.Context, p *Producer) { _, _ = p.SendBatch(ctx, numberedMessages(2)) },
+		"Request":    func(ctx context.Context, p *Producer) { _, _ = p.Request(ctx, hello()) },
+	} {
+		virtual.Run(t, method, func(t *testing.T) {
+			s := newScripted(t, "a")
+			p := mergingProducer(t, s, SendRetries(0))
+			var sends sync.WaitGroup
+			Burst(t, p, func() {
+				p.SendAsync(t.Context(), &Message{Topic: "T", Body: []byte("earlier")}, nil)
+				sends.Go(func() { send(t.Context(), p) })
+				time.Sleep(100 * time.Millisecond)
+			})
+			sends.Wait()
+			time.Sleep(time.Second) // SendOneway returns before its message arrives
+
+			b := s.brokers["a"]
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			var bodies []string
+			for _, x := range b.seen {
+				if isSend(x) {
+					bodies = append(bodies, string(x.Request.Body))
+				}
+			}
+			if len(bodies) != 2 || bodies[0] != "earlier" {
+				t.Errorf("requests: %q", bodies)
+			}
+		})
+	}
+}
+
+// A send may begin to wait while the merger writes its last messages. The merger's next round is then empty.
+func TestEmptyRoundOfTheMergerEndsTheWait(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		m := merger{running: true}
+		m.offered.Store(true)
+		time.AfterFunc(time.Second, m.run)
+		m.awaitWritten()
+		if m.busy() {
+			t.Error("the wait has ended before the merger's round")
+		}
+	})
+}
+
 func TestOutboxesAreLimited(t *testing.T) {
 	var m merger
 	var offer remoting.Command

@@ -500,6 +500,7 @@ func (p *Producer) sendOnce(
 			p.s.refreshSoon(o.topic)
 			return SendResult{}, failed
 		}
+		p.merger.awaitWritten()
 		t.begin = time.Now()
 	}
 	resp, err := p.s.finishTrip(ctx, deadline, t, o.command(q))

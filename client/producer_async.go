@@ -161,6 +161,7 @@ func (p *Producer) sendOneway(ctx context.Context, m *Message) error {
 		p.s.refreshSoon(o.topic)
 		return failed
 	}
+	p.merger.awaitWritten()
 	begin := time.Now()
 	conn, err := p.s.conn(ctx, deadline, addr)
 	if err == nil {
