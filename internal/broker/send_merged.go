@@ -66,7 +66,7 @@ func (h *mergedHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	req.Addr = h.gate.BornHost(x)
-	req.Quota = quotaroute.PerMessage(h.quotas, h.gate, x, req.Topic)
+	req.Quota, req.Refund = quotaroute.PerMessage(h.quotas, h.gate, x, req.Topic)
 
 	reply := mergedReplies.Get().(*mergedReply)
 	reply.to = x.ReplyTo()

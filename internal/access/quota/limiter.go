@@ -252,6 +252,17 @@ func (p *Pass) Send(messages, bytes int, now time.Time) error {
 	return p.report(err)
 }
 
+// Refund undoes a successful call of Send, for messages that will be counted again in another request.
+func (p *Pass) Refund(messages, bytes int) {
+	p.lock()
+	defer p.unlock()
+	_ = p.each(func(a *account) error {
+		a.messages.used = max(a.messages.used-float64(messages), 0)
+		a.bytes.used = max(a.bytes.used-float64(bytes), 0)
+		return nil
+	})
+}
+
 // LimitsReads reports whether Read and Delivered do anything.
 func (p *Pass) LimitsReads() (limits bool) {
 	_ = p.each(func(a *account) error { limits = limits || a.ReadBytes > 0; return nil })

@@ -137,3 +137,20 @@ func TestChanges(t *testing.T) {
 		t.Errorf("after the last deletion: %v, active %v", err, l.Active())
 	}
 }
+
+func TestRefund(t *testing.T) {
+	t.Parallel()
+	for _, q := range []Quota{{Subject: orders, Messages: 2}, {Subject: alice, Bytes: 200}} {
+		p := newLimiter(t, q).For(Client{User: "alice"}, "orders")
+		admits := func() bool { return p.Send(1, 100, begin) == nil }
+		for range 2 {
+			if !admits() {
+				t.Fatalf("%+v: a message within the quota is refused", q)
+			}
+		}
+		p.Refund(1, 100)
+		if first, second := admits(), admits(); !first || second {
+			t.Errorf("%+v: admitted after the refund of one message: %t, then %t", q, first, second)
+		}
+	}
+}

@@ -27,6 +27,9 @@ type MergedRequest struct {
 	// Quota counts a message with the given number of bytes, or returns the error that refuses the message. It is nil
 	// if there are no quotas.
 	Quota func(bytes int) error
+	// Refund undoes Quota for a declined message, which is counted when the client sends it again. It is nil if there
+	// are no quotas.
+	Refund func(bytes int)
 }
 
 // ErrDeclined asks the client to send messages in requests of their own. A merged request never waits for anything but
@@ -76,7 +79,10 @@ func (h *Sender) StartMerged(req *MergedRequest, reply MergedReply) error {
 		single.BornTimestamp = m.BornTimestamp
 		single.Properties = m.Properties
 		single.Body = m.Body
-		h.startSlot(&single, t, slot, held)
+		declined := h.startSlot(&single, t, slot, held)
+		if declined && req.Refund != nil {
+			req.Refund(quotaBytes(m))
+		}
 	}
 	held.appendAll()
 	heldAppendsPool.Put(held)
@@ -90,15 +96,19 @@ func (h *Sender) admitMerged(req *MergedRequest, m *multisend.Message) error {
 		return ErrDeclined
 	}
 	if req.Quota != nil {
-		if err := req.Quota(len(m.Body) + len(m.Properties)); err != nil {
+		if err := req.Quota(quotaBytes(m)); err != nil {
 			return err
 		}
 	}
 	return h.admitLoad()
 }
 
-// startSlot checks one message for the topic t. It then refuses the message, appends it, or adds it to held.
-func (h *Sender) startSlot(req *Request, t *topic.Config, slot *mergedSlot, held *heldAppends) {
+// quotaBytes returns the size with which a message counts against quotas.
+func quotaBytes(m *multisend.Message) int { return len(m.Body) + len(m.Properties) }
+
+// startSlot checks one message for the topic t. It then refuses the message, appends it, or adds it to held. It
+// reports whether it has refused the message with ErrDeclined.
+func (h *Sender) startSlot(req *Request, t *topic.Config, slot *mergedSlot, held *heldAppends) (declined bool) {
 	s := newSending(h, req)
 	defer s.done()
 	err := s.checkQueue(t)
@@ -107,13 +117,13 @@ func (h *Sender) startSlot(req *Request, t *topic.Config, slot *mergedSlot, held
 	}
 	if err != nil {
 		slot.refuse(err)
-		return
+		return false
 	}
 	if s.sharesAppend() {
 		slot.pending.set(s)
 		h.inFlight.Add(1)
 		held.add(&s.message, slot)
-		return
+		return false
 	}
 	held.appendAll() // the messages of a queue must be stored in the order of the request
 	slot.owner.waiting.Add(1)
@@ -121,12 +131,14 @@ func (h *Sender) startSlot(req *Request, t *topic.Config, slot *mergedSlot, held
 	switch {
 	case err != nil: // the message would have to wait
 		slot.refuse(ErrDeclined)
+		declined = true
 	case refused != nil:
 		slot.result = *refused
 	default:
-		return
+		return false
 	}
 	slot.owner.waiting.Add(-1)
+	return declined
 }
 
 // sharesAppend reports whether the message may be appended together with others. The store accepts or refuses such

@@ -103,22 +103,26 @@ func (l limited) send(x *remoting.Exchange) error {
 	return refusal(x, err)
 }
 
-// PerMessage returns a function that applies the quotas to one message of the merged request x, as to a single send
-// with that number of bytes. It returns nil if there are no quotas. l may be nil.
+// PerMessage returns two functions for the messages of the merged request x. charge applies the quotas to one message,
+// as to a single send with that number of bytes. refund undoes a successful charge. Both are nil if there are no
+// quotas. l may be nil.
 //
 // Limit leaves merged requests alone, because a quota may admit some of their messages and refuse the others.
-func PerMessage(l *quota.Limiter, gate router.Gate, x *remoting.Exchange, topic []byte) func(bytes int) error {
+func PerMessage(
+	l *quota.Limiter, gate router.Gate, x *remoting.Exchange, topic []byte,
+) (charge func(bytes int) error, refund func(bytes int)) {
 	if !l.Active() {
-		return nil
+		return nil, nil
 	}
 	p := limited{l, gate}.pass(x, string(topic))
-	return func(bytes int) error {
+	charge = func(bytes int) error {
 		err := p.Connect(x.Arrived)
 		if err == nil {
 			err = p.Send(1, bytes, x.Arrived)
 		}
 		return refusal(x, err)
 	}
+	return charge, func(bytes int) { p.Refund(1, bytes) }
 }
 
 func (l limited) read(x *remoting.Exchange) error {
