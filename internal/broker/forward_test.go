@@ -8,6 +8,7 @@ import (
 	"math"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
@@ -238,5 +239,27 @@ func TestOffsetsOfGroupThatOnlySlaveKnows(t *testing.T) {
 	master.until("the master has the offset", func() bool {
 		at, _ := master.offsets.Query(topic, group, 0)
 		return at == 5
+	})
+}
+
+// A merged request waits at a replica, which then becomes the master. Without a commit, the log would write the
+// messages only after 5 ms.
+func TestMergedRequestIsWrittenAtOnceAfterAnElection(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		g := startReplicas(t, 2)
+		old, next := g.replicas[0], g.replicas[1]
+		g.accepts(old, "before")
+		g.has(next, "before")
+		old.stop()
+		time.Sleep(100 * time.Millisecond) // the replica notices that its connections are closed
+		time.AfterFunc(100*time.Millisecond, func() { g.elect(next.id) })
+		got := next.sendMerged(g.topic, part(0, "waited", ""))[0]
+		answered := time.Now().UnixMilli()
+		if got.Code != protocol.Success {
+			t.Fatalf("result: %+v", got)
+		}
+		if took := answered - next.recordWithID(string(got.Header.MessageID)).StoreTimestamp; took >= 5 {
+			t.Errorf("the response has arrived %d ms after the append", took)
+		}
 	})
 }

@@ -156,6 +156,8 @@ func (f *forwarder) ask(x *remoting.Exchange, by router.ServedBy, handle router.
 			if resp, err = handle(x); err != nil {
 				resp = router.RefusalOf(err)
 			}
+			// A handler without a lane leaves the commit to the goroutine that reads the connection.
+			f.store.Commit()
 		} else if resp, err = f.call(ctx, addr, x, req); errors.Is(err, remoting.ErrNotSent) {
 			resp = router.RefusalOf(ErrFollower)
 		} else if err != nil {
