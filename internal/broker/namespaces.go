@@ -7,13 +7,16 @@ package broker
 // stored message by its offset has no name to translate, so this file checks the namespace of the message.
 
 import (
+	"context"
 	"errors"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/registration"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -61,6 +64,26 @@ func (b *Broker) checkUpgradeFor(setting config.KV) error {
 	if err != nil {
 		return protocol.Errorf(protocol.IllegalOperation,
 			"cannot set %s=true, because version 1.0 would mix the namespaces: %v", namespace.Setting, err)
+	}
+	return nil
+}
+
+// earlyNamespacesWait is the pause before each check of warnOfEarlyNamespaces. A cluster that is made from existing data
+// needs some of this time to take over the finished upgrade of that data.
+const earlyNamespacesWait = time.Minute
+
+// warnOfEarlyNamespaces logs one warning if the broker has started with namespaces before the upgrade is finished.
+// checkUpgradeFor does not see the settings of the start. It blocks until the state of the upgrade is known, or until
+// ctx ends.
+func (b *Broker) warnOfEarlyNamespaces(ctx context.Context) error {
+	early := func() bool { return b.cfg.Load().Topics.Namespaces && b.format.Finished() < dataformat.V6 }
+	for early() && sleep.For(ctx, earlyNamespacesWait) {
+		if early() && b.upgrade.Unfinished(dataformat.V6) {
+			b.log.Warn("namespaces are enabled before the upgrade is finished, so a server of version 1.0 can still " +
+				"become the master and mix them: upgrade all servers and run 'goddard cluster upgrade finish', " +
+				"or start without " + namespace.Setting + "=true")
+			break
+		}
 	}
 	return nil
 }

@@ -10,10 +10,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -192,15 +194,43 @@ func (r *running) refusesNamespaces(remedy string) {
 	}
 }
 
-func TestNamespacesWaitForTheFinishedUpgrade(t *testing.T) {
-	t.Parallel()
-	r := start(t)
+// startBeforeFormat6 runs a broker whose upgrade from version 1.0 is not finished.
+func startBeforeFormat6(t *testing.T, change ...func(*Config)) *running {
+	t.Helper()
+	r := start(t, change...)
 	r.send(r.topic(), "a", nil)
 	r.stop()
 	root := r.cfg.Store.Root
 	r.noError(os.WriteFile(filepath.Join(root, "config", "upgrade.json"), []byte(`{"finishedFormat":5}`), 0o600))
 	r.noError(os.Remove(filepath.Join(root, "inventory")))
-	r = startWith(t, r.cfg)
+	return startWith(t, r.cfg)
+}
+
+func TestNamespacesAtTheStartWarnOfAnUnfinishedUpgrade(t *testing.T) {
+	t.Parallel()
+	asSlave := func(c *Config) { c.Identity.Role, c.Identity.ID = Slave, 1 }
+	for situation, row := range map[string]struct {
+		start    func(*testing.T) *running
+		warnings int
+	}{
+		"unfinished upgrade": {func(t *testing.T) *running { return startBeforeFormat6(t, withNamespaces) }, 1},
+		"no namespaces":      {func(t *testing.T) *running { return startBeforeFormat6(t) }, 0},
+		"new master":         {func(t *testing.T) *running { return start(t, withNamespaces) }, 0},
+		"new slave":          {func(t *testing.T) *running { return start(t, withNamespaces, asSlave) }, 0},
+	} {
+		virtual.Run(t, situation, func(t *testing.T) {
+			r := row.start(t)
+			time.Sleep(2*earlyNamespacesWait + time.Second)
+			if n := strings.Count(r.log.String(), "namespaces are enabled before the upgrade"); n != row.warnings {
+				t.Errorf("%d warnings, want %d", n, row.warnings)
+			}
+		})
+	}
+}
+
+func TestNamespacesWaitForTheFinishedUpgrade(t *testing.T) {
+	t.Parallel()
+	r := startBeforeFormat6(t)
 	r.refusesNamespaces("goddard cluster upgrade finish")
 	r.setNamespaces("false").is(protocol.Success, "")
 	r.noError(r.upgrade.Finish(t.Context()))

@@ -35,6 +35,7 @@ func (b *Broker) Run(ctx context.Context) error {
 		b.rates.Run,
 		b.tier.Compactor.Run,
 		b.upgrade.Run,
+		b.warnOfEarlyNamespaces,
 		b.scrubber.Run,
 		b.reopenForSettings,
 		func(ctx context.Context) error { return b.sharing.settings.Run(ctx, b.settings.setShared) },

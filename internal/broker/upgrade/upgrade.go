@@ -52,6 +52,8 @@ type Upgrade struct {
 	waited atomic.Int64 // the time.Duration for which there was no obstacle
 	// decided is set when the controllers are known to have finished the upgrade.
 	decided atomic.Bool
+	// answered is set when the controllers have reported the state of the upgrade at least once.
+	answered atomic.Bool
 }
 
 // Open reads the state of the upgrade. The store must be open.
@@ -64,6 +66,17 @@ func Open(d Deps) *Upgrade {
 }
 
 func (u *Upgrade) finished() bool { return u.d.Format.Finished() == dataformat.Current }
+
+// Unfinished reports whether the upgrade to a format is known not to be finished. It returns false at a broker that may
+// just not have learned of the end: before the controllers have answered, at a slave without controllers, and in a
+// mirror.
+func (u *Upgrade) Unfinished(format int) bool {
+	known := u.answered.Load()
+	if u.d.Controllers == nil {
+		known = u.leads.Load()
+	}
+	return known && !u.d.Mirrors() && u.d.Format.Finished() < format
+}
 
 // left returns the rest of the delay, and whether the upgrade finishes by itself at all.
 func (u *Upgrade) left() (left time.Duration, automatic bool) {
@@ -83,6 +96,7 @@ func (u *Upgrade) Status(ctx context.Context) protocol.UpgradeStatus {
 		s.Finished, s.Inherits = max(cluster.Finished, dataformat.LastAutomatic), cluster.Inherits
 		u.d.Format.Finish(cluster.Finished)
 		u.decided.CompareAndSwap(false, cluster.Finished >= dataformat.Current)
+		u.answered.CompareAndSwap(false, err == nil)
 	}
 	if s.Finished = min(s.Finished, u.d.Format.Finished()); s.Finished == s.Newest {
 		return s

@@ -188,3 +188,23 @@ func TestLocalFilesLeaveOlderMembersInTheGroup(t *testing.T) {
 		m.noError(err)
 	})
 }
+
+func TestUnfinishedNeedsAnAnswerOfTheControllers(t *testing.T) {
+	withMaster(t, func(m *master) {
+		var finished atomic.Int64 // 0 while the controllers do not answer
+		m.deps.Controllers = func(context.Context, int32) (protocol.UpgradeStatus, error) {
+			if finished.Load() == 0 {
+				return protocol.UpgradeStatus{}, errors.New("no leader")
+			}
+			return protocol.UpgradeStatus{Newest: dataformat.Current, Finished: int(finished.Load())}, nil
+		}
+		m.start()
+		for _, format := range []int64{0, dataformat.V5, dataformat.V6} {
+			finished.Store(format)
+			time.Sleep(time.Minute)
+			if got := m.Unfinished(dataformat.V6); got != (format == dataformat.V5) {
+				m.t.Errorf("the controllers report format %d, and Unfinished returns %t", format, got)
+			}
+		}
+	})
+}
