@@ -13,6 +13,8 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -114,6 +116,49 @@ func TestBroadcastHostReturnsAndExpires(t *testing.T) {
 			t.Errorf("after the expiry, there are %d members, the offsets %s and the leases %q", n, offsets, leases)
 		}
 		p.begins("a@3")
+	})
+}
+
+func TestBroadcastDepartedMemberHoldsNothingBack(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		clock := newClock()
+		r := startWith(t, testConfig(t, func(c *Config) { c.Store.Retention.Interval = time.Second }), clock.set)
+		p := r.popper(deliverToAll, func(c *protocol.SubscriptionGroupConfig) {
+			c.Attributes["+"+protocol.AttrMemberExpiry] = "24h"
+		})
+		r.success(protocol.UpdateAndCreateTopic, topicExt(p.topicName, ext{"attributes": "+reserve.time=1"}))
+		drainWaitsFor := func(want int64) {
+			t.Helper()
+			time.Sleep(2 * time.Second)
+			var all protocol.ConsumeStatsList
+			r.callAt(r.addr, &remoting.Command{
+				Code:   protocol.GetBrokerConsumeStats,
+				Header: header.Of(&protocol.BrokerConsumeStatsHeader{Committed: true}),
+			}).decode(&all)
+			if all.TotalDiff != want {
+				t.Errorf("a drain waits for %d messages, want %d: %+v", all.TotalDiff, want, all.ConsumeStatsList)
+			}
+		}
+		staying := p.begins("staying@1")
+		p.begins("leaving@1")
+		p.sends("1 2")
+		staying.ack(staying.gets("1 2")...)
+		drainWaitsFor(2)
+		time.Sleep(15 * time.Second) // only the member with the long poll still counts as present
+		drainWaitsFor(0)
+
+		clock.pass(2 * time.Hour)
+		r.until("retention has removed the messages", func() bool {
+			first, _ := r.store.QueueRange(p.topicName, 0)
+			return first == 2
+		})
+		drainWaitsFor(0)
+		if strings.Contains(r.log.String(), "removed before a group had consumed them") {
+			t.Error("the messages of a departed member are reported as lost")
+		}
+		if _, departed := r.broadcasts.Members(p.groupName); len(departed) != 2 {
+			t.Errorf("departed members: %q, want both, because they have not expired yet", departed)
+		}
 	})
 }
 

@@ -135,6 +135,37 @@ func TestLaneDividesPulledMessages(t *testing.T) {
 	})
 }
 
+func TestGroupCheckCountsEachMessageAtItsSide(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		f := start(t, func(c *Config) {
+			c.Groups.Check = CheckConfig{Every: time.Second, Unconsumed: 3 * time.Second, Stuck: 3 * time.Second}
+		}).family(false)
+		topic, base, lane := f.base.topicName, f.base.groupName, f.lane.groupName
+		f.define(nil)
+		for _, group := range []string{base, lane} {
+			f.join(f.dial(nil), "member-of-"+group, group, protocol.Clustering, subscription(t, topic, "*", 1))
+		}
+		f.sends("c1 a1 a2")
+		time.Sleep(10 * time.Second)
+		for group, waiting := range map[string]int64{base: 2, lane: 1} {
+			var got protocol.GroupCheck
+			f.success(protocol.CheckConsumerGroups, ext{"group": group}).decode(&got)
+			if l := got.Faults; len(l) != 1 || l[0].Kind != protocol.FaultUnconsumedQueue || l[0].Waiting != waiting {
+				t.Errorf("faults of %s: %+v, want %d unconsumed messages", group, l, waiting)
+			}
+			if l := got.Lanes; len(l) != 1 || l[0].Lane != lane || l[0].Base != base || l[0].State != protocol.LaneActive {
+				t.Errorf("lanes of %s: %+v", group, l)
+			}
+		}
+
+		f.offsets.Commit(topic, lane, 0, 1)
+		time.Sleep(10 * time.Second)
+		if faults := f.faults(lane); len(faults) > 0 {
+			t.Errorf("only messages of the base wait, but the lane has the faults %+v", faults)
+		}
+	})
+}
+
 func TestDeletedLaneReturnsPoppedMessages(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		f := start(t).family(false)
