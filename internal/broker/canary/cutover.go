@@ -83,7 +83,6 @@ func (r *reconciler) beginPeriod(next *entry, rule split.Rule) error {
 			next.addHold(at)
 		}
 		next.Deleted = false
-		next.row.IdleSince = 0
 		next.endPeriod(at)
 		period := split.Period{Rule: rule, Rank: next.row.Start, From: at, Open: true}
 		next.Lane.Periods = append(next.Lane.Periods, period)
@@ -229,7 +228,6 @@ func (r *reconciler) stop(ctx context.Context, e *entry, deleted bool) error {
 		if !e.Lane.Active() {
 			return nil
 		}
-		next.row.IdleSince = r.d.Store.TimeOfDay().UnixMilli()
 		next.endPeriod(at)
 		topics := r.topicsToReturn(e)
 		for i := range next.Lane.Periods {

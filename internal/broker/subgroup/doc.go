@@ -24,9 +24,8 @@
 //     the file, so call it when a member arrives or leaves, and not for each request.
 //   - Subgroup.Start is where a new subgroup starts in all queues: pass Table.LogEnd for "the newest message".
 //     Table.StartOffset turns it into an offset in a queue.
-//   - Subgroup.IdleSince is set by the caller, not by the Table. Package canary sets it when a lane falls back or is
-//     deleted. Connections are not replicated, so a new master must give members time to connect before it acts on a
-//     subgroup without members.
+//   - Connections are not replicated, so a new master must give members time to connect before it acts on a subgroup
+//     without members.
 //   - Subgroup.Data holds whatever else a kind has to store.
 //   - Table.Remove deletes a subgroup with its offsets, leases and retry topics. If a crash or a failover interrupts
 //     the removal, the next master finishes it.

@@ -29,9 +29,6 @@ type Subgroup struct {
 	Kind Kind   `json:"kind"`
 	// Start is the physical offset at which the subgroup starts. It gets no message that is stored below this offset.
 	Start int64 `json:"start"`
-	// IdleSince is the time since which the subgroup has had no member, in milliseconds since 1970. It is 0 while the
-	// subgroup has a member.
-	IdleSince int64 `json:"idleSince,omitempty"`
 	// Removing is true from the call of Table.Remove until the progress of the subgroup is deleted. Such a subgroup
 	// must not be given messages.
 	Removing bool `json:"removing,omitempty"`
