@@ -68,10 +68,13 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	if h.producers.ProducerMoves(requester) && time.Since(x.Arrived) < requesterWait {
 		return nil, h.serveAfterMove(x, slices.Clone(requester))
 	}
-	// A stopping broker that has handed over the master role can no longer store the reply, so it only pushes the reply
+	// A broker that has resigned from the master role can no longer store the reply, so it only pushes the reply
 	// to the waiting client. It does not pass the reply on to the new master, because that client may not have
 	// connected to the new master yet.
-	pushOnly := h.role.HandedOver()
+	//
+	// This also applies during the election of the new master. All masters of a stopping server resign together, so
+	// their refusals could use up the sender's retries before any successor exists.
+	pushOnly := h.role.Resigned()
 	m, result, err := h.sender.PrepareReply(&req, pushOnly)
 	if err != nil {
 		return nil, err

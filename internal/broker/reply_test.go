@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -103,6 +104,33 @@ func TestReplyOutcomes(t *testing.T) {
 	}
 	if _, end := r.store.QueueRange(replyTopic, 0); end != before {
 		t.Error("stored although storeReplyMessageEnable=false")
+	}
+}
+
+func TestReplyIsPushedDuringHandover(t *testing.T) { virtual.Test(t, testReplyIsPushedDuringHandover) }
+
+func testReplyIsPushedDuringHandover(t *testing.T) {
+	g := startReplicas(t, 2)
+	master := g.replicas[0]
+	g.accepts(master, "before the handover")
+	asking := master.asker("c1", protocol.Success)
+	b := master.server.Broker()
+
+	g.isolate(master.id, true) // The master keeps waiting for the result of the election.
+	ended := make(chan bool)
+	go func() { ended <- b.role.HandOver() }()
+	defer func() { <-ended }()
+	master.until("the master resigns", b.role.Resigned)
+
+	if a := master.reply("c1"); a.Code != protocol.Success || len(asking.pushed) != 1 {
+		t.Errorf("response %d %q after %d pushes, want success after one", a.Code, a.Remark, len(asking.pushed))
+	}
+	const notFound = "push reply message fail, channel of <nobody> not found."
+	if a := master.reply("nobody"); a.Code != protocol.SystemError || a.Remark != notFound {
+		t.Errorf("reply to an unknown client: %d %q, want %q", a.Code, a.Remark, notFound)
+	}
+	if _, end := b.store.QueueRange(replyTopic, 0); end != 0 {
+		t.Errorf("the master has stored %d replies after it has resigned", end)
 	}
 }
 

@@ -59,6 +59,9 @@ func (m *member) IsMaster() bool { return m.status.Load().phase != following }
 // Leads reports whether the broker is the master, with complete tables, and has not resigned.
 func (m *member) Leads() bool { return m.status.Load().phase == leading }
 
+// Resigned reports whether the broker has given up the master role. Its successor may not be elected yet.
+func (m *member) Resigned() bool { return m.status.Load().phase == resigned }
+
 // Refusal returns why the broker accepts no messages now, or nil.
 func (m *member) Refusal() *protocol.Error { return m.status.Load().refusal }
 
