@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -196,7 +197,8 @@ func TestSlaveCopiesLargeTables(t *testing.T) {
 		}},
 	}
 	for _, tt := range tests {
-		t.Run(tt.situation, func(t *testing.T) {
+		// In virtual time, encoding a table does not count against the timeouts of the slave's requests.
+		virtual.Run(t, tt.situation, func(t *testing.T) {
 			master := startMaster(t, tt.change)
 			if err := tt.fill(master); err != nil {
 				t.Fatal(err)
