@@ -20,12 +20,16 @@ import (
 func TestTimerListReadsOn(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})
-	must(t, c, "", "topic", "create", "reminders", "--queues", "1")
+	timeout := "--timeout=" + patience.String()
+	must(t, c, "", "topic", "create", "reminders", "--queues", "1", timeout)
 	at := time.Now().Add(time.Hour).UnixMilli()
 	const n = 5500
-	must(t, c, strings.Repeat("m\n", n), "produce", "reminders", "-q", "--deliver-at", fmt.Sprint("@", at))
-	must(t, c, "", "produce", "reminders", "last", "--deliver-at", fmt.Sprint("@", at+1))
-	out := must(t, c, "", "timer", "list", "--limit", "0", "-o", "json")
+	const part = 250 // On a busy machine, one command cannot send all messages before its deadline.
+	for range n / part {
+		must(t, c, strings.Repeat("m\n", part), "produce", "reminders", "-q", "--deliver-at", fmt.Sprint("@", at), timeout)
+	}
+	must(t, c, "", "produce", "reminders", "last", "--deliver-at", fmt.Sprint("@", at+1), timeout)
+	out := must(t, c, "", "timer", "list", "--limit", "0", "-o", "json", timeout)
 	ids := map[string]bool{}
 	for line := range strings.Lines(out) {
 		var l messagecmd.TimerLine
