@@ -202,15 +202,15 @@ func TestOrderedGroupUnderLoad(t *testing.T) {
 	topic, group := goTopic(t, s, "Ordered", queues), "OrderedGroup"
 	l := newLedger()
 	join := func(client string) *peer {
-		return startPeer(t, s, l, client, "worker", topic, group, "orderly", "none", -1)
+		p := startPeer(t, s, l, client, "worker", topic, group, "orderly", "none", -1)
+		p.awaitReady() // Many JVMs that start at once miss their own timeout of 3 s for the first route.
+		return p
 	}
 	members := []*peer{join(javaV5), join(javaV4), join(goV2), join(goSDK)}
 	var producers []*peer
 	for i, client := range []string{javaV5, javaV4, goV2, goSDK} {
 		producers = append(producers, startPeer(t, s, l, client, "load", topic, "p"+string(rune('a'+i)), keys, 25))
-	}
-	for _, p := range append(producers, members...) {
-		p.awaitReady()
+		producers[i].awaitReady()
 	}
 	for _, m := range members {
 		eventually(t, 60*time.Second, func() string { return m.client + " gets messages" }, func() bool { l.check(t); return l.got(m) > 0 })
@@ -222,9 +222,6 @@ func TestOrderedGroupUnderLoad(t *testing.T) {
 	members = []*peer{members[0], late, join(goSDK)}
 	changes := 4 + 3 + 2
 	sent := l.ackedCount()
-	for _, m := range members {
-		m.awaitReady()
-	}
 	// Wait until the locks of the killed members have expired and every queue makes progress.
 	ends := l.ends()
 	eventually(t, 90*time.Second, func() string {
