@@ -47,9 +47,9 @@ func RetryNotDurable() ProducerOption {
 }
 
 // SelectQueue sets a function that selects the queue for each message, from the writable queues of the message's
-// topic. The message is then sent only once, to the selected queue. If f returns the zero Queue, the producer
-// selects a queue by round robin. Without this option, [Message.ShardingKey] selects the queue (RocketMQ:
-// MessageQueueSelector).
+// topic (RocketMQ: MessageQueueSelector). A failed send to the selected queue is not retried. If f returns the zero
+// Queue, the producer selects a queue by round robin. Without this option, [Message.ShardingKey] selects the
+// queue.
 func SelectQueue(f func(m *Message, queues []Queue) Queue) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.selectQueue = f })
 }

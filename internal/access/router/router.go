@@ -118,7 +118,7 @@ func (r *Router) ServeCommand(x *remoting.Exchange) {
 	r.submit(route, x)
 }
 
-// submit queues a copy of the request on the route's lane.
+// submit passes a copy of the request to route.Lane, the worker pool that runs the handler of this request code.
 func (r *Router) submit(route *route, x *remoting.Exchange) {
 	if err := route.Lane.submit(r, route, x); err != nil {
 		r.refuse(x, err)

@@ -35,7 +35,7 @@ type queue struct {
 	// checkAt is the time, in Unix milliseconds, when the expiry task must next look for ended leases in this queue.
 	checkAt int64
 
-	// The fields below are used only by the type Service, not by the state machine (the type table).
+	// The fields below are used only by Service. The methods of the struct named table do not use them.
 
 	// reading is held by the pop that is reading messages of this queue from the store.
 	reading vsync.Mutex

@@ -12,8 +12,8 @@
 // A checksum covers a block from its start, but not always to its end. When data is appended to a block, the checksum is
 // extended with the new bytes in memory. So it never comes to cover bytes that the disk has damaged.
 //
-// Bytes that no checksum covers are accepted. Checksums are lost if their own files are damaged or cannot be written.
-// That is why the methods that change a table return no error.
+// Bytes without a checksum pass the verification. So the data stays readable if the files of the checksums are damaged
+// or cannot be written. Because a lost checksum is tolerated, the methods that change a table return no error.
 //
 // A checksum can also be outdated, for example after a power cut. So ErrMismatch is only a reason to compare the block
 // with the data from which it was derived.
