@@ -34,6 +34,18 @@ type receipt struct {
 	abandoned   bool        // the consumer has ended its session without waiting for an ack
 }
 
+// isUnreadCopy reports whether a pull delivers one of the stored copies of a message for the first time. The group may
+// have handled another copy several times before.
+func (r *receipt) isUnreadCopy(d delivery, copies int) bool {
+	read := map[delivery]bool{}
+	for _, earlier := range r.pulled {
+		if earlier.attempt == 1 {
+			read[earlier] = true
+		}
+	}
+	return copies > 1 && d.attempt == 1 && !read[d] && len(read) < copies
+}
+
 // copiesLocked returns how often a topic may store a message, and the rule if that is more than once.
 func (o *model) copiesLocked(m *message) (int, *rule) {
 	const unlimited = 1000
@@ -61,7 +73,7 @@ func (o *model) repeatLocked(g *group, m *message, d delivery) *rule {
 	copies, copied := o.copiesLocked(m)
 	expected := copies * (1 + g.resets.count(m.sent, now))
 	switch {
-	case r.handled < copies:
+	case r.handled < copies, !pops && r.isUnreadCopy(d, copies):
 		return copied
 	case r.handled < expected:
 		return ruleReset
