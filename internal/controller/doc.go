@@ -74,9 +74,9 @@
 //   - If the controllers have refused a change of the in-sync set once, they refuse the same request at any later
 //     time (State.alter). Reason: a delayed duplicate of the request may still arrive. If it succeeded, it would change
 //     the set without the master's knowledge.
-//   - If a master asks to remove followers that are alive, the leader accepts the request, but leaves these followers
-//     in the set (registry.proposeSet). Reason: after a refusal, the followers could fail, and a delayed duplicate of
-//     the refused request would then succeed.
+//   - If a master asks to remove followers that are alive, the leader stores a new version of the set that still has
+//     these followers (registry.proposeSet). Reason: the new version makes a delayed duplicate of the request invalid.
+//     After a plain refusal, that duplicate would succeed if the followers had failed in the meantime.
 //   - The requests of brokers contain the id of the cluster (forwarder.ofThisCluster). Reason: otherwise a server that
 //     was started with the wrong data directory could tell these brokers to follow the wrong master.
 //
