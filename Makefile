@@ -50,7 +50,7 @@ test-alerts: ## test the alert rules and queries of the dashboard; needs promtoo
 	$(PROMTOOL) test rules deploy/prometheus/alerts_test.yml deploy/grafana/goddard_test.yml
 
 # The end-to-end tests are left out, because their servers are built without the race detector.
-RACE = GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test -race -short -parallel 4 -timeout 30m
+RACE = CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test -race -short -parallel 4 -timeout 30m
 RACE_PACKAGES = $$($(GO) list $(PACKAGES) | grep -v /test/e2e)
 
 race: ## run the first level of tests with the race detector, with fewer random cases
@@ -93,7 +93,8 @@ test-mutants: ## test the program behind make mutants
 e2e: build ## run the end-to-end tests against bin/goddard
 	E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -tags testall -count=1 ./test/e2e/...
 
-RELEASE_BUILD := dd5b92c5
+# The commit of the last release.
+RELEASE_BUILD := f3ec6b09
 OLD ?= $(CURDIR)/bin/goddard-$(RELEASE_BUILD)
 
 $(CURDIR)/bin/goddard-%:
@@ -132,7 +133,7 @@ screenshots: build ## write pictures of all pages of the web console to /tmp/god
 	cd test/console && SCREENSHOTS=/tmp/goddard-screenshots E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -count=1 -run '^TestScreenshots$$' .
 
 databases: ## test client/clientsql with real databases; needs PostgreSQL, MariaDB and a C compiler
-	cd test/interop && $(GO) test -count=1 ./databases
+	cd test/interop && CGO_ENABLED=1 $(GO) test -count=1 ./databases
 
 interop: build ## test with the official Java and Go clients and mqadmin, and run the examples; needs a JDK, Maven, Python 3 and npm
 	cd test/interop && E2E_BINARY=$(CURDIR)/bin/goddard $(GO) test -count=1 -timeout 25m .
@@ -147,10 +148,8 @@ $(CURDIR)/bin/seaweedfs/bin/weed:
 	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, or install SeaweedFS 4.18 or later and set WEED=path of its program weed" >&2; exit 1; }
 	micromamba create --yes --quiet --prefix $(CURDIR)/bin/seaweedfs --channel conda-forge seaweedfs=4.18
 
-# The commit with the chart of the last release.
-RELEASE_CHART := f3ec6b09
-# The static program that the pods of that chart run. Only make test-long takes the time to build the released program.
-CHART_OLD ?= $(if $(filter 1,$(GODDARD_LONG)),$(CURDIR)/bin/goddard-$(RELEASE_CHART))
+# The static program that the pods of the released chart run. Only make test-long uses the released program here.
+CHART_OLD ?= $(if $(filter 1,$(GODDARD_LONG)),$(CURDIR)/bin/goddard-$(RELEASE_BUILD))
 
 chart: build $(CHART_OLD) $(KUBERNETES)/helm ## run the Helm chart under Kubernetes' controllers; needs Linux, root, ip, and micromamba or KUBERNETES
 	$(KUBERNETES)/helm lint --quiet deploy/helm/goddard
@@ -158,7 +157,7 @@ chart: build $(CHART_OLD) $(KUBERNETES)/helm ## run the Helm chart under Kuberne
 	rm -rf bin/chart && mkdir bin/chart
 	$(GO) run -C tools/package . -root ../.. -out ../../bin/chart/image -image-of $(CURDIR)/bin/goddard
 	$(GO) run -C tools/package . -root ../.. -out ../../bin/chart/release-image -image-of $(abspath $(or $(CHART_OLD),bin/goddard))
-	git archive $(RELEASE_CHART):deploy/helm | tar -x -C bin/chart
+	git archive $(RELEASE_BUILD):deploy/helm | tar -x -C bin/chart
 	E2E_KUBERNETES=$(KUBERNETES) E2E_IMAGE=$(CURDIR)/bin/chart/image E2E_RELEASE_IMAGE=$(CURDIR)/bin/chart/release-image \
 		E2E_RELEASE_CHART=$(CURDIR)/bin/chart/goddard $(GO) test -tags testall -count=1 -parallel 3 -timeout 20m -v ./test/kubernetes
 

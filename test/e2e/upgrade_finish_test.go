@@ -23,6 +23,14 @@ import (
 
 var finishUpgrade = []string{"cluster", "upgrade", "finish", "--yes"}
 
+// needNewFormat lists commands whose effects the last release would not understand.
+var needNewFormat = []string{
+	"group create billing-canary --lane-of billing --lane-percent 5",
+	"group create caches -a deliver.to=all",
+	"group pause billing --member laptop",
+	"config set enableNamespaces=true --yes",
+}
+
 // lastRelease returns the path of the program of the last release, or skips the test.
 func lastRelease(t *testing.T) string {
 	old := os.Getenv("E2E_RELEASE_BINARY")
@@ -109,10 +117,13 @@ func TestWayBackOfCluster(t *testing.T) {
 	first.awaitOutput(false, "cannot be finished yet: upgrade", finishUpgrade...)
 	roll(current, c.servers[2])
 	first.awaitOutput(true, "or wait 7 days", "cluster", "describe")
-	c.admin("topic create prices --queues 1 -a cleanup.policy=COMPACTION") // a released feature that raises the format
+	c.admin("topic create prices --queues 1 -a cleanup.policy=COMPACTION")
 	c.admin("group create billing --retry-max 3")
 	c.admin("config set fileReservedTime=720 upgradeFinishDelaySeconds=900000 --yes")
-	awaitFormat(t, dataformat.V4, c.servers...)
+	for _, command := range needNewFormat {
+		first.awaitOutput(false, dataformat.ErrNotFinished.Error(), strings.Fields(command)...)
+	}
+	awaitFormat(t, dataformat.V5, c.servers...)
 
 	c.servers[2].kill()
 	first.awaitOutput(false, "cannot be finished yet: start", finishUpgrade...)
@@ -127,6 +138,9 @@ func TestWayBackOfCluster(t *testing.T) {
 	roll(current, c.servers...)
 	first.awaitOutput(true, "is in use", finishUpgrade...)
 	awaitFormat(t, dataformat.Current, c.servers...)
+	for _, command := range needNewFormat {
+		first.awaitOutput(true, "", strings.Fields(command)...)
+	}
 	roll(current, first)
 	l.stop()
 	eventually(t, "the timed messages are delivered", func() bool { return !strings.Contains(c.admin("timer list -o json"), "orders") })
@@ -172,7 +186,7 @@ func TestWayBackOfServerWithMirror(t *testing.T) {
 	copies()
 }
 
-// The last release restores a backup that was made before the upgrade was finished. This version restores the settings of the data, too.
+// The last release restores a backup that was made before the upgrade was finished.
 func TestWayBackThroughBackup(t *testing.T) {
 	t.Parallel()
 	old, current, archive := lastRelease(t), goddard(t), "file://"+t.TempDir()
@@ -183,7 +197,7 @@ func TestWayBackThroughBackup(t *testing.T) {
 	s.awaitOutput(true, "", "produce", "orders", "first-order")
 	s.restart() // saves how long the upgrade has waited
 	s.awaitOutput(true, "", "backup", "create", archive)
-	for program, filters := range map[string]string{old: "false", current: "true"} {
+	for _, program := range []string{old, current} {
 		restored := prepare(t, setup{command: "server"})
 		if out, err := exec.CommandContext(t.Context(), program, "backup", "restore", archive, "--data", restored.data).CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v: %s", program, err, out)
@@ -191,8 +205,8 @@ func TestWayBackThroughBackup(t *testing.T) {
 		restored.args[0] = program
 		restored.startReady()
 		restored.awaitOutput(true, "first-order", "consume", "orders")
-		if got := restored.setting("enablePropertyFilter"); got != filters {
-			t.Errorf("%s: enablePropertyFilter=%s, want %s", program, got, filters)
+		if got := restored.setting("enablePropertyFilter"); got != "true" {
+			t.Errorf("%s: enablePropertyFilter=%s, want true", program, got)
 		}
 	}
 }
