@@ -48,7 +48,7 @@ func (s *Service) Check(c *group.Config, changed map[string]*group.Config) error
 			name, before.LaneOf())
 	}
 	for _, lane := range s.definedLanes(name) {
-		if err := checkPair(c, settingsOf(lane)); err != nil {
+		if err := checkPair(c, settingsOf(lane), c); err != nil {
 			return err
 		}
 	}
@@ -64,7 +64,7 @@ func (s *Service) Check(c *group.Config, changed map[string]*group.Config) error
 	if base == nil {
 		return refusef("the base group %s of lane %s does not exist: create it first", c.LaneOf(), name)
 	}
-	if err := checkPair(base, c); err != nil {
+	if err := checkPair(base, c, c); err != nil {
 		return err
 	}
 	if err := s.checkRule(c); err != nil {
@@ -87,8 +87,9 @@ func (s *Service) definedLanes(base string) []string {
 	})
 }
 
-// checkPair returns an error if the settings of a base and of its lane do not fit together.
-func checkPair(base, lane *group.Config) error {
+// checkPair returns an error if the settings of a base and of its lane do not fit together. changing is the one of
+// the two whose settings are being changed.
+func checkPair(base, lane, changing *group.Config) error {
 	if lane == nil {
 		return nil
 	}
@@ -107,6 +108,10 @@ func checkPair(base, lane *group.Config) error {
 			kind = "has no retry queue, through which it would get the unread messages of the lane"
 		default:
 			continue
+		}
+		if c == base && changing != lane {
+			return refusef("group %s has lanes, such as %s, so it cannot become a group that %s: delete its lanes first",
+				base.GroupName, lane.GroupName, kind)
 		}
 		return refusef("%s cannot be a lane of %s, because %s %s", lane.GroupName, base.GroupName, c.GroupName, kind)
 	}

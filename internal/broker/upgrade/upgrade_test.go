@@ -208,3 +208,17 @@ func TestUnfinishedNeedsAnAnswerOfTheControllers(t *testing.T) {
 		}
 	})
 }
+
+func TestFeaturesInUseDoNotWaitForOlderControllers(t *testing.T) {
+	withMaster(t, func(m *master) {
+		m.deps.Controllers = func(context.Context, int32) (protocol.UpgradeStatus, error) {
+			return protocol.UpgradeStatus{Obstacles: []protocol.UpgradeObstacle{{Step: "upgrade", Older: true}}}, nil
+		}
+		m.start()
+		m.noError(m.d.Format.Raise(dataformat.V5))
+		waiting := m.Status(m.t.Context()).Waiting
+		if len(waiting) != len(dataformat.Waiting(dataformat.V5)) {
+			m.t.Errorf("waiting at format 5: %q", waiting)
+		}
+	})
+}
