@@ -304,6 +304,7 @@ func applyAt(ctx context.Context, a *admin.Conn, b *admin.Broker, old *Defined, 
 	err := sendLists(ctx, a, b, groups, func(part []*protocol.SubscriptionGroupConfig) *remoting.Command {
 		return &remoting.Command{Code: protocol.UpdateAndCreateSubscriptionGroupList, Body: javajson.Marshal(&protocol.SubscriptionGroupListBody{GroupConfigList: part}, javajson.Bare)}
 	}, groupadmin.GroupRequest)
+	err = groupadmin.SuggestUpgrade(err)
 	if err == nil {
 		err = sendLists(ctx, a, b, topics, func(part []*protocol.TopicConfig) *remoting.Command {
 			return &remoting.Command{Code: protocol.UpdateAndCreateTopicList, Body: javajson.Marshal(&protocol.CreateTopicListBody{TopicConfigList: part}, javajson.Bare)}

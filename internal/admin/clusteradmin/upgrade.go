@@ -52,6 +52,11 @@ func CheckUpgrade(ctx context.Context, a *admin.Conn, t admin.Target) (masters [
 	if err != nil {
 		return nil, s, err
 	}
+	// A master of an older version sees no obstacle, because it checks only for its own newest format.
+	infos, _ := ExtendedNodeInfos(ctx, a, t) // the masters report the brokers that do not respond
+	if older := olderBrokers(infos); len(older) > 0 {
+		return nil, s, fmt.Errorf("the upgrade cannot be finished yet: %s", older)
+	}
 	switch s, err = UpgradeOf(ctx, a, brokers); {
 	case err != nil:
 		return nil, s, err
@@ -67,6 +72,20 @@ func CheckUpgrade(ctx context.Context, a *admin.Conn, t admin.Target) (masters [
 		return nil, s, fmt.Errorf("the upgrade cannot be finished while a group has no master (%s): see 'goddard cluster describe'", strings.Join(absent, ", "))
 	}
 	return masters, s, nil
+}
+
+// olderBrokers returns the brokers that report a lower data format than another broker does.
+func olderBrokers(infos []NodeInfo) (older dataformat.Obstacles) {
+	newest := 0
+	for _, n := range infos {
+		newest = max(newest, int(n.Number(protocol.FormatKey)))
+	}
+	for _, n := range infos {
+		if format := int(n.Number(protocol.FormatKey)); format > 0 {
+			older.AddMember(dataformat.Member{Addr: n.Addr, Format: format}, newest)
+		}
+	}
+	return older
 }
 
 // FinishUpgrade raises the data format of the groups of masters to the newest one, and returns the masters that have done so. It can be repeated.

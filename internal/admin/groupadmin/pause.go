@@ -106,12 +106,14 @@ func changePause(
 	return r, err
 }
 
-// checkOneMember returns an error if the value of a pause looks like a list, a pattern or a network, which brokers do
-// not expand. A client id can have any characters, so the value is accepted if it names a connected member.
+// checkOneMember returns an error if the value of a pause looks like a list, a pattern, a network or an address with a
+// port. A client id can have any characters, so the value is accepted if it names a connected member.
 func checkOneMember(ctx context.Context, a *admin.Conn, t admin.Target, h *protocol.PauseMemberHeader) error {
 	_, err := netip.ParsePrefix(h.Member)
 	isNetwork := err == nil
-	if !isNetwork && !strings.ContainsAny(h.Member, ",*? ") {
+	addr, err := netip.ParseAddrPort(h.Member)
+	hasPort := err == nil
+	if !isNetwork && !hasPort && !strings.ContainsAny(h.Member, ",*? ") {
 		return nil
 	}
 	members, err := ReadMembers(ctx, a, t, h.Group)
@@ -124,6 +126,10 @@ func checkOneMember(ctx context.Context, a *admin.Conn, t admin.Target, h *proto
 	}
 	if err != nil {
 		return err
+	}
+	if hasPort {
+		return admin.Invalid("no member of group %s is named %.255q: give a client id, or the address %s without a port",
+			h.Group, h.Member, addr.Addr())
 	}
 	return admin.Invalid("no member of group %s is named %.255q, and lists, wildcards and networks are not supported: "+
 		"pause each client id, host name or IP address by itself", h.Group, h.Member)
