@@ -36,6 +36,8 @@ func TestLaneCommands(t *testing.T) {
 		return strings.Contains(must(t, c, "", "group", "describe", "canary"), "1 message behind")
 	})
 	prints("goes to canary instead", "message", "get", "--topic", "orders", "--key", "K", "--groups")
+	prints("want a whole number", "group", "update", "canary", "--lane-percent", "0.5")
+	prints("group billing has lanes", "group", "update", "billing", "-a", "deliver.to=all")
 	prints("takes 5%", "group", "update", "canary", "--lane-percent", "5")
 	prints("has lanes: delete canary first", "group", "delete", "billing", "--yes")
 	must(t, c, "", "group", "delete", "canary", "--yes")
@@ -122,6 +124,9 @@ func TestConsumeSaysThatItsLaneIsDeleted(t *testing.T) {
 	must(t, c, "", "group", "delete", "canary", "--yes")
 	go func() { ended <- Run(t.Context(), args, strings.NewReader(""), &output, &output) }()
 	waitFor(t, "the reason", func() bool { return strings.Contains(output.String(), "it is a deleted lane") })
+	if first, _, _ := strings.Cut(output.String(), "\n"); !strings.Contains(first, "does not exist") {
+		t.Errorf("the first line does not have the reason: %s", first)
+	}
 	must(t, c, "", "group", "create", "canary", "--lane-of", "billing", "--lane-percent", "100", "--lane-fallback", "never")
 	must(t, c, "", "produce", "orders", "a")
 	if code := <-ended; code != exitOK {

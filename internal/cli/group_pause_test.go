@@ -58,6 +58,7 @@ func TestGroupPauseAndResume(t *testing.T) {
 	prints(`group workers has no pause for "10.0.0.2"`, "group", "resume", "workers", "--member", "10.0.0.2")
 	prints("10.0.0.1 is resumed", "group", "resume", "workers", "--member", "10.0.0.1")
 	prints("--member is missing", "group", "pause", "workers")
+	prints("127.0.0.1 without a port", "group", "pause", "workers", "--member", "127.0.0.1:555")
 	for _, several := range []string{"a,b", "*", "10.0.0.*", "10.0.0.0/8", "a b"} {
 		prints("lists, wildcards and networks are not supported", "group", "pause", "workers", "--member", several)
 	}

@@ -36,6 +36,10 @@ type Connection struct {
 	KeyFile     string           // of the cluster, from the context
 	TLS         *tls.Config      // nil: plain
 	ErrOut      func() io.Writer // for notifications; nil: none
+
+	// ActsAsUser is set by commands that do their work with Option, which never uses the cluster key.
+	ActsAsUser bool
+	warned     bool // warnOfOverriddenUser has printed its warning
 }
 
 // AddTo adds -n, --nameserver. See DefaultCluster for the default, and for the credentials.
@@ -80,7 +84,21 @@ func (c *Connection) Admin(timeout time.Duration) (*admin.Conn, error) {
 	if c.ErrOut != nil {
 		cfg.Notice = func(text string) { _, _ = fmt.Fprintln(c.ErrOut(), "goddard: "+text) }
 	}
+	c.warnOfOverriddenUser()
 	return admin.New(cfg)
+}
+
+// warnOfOverriddenUser warns once if the environment names a user, but the context's cluster key takes precedence.
+func (c *Connection) warnOfOverriddenUser() {
+	user := CredentialsInEnvironment().AccessKey
+	keyFromContext := c.KeyFile != "" && os.Getenv(config.EnvName("cluster-key-file")) == ""
+	if user == "" || !keyFromContext || c.ActsAsUser || c.warned || c.ErrOut == nil {
+		return
+	}
+	c.warned = true
+	_, _ = fmt.Fprintf(c.ErrOut(), "goddard: warning: the cluster key of the context has all rights, and overrides "+
+		"the user %q in %s: to act as that user, add -n or use a context without a cluster key\n",
+		user, AccessKeyVariable)
 }
 
 // Option returns the option for clients that connect to the cluster.

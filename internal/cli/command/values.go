@@ -4,8 +4,10 @@
 package command
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -47,6 +49,10 @@ func (v typedValue) Set(text string) error {
 		parsed, err = textvalue.Int(text, 64)
 	}
 	if err != nil {
+		if _, whole := parsed.(int64); whole && strings.ContainsAny(text, ".,%") {
+			// The error of textvalue has an example, which may be outside the range of this flag.
+			return errors.New("want a whole number, without fraction, unit or separators")
+		}
 		return err
 	}
 	if v.Value.Set(fmt.Sprint(parsed)) != nil {

@@ -65,6 +65,7 @@ func NewConsume() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args[0]) },
 	}
 	f.Connection.AddTo(cmd)
+	f.ActsAsUser = true
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.StringVar(&f.from, "from", "", fromUsage+" (default: beginning; with --follow latest)")
@@ -129,7 +130,9 @@ func (f *consumeFlags) checkTopic(cmd *cobra.Command, topic string) error {
 		return fmt.Errorf("consume topic %s in group %s: %w", topic, f.group, err)
 	}
 	_, err = f.checkGroup(cmd.Context(), a, route, topic)
-	if err != nil && !errors.Is(err, groupadmin.ErrNoGroup) { // watchGroup reports a missing group
+	if errors.Is(err, groupadmin.ErrNoGroup) { // scripts may create the group later
+		a.Notice("waiting for the consumer group: %v", err)
+	} else if err != nil {
 		return err
 	}
 	if f.from == "" {

@@ -72,6 +72,7 @@ func NewProduce() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args[0], args[1:]) },
 	}
 	f.Connection.AddTo(cmd)
+	f.ActsAsUser = true
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.StringVarP(&f.file, "file", "f", "", "read messages from this file, one per line; - is standard input")
