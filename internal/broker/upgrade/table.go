@@ -23,9 +23,10 @@ const (
 	fileName = "upgrade.json"
 )
 
-// progress is the content of the file. Records and pages have only Finished.
+// progress is the content of the file. Records and pages have only Finished and Stored.
 type progress struct {
 	Finished      int   `json:"finishedFormat"`
+	Stored        int   `json:"storedFormat,omitempty"` // the format of the master's records; not in the file
 	WaitedSeconds int64 `json:"waitedSeconds,omitempty"`
 	Newest        int   `json:"newestFormat,omitempty"` // for which the broker has waited
 	LogEnd        int64 `json:"logEnd,omitempty"`       // when the broker stopped
@@ -50,7 +51,8 @@ func (u *Upgrade) Table() state.Table {
 func (u *Upgrade) path() string { return filepath.Join(u.d.Root, "config", fileName) }
 
 func (u *Upgrade) encode() []byte {
-	return javajson.Marshal(&progress{Finished: u.d.Format.Finished()}, javajson.Standard)
+	p := progress{Finished: u.d.Format.Finished(), Stored: u.d.Format.Stored()}
+	return javajson.Marshal(&p, javajson.Standard)
 }
 
 func (u *Upgrade) load() {
@@ -90,6 +92,8 @@ func (u *Upgrade) apply(change []byte, _ int64) error {
 	return u.d.Format.Raise(p.Finished)
 }
 
+// restore takes the state of the upgrade from a copy of the master's tables. The copy replaces all earlier state
+// records, so it must also raise the format: the master may have raised its own since this replica connected.
 func (u *Upgrade) restore(pages [][]byte) error {
 	for _, page := range pages {
 		p, err := decode(page)
@@ -97,6 +101,9 @@ func (u *Upgrade) restore(pages [][]byte) error {
 			return err
 		}
 		u.inherit(p.Finished)
+		if err := u.d.Format.Raise(p.Stored); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -222,3 +222,23 @@ func TestFeaturesInUseDoNotWaitForOlderControllers(t *testing.T) {
 		}
 	})
 }
+
+func TestCopiedTableRaisesTheFormatOfAReplica(t *testing.T) {
+	withMaster(t, func(m *master) {
+		m.start()
+		replica := &master{t: m.t, deps: m.deps}
+		replica.deps.Root = m.t.TempDir()
+		m.noError(os.Mkdir(filepath.Join(replica.deps.Root, "config"), 0o700))
+		replica.start()
+		defer replica.stop()
+		copyTable := func() {
+			page, _ := m.Table().Page("")
+			m.noError(replica.Table().Restore([][]byte{page}))
+		}
+		copyTable()
+		replica.hasFormatAfter(0, dataformat.Base)
+		m.noError(m.Finish(m.t.Context()))
+		copyTable()
+		replica.hasFormatAfter(0, dataformat.Current)
+	})
+}
