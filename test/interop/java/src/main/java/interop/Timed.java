@@ -24,6 +24,7 @@ final class Timed {
     Map<String, String> handles = new HashMap<>();
     try (Clients clients = new Clients(nameServers)) {
       DefaultMQProducer p = clients.producer();
+      p.fetchPublishMessageQueues(words[0]); // a JVM's first request can time out, and only an unready peer is restarted
       harness.print("ready");
       for (String line = harness.next(); line != null; line = harness.next()) {
         String[] parts = line.split(" ");
