@@ -11,6 +11,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin/diagnosis"
 	"github.com/goddard-mq/goddard/internal/observe/events"
+	"github.com/goddard-mq/goddard/internal/observe/events/sentence"
 )
 
 type eventsQuery struct {
@@ -22,6 +23,11 @@ type eventsPage struct {
 	Query eventsQuery   `json:"-"`
 	Kinds []events.Kind `json:"-"`
 	diagnosis.Timeline
+}
+
+// Sentence returns the description of an event in the language of the page.
+func (*eventsPage) Sentence(e events.Event, lang string) string {
+	return sentence.Of(e, sentence.Language(lang))
 }
 
 func listEvents(ctx context.Context, c *call, in *eventsQuery) (*eventsPage, error) {

@@ -8,5 +8,5 @@ import "testing"
 func TestTimeline(t *testing.T) {
 	b := openBrowser(t, startServer(t, nil))
 	b.login()
-	b.inEachLanguage("events", "/events?kind=server", "server started", "全部事件")
+	b.inEachLanguage("events", "/events?kind=server", "The server started with version", "服务器已启动")
 }

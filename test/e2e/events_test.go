@@ -34,7 +34,7 @@ func testEventsExplainAFailover(t *testing.T) {
 	time.Sleep(2 * time.Second) // it saves its start
 	old.kill()
 	next := (&cluster{t: t, servers: slices.Clone(c.servers)}).successor(old)
-	next.awaitOutput(true, "previous="+old.broker+` reason="master `, "cluster", "events", "--kind", "election")
+	next.awaitOutput(true, "in place of "+old.broker+". Reason: master ", "cluster", "events", "--kind", "election")
 	next.awaitOutput(true, "are missing: "+old.nameServer, "cluster", "events")
 	old.startReady()
 	time.Sleep(time.Second) // its controller catches up
@@ -45,7 +45,7 @@ func testEventsExplainAFailover(t *testing.T) {
 		c.master()
 	}
 	out := c.admin("cluster events --from 1h")
-	wantTexts(t, out, "the group is new", "has failed", "left="+old.broker, "joined="+old.broker, "because its server is stopping", "server stopped")
+	wantTexts(t, out, "the group is new", "has failed", old.broker+" left", old.broker+" joined", "because its server is stopping", "server stopped")
 	if strings.Count(out, "server started") != 7 || strings.Count(out, "after a crash") != 1 || strings.Contains(out, "are missing") {
 		t.Errorf("want 7 starts, one of them after a crash, and all servers:\n%s", out)
 	}
@@ -78,7 +78,7 @@ func TestEventsOfACutOver(t *testing.T) { virtual.Test(t, testEventsOfACutOver) 
 func testEventsOfACutOver(t *testing.T) {
 	east, west := startWithStandby(t)
 	west.awaitOutput(true, "the mirror leads", "mirror", "promote", "--settle", "0")
-	west.awaitOutput(true, "phase=promoted", "cluster", "events", "--kind", "mirror")
+	west.awaitOutput(true, "phase: promoted", "cluster", "events", "--kind", "mirror")
 	east.awaitOutput(true, "is fenced", "cluster", "events", "--kind", "mirror")
 }
 
@@ -88,7 +88,7 @@ func testEventsOfAnEarlyDeletion(t *testing.T) {
 	s := start(t, setup{command: "server", set: []string{"mappedFileSizeCommitLog=1048576", "maxMessageSize=65536", "fileReservedBytes=2097152"}})
 	mustRun(t, strings.Repeat(strings.Repeat("x", 4000)+"\n", 800), "produce", "orders", "-n", s.nameServer)
 	time.Sleep(time.Minute)
-	s.awaitOutput(true, "old log file removed", "cluster", "events", "--kind", "deletion")
+	s.awaitOutput(true, "was removed early", "cluster", "events", "--kind", "deletion")
 }
 
 func TestUnfinishedUpgradeIsShown(t *testing.T) { virtual.Test(t, testUnfinishedUpgradeIsShown) }

@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/observe/events"
+	"github.com/goddard-mq/goddard/internal/observe/events/sentence"
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
@@ -66,7 +67,8 @@ func printTimeline(cmd *cobra.Command, format string, t *diagnosis.Timeline) err
 	rows := render.Table{Head: []string{"TIME", "SERVER", "KIND", "LEVEL", "EVENT"}}
 	for _, e := range slices.Backward(t.Events) {
 		if format != "json" {
-			rows.Add(render.Moment(e.Time.UnixMilli()).String(), e.Server, string(e.Kind), e.Level, e.String())
+			text := sentence.Of(e, sentence.English)
+			rows.Add(render.Moment(e.Time.UnixMilli()).String(), e.Server, string(e.Kind), e.Level, text)
 		} else if err := render.PrintJSON(cmd.OutOrStdout(), e); err != nil {
 			return err
 		}

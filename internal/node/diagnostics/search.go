@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin/diagnosis"
 	"github.com/goddard-mq/goddard/internal/observe/events"
+	"github.com/goddard-mq/goddard/internal/observe/events/sentence"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -40,7 +41,7 @@ func (p Process) name() string { return cmp.Or(cmp.Or(p.Addrs...), "this server"
 func (s *Service) report(q serverQuery) report {
 	r := report{Process: s.d.Describe()}
 	for _, e := range slices.Backward(s.d.Events.All()) {
-		if e.Server = q.Server; len(r.Events) <= q.Limit && q.Has(e) {
+		if e.Server = q.Server; len(r.Events) <= q.Limit && sentence.Selects(q.Filter, e) {
 			r.Events = append(r.Events, e)
 		}
 	}

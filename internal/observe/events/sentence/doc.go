@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// Package sentence describes events in English and Chinese sentences, for the command line and the console.
+//
+// A sentence is built when the event is shown. So the events that an earlier release has recorded get sentences, too.
+//
+// The file events.txt has an entry for each event. An entry has three lines, and an empty line follows it:
+//
+//	in-sync set changed
+//	The in-sync brokers of group {group} are now {in_sync:list}.[ Broker {left} has left.]
+//	(the same in Chinese)
+//
+// The first line is the message of the log record. In that line, {name} matches any text and makes it a field, and a
+// final "..." matches the rest of a long message. The first entry that matches is used.
+//
+// The other two lines may contain:
+//
+//	{name}         the value of a field
+//	{name:list}    a slice, with commas between its elements
+//	{name:phrase}  a value that is translated with phrases.txt, which has the same format as events.txt
+//	{name:if}      nothing, but the field counts as missing unless its value is "true"
+//	[text]         a part that is left out if one of its fields is missing
+package sentence
