@@ -50,6 +50,20 @@ func (t *routeTable) route(name string, d javajson.Dialect, o routeOptions) (bod
 	return body, true, true
 }
 
+// resolveAlias returns the topic whose route answers a request for a name. The old name of the template topic stands for
+// TBW102, unless an operator has created a topic with that name.
+func (t *routeTable) resolveAlias(name string) string {
+	if name != protocol.TopicOldDefault {
+		return name
+	}
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	if t.topics[name] != nil {
+		return name
+	}
+	return protocol.TopicDefault
+}
+
 // routeInZone is like route, but omits brokers that have a master and are in another zone than the client. As in RocketMQ
 // the dialect is always Bare.
 func (t *routeTable) routeInZone(name, zone string, o routeOptions) (body []byte, ok bool) {

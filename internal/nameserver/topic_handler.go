@@ -48,6 +48,7 @@ func (h *topicHandler) route(x *remoting.Exchange) (*remoting.Command, error) {
 	if _, asks := x.Request.Fields.Get(namespace.QueryField); asks {
 		return h.table.namespaceSetting()
 	}
+	q.Topic = h.table.resolveAlias(q.Topic)
 	if namespace.Of(x) != "" {
 		if err := h.table.checkNamespaces(q.Topic); err != nil {
 			return nil, err

@@ -56,7 +56,7 @@ func (t *translation) fullField(kind fieldKind, value, group string) string {
 	case topicName:
 		t.topicOfGroup(&value, group)
 	case topicOrTemplate:
-		if value != protocol.TopicDefault {
+		if value != protocol.TopicDefault && value != protocol.TopicOldDefault {
 			t.topic(&value)
 		}
 	case groupName:

@@ -58,6 +58,11 @@ func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 		return nil, err
 	}
 	template := t.names.Get(s.Template)
+	// An operator may have created a template with the old name. Otherwise that name stands for TBW102.
+	if s.Template == protocol.TopicOldDefault && (template == nil || !protocol.CanInherit(template.Perm)) {
+		s.Template = protocol.TopicDefault
+		template = t.names.Get(s.Template)
+	}
 	switchedOff := s.Template == protocol.TopicDefault && !t.o.AutoCreate()
 	if template == nil || !protocol.CanInherit(template.Perm) || switchedOff {
 		t.mu.Unlock()

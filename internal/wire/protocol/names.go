@@ -35,6 +35,9 @@ const (
 	TopicSyncMembersPrefix = "rmq_sys_SYNC_BROKER_MEMBER_" // precedes the broker name
 )
 
+// TopicOldDefault is the name that the Java client 4.3.0 uses for TopicDefault. Servers treat it as an alias.
+const TopicOldDefault = "AUTO_CREATE_TOPIC_KEY"
+
 // System groups (RocketMQ: MixAll).
 const (
 	GroupDefaultConsumer  = "DEFAULT_CONSUMER"
