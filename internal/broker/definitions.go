@@ -80,7 +80,7 @@ func (h *definitionHandler) apply(x *remoting.Exchange) (*remoting.Command, erro
 	}
 	var values []config.KV
 	for _, key := range slices.Sorted(maps.Keys(d.Settings)) {
-		values = append(values, config.KV{Key: key, Value: d.Settings[key]})
+		values = append(values, config.KV{Key: key, Value: config.WithoutUnit(key, d.Settings[key])})
 	}
 	groups := make([]*group.Config, len(d.Groups))
 	for i, g := range d.Groups {

@@ -105,6 +105,7 @@ func (h *settingsHandler) update(x *remoting.Exchange) (*remoting.Command, error
 	var values []config.KV
 	for i := range properties {
 		p := h.cfg.Load().Identity.asMapped(properties[i])
+		p.Value = config.WithoutUnit(p.Key, p.Value)
 		properties[i] = p
 		setting := config.KV{Key: p.Key, Value: strings.TrimSpace(p.Value)}
 		if err := h.check(x, setting); err != nil {

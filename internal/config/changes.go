@@ -46,7 +46,7 @@ func saveChanges(fsys vfs.FS, path string, changes []KV, read changesReader, wri
 		values[s.Key] = s.Value
 	}
 	for _, kv := range changes {
-		values[kv.Key] = kv.Value
+		values[kv.Key] = WithoutUnit(kv.Key, kv.Value)
 	}
 	all := make([]KV, 0, len(values))
 	for key, value := range values {

@@ -63,7 +63,7 @@ func Environment(environ []string, targets []Target, reserved []string) (Layer, 
 		}
 		switch key, ok := byName[name]; {
 		case ok:
-			layer.Settings = append(layer.Settings, Setting{KV: KV{key, value}, Where: name})
+			layer.Add(name, key, value)
 		case !serviceLink.MatchString(name):
 			warnings = append(warnings, unknownVariable(name, byName, reserved))
 		}

@@ -95,7 +95,8 @@ func TestFilesThatStartRocketMQ(t *testing.T) {
 
 		{"brokerId = -1", "brokerId=0", "ignored: brokerId=-1"},
 		{"listenPort=", "listenPort=10911", "want a whole number"},
-		{"fileReservedTime=48h", "fileReservedTime=72", "ignored: fileReservedTime=48h"},
+		{"fileReservedTime=7d", "fileReservedTime=168", ""},
+		{"fileReservedTime=90m", "fileReservedTime=72", "ignored: fileReservedTime=90m: want a whole number of hours"},
 		{"fileReservedTime=-1", "fileReservedTime=72", "ignored"},
 		{"fileReservedTime=1 #小时", "fileReservedTime=72", "no comment behind it"},
 		{"mappedFileSizeConsumeQueue=300000*20", "mappedFileSizeConsumeQueue=6000000", "ignored"},
@@ -166,9 +167,9 @@ func TestOnlyFilesAreLenient(t *testing.T) {
 		accepted   bool
 	}{
 		{FromFlag, "transactionMsgTimeout", "6000", false},
-		{FromFlag, "fileReservedTime", "48h", false},
+		{FromFlag, "fileReservedTime", "90m", false},
 		{FromEnvironment, "transactionCheckInterval", "10", false},
-		{FromRequest, "fileReservedTime", "48h", false},
+		{FromRequest, "fileReservedTime", "90m", false},
 		{FromRequest, "ofALaterVersion", "1", true},
 		{FromRequest, "shutdownWaitTimeSeconds", "7200", true},
 		{FromFlag, "shutdownWaitTimeSeconds", "7200", true},

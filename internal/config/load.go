@@ -74,9 +74,9 @@ type Lost struct {
 	Why string
 }
 
-// Add appends a setting. It overrides earlier settings with the same key.
+// Add appends a setting. It overrides earlier settings with the same key. A duration becomes a bare number.
 func (l *Layer) Add(where, key, value string) {
-	l.Settings = append(l.Settings, Setting{KV{key, value}, where})
+	l.Settings = append(l.Settings, Setting{KV{key, WithoutUnit(key, value)}, where})
 }
 
 // Loaded is the result of Load. It holds the warnings about the settings, and records where each value came from.

@@ -14,7 +14,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
+
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
 // KV is a setting as text.
@@ -99,7 +100,7 @@ func (f *Field) set(v reflect.Value, text string) error {
 		v.Set(splitList(text, v.Type(), f.Port))
 	default:
 		lo, hi := f.bounds()
-		n, err := strconv.ParseInt(text, 10, 64)
+		n, err := strconv.ParseInt(WithoutUnit(f.Key, text), 10, 64)
 		if errors.Is(err, strconv.ErrRange) || n > hi || n < lo && f.Min == nil {
 			bounded := *f // so that the error names the bounds of the type
 			bounded.Min, bounded.Max = &lo, &hi
@@ -165,12 +166,7 @@ func (f *Field) want() string {
 	if f.Unit == 0 {
 		return "a whole number" + f.rangeText()
 	}
-	return "a whole number of " + unitNames[f.Unit] + f.rangeText()
-}
-
-var unitNames = map[time.Duration]string{
-	time.Nanosecond: "nanoseconds", time.Microsecond: "microseconds", time.Millisecond: "milliseconds",
-	time.Second: "seconds", time.Minute: "minutes", time.Hour: "hours",
+	return "a whole number of " + textvalue.UnitName(f.Unit) + f.rangeText()
 }
 
 // rangeText describes the bounds. Bounds that result from the type are included only for an int32.

@@ -98,7 +98,7 @@ func TestTieredTopicWithWrongSettings(t *testing.T) {
 		args, said string
 		code       int
 	}{
-		{"create t -a tiered.local.time=2h", "tiered.local.time is \"2h\": want a whole number of hours", 1},
+		{"create t -a tiered.local.time=90m", "tiered.local.time is \"90m\": want a whole number of hours", 1},
 		{"create t -a tiered.local.time=-5", "tiered.local.time is \"-5\"", 1},
 		{"create t -a tiered.local.time=10 -a reserve.time=1", "raise reserve.time", 1},
 		{"create t -a tiered.local.time=10", "tieredStoreURL is not set at", 0},

@@ -111,7 +111,11 @@ func changeSettings(ctx context.Context, a *admin.Conn, servers []admin.Settings
 		if strings.ContainsAny(key+values[key], "\r\n") {
 			return nil, admin.Invalid("setting %s: a value cannot have several lines", key)
 		}
-		fmt.Fprintf(&body, "%s=%s\n", key, strings.ReplaceAll(values[key], `\`, `\\`))
+		if err := config.CheckUnit(key, values[key]); err != nil {
+			return nil, admin.Invalid("%v", err)
+		}
+		value := config.WithoutUnit(key, values[key])
+		fmt.Fprintf(&body, "%s=%s\n", key, strings.ReplaceAll(value, `\`, `\\`))
 	}
 	type reading struct {
 		values map[string]string

@@ -71,7 +71,7 @@ func isUnusedWith(ctx context.Context, a *admin.Conn, t admin.Target, cfg *proto
 	configs, configsErr := TopicConfigs(ctx, a, t, cfg.TopicName)
 	for _, old := range configs {
 		if old.ReadQueueNums != cfg.ReadQueueNums || old.WriteQueueNums != cfg.WriteQueueNums || old.Perm != cfg.Perm || old.Order != cfg.Order ||
-			!maps.Equal(Creation(old.Attributes), cfg.Attributes) {
+			!maps.Equal(old.Attributes, WithChanges(cfg, nil).Attributes) {
 			return false, nil
 		}
 	}

@@ -233,7 +233,7 @@ func attributeChanges(changes map[string]string) string {
 			parts = append(parts, key)
 			continue
 		}
-		parts = append(parts, key+"="+changes[key])
+		parts = append(parts, key+"="+attr.WithoutUnit(key, changes[key]))
 	}
 	return strings.Join(parts, ",")
 }

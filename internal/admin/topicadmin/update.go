@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -84,7 +85,7 @@ func WithChanges(cfg *protocol.TopicConfig, old map[string]string) *protocol.Top
 	maps.Copy(after.Attributes, old)
 	for change, value := range cfg.Attributes {
 		if name, set := strings.CutPrefix(change, "+"); set {
-			after.Attributes[name] = value
+			after.Attributes[name] = attr.WithoutUnit(name, value)
 		} else {
 			delete(after.Attributes, strings.TrimPrefix(change, "-"))
 		}

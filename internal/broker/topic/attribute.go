@@ -87,7 +87,7 @@ func (c Changes) apply(before map[string]string, create bool) (map[string]string
 		} else if err != nil {
 			return nil, err // RocketMQ's text, to which tools add the name: see attr.Table.Explain
 		}
-		after[key] = c[change]
+		after[key] = attr.WithoutUnit(key, c[change])
 	}
 	return after, nil
 }

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -48,6 +49,17 @@ func number[C any, N int32 | int64](key string, low, high N, at func(*C) *N) fie
 		}
 		*at(c) = N(n)
 		return nil
+	}}
+}
+
+// withUnit returns a field that accepts a duration, too. The field f holds a number of units.
+func withUnit[C any](unit time.Duration, f field[C]) field[C] {
+	return field[C]{f.key, f.get, func(c *C, text string) error {
+		text, err := textvalue.WithoutUnit(text, unit)
+		if err != nil {
+			return err
+		}
+		return f.set(c, text)
 	}}
 }
 
@@ -133,7 +145,8 @@ var groups = kind[groupConfig]{
 		jsonText("retryPolicy", func(c *groupConfig) **protocol.GroupRetryPolicy { return &c.GroupRetryPolicy }),
 		flag("consumeFromMin", func(c *groupConfig) *bool { return &c.ConsumeFromMinEnable }),
 		flag("notifyMembers", func(c *groupConfig) *bool { return &c.NotifyConsumerIDsChangedEnable }),
-		number("timeoutMinutes", 0, math.MaxInt32, func(c *groupConfig) *int32 { return &c.ConsumeTimeoutMinute }),
+		withUnit(time.Minute,
+			number("timeoutMinutes", 0, math.MaxInt32, func(c *groupConfig) *int32 { return &c.ConsumeTimeoutMinute })),
 		number("brokerId", 0, math.MaxInt64, func(c *groupConfig) *int64 { return &c.BrokerID }),
 		number("slowBrokerId", 0, math.MaxInt64, func(c *groupConfig) *int64 { return &c.WhichBrokerWhenConsumeSlowly }),
 		number("sysFlag", math.MinInt32, math.MaxInt32, func(c *groupConfig) *int32 { return &c.GroupSysFlag }),

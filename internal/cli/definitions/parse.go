@@ -16,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/text/yamllimit"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -160,7 +161,8 @@ func (p *parser) document(f *File, root *yaml.Node) {
 				case len(f.settings) >= maxInner:
 					p.faults.add(key.Line, "there are more than %d settings", maxInner)
 				default:
-					f.settings = append(f.settings, setting{key.Line, key.Value, strings.TrimSpace(text)})
+					text = config.WithoutUnit(key.Value, strings.TrimSpace(text))
+					f.settings = append(f.settings, setting{key.Line, key.Value, text})
 				}
 			}
 		default:
@@ -376,7 +378,7 @@ func (p *parser) attributes(n *yaml.Node) map[string]string {
 		case key.Value == "" || text == "" || strings.ContainsAny(key.Value[:1], "+-") || len(attributes) >= maxInner:
 			p.faults.add(key.Line, "attribute %.100q: want at most %d names, each without a sign and with a value", key.Value, maxInner)
 		default:
-			attributes[key.Value] = text
+			attributes[key.Value] = attr.WithoutUnit(key.Value, text)
 		}
 	}
 	return attributes

@@ -34,7 +34,7 @@ func newConfigSet() *cobra.Command {
 			"run or join later get it, too. --broker NAME changes one broker group, and --broker HOST:PORT one\n" +
 			"broker. Both override the value of the cluster until it is set again. Without --join, brokers that\n" +
 			"do not run are not changed.",
-		Example: "  goddard config set fileReservedTime=48\n  goddard config set brokerPermission=4 --broker broker-b",
+		Example: "  goddard config set fileReservedTime=7d\n  goddard config set brokerPermission=4 --broker broker-b",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			values := map[string]string{}
 			for _, text := range args {
@@ -42,7 +42,10 @@ func newConfigSet() *cobra.Command {
 				if !ok || key == "" || hasSecretValue(key) {
 					return fmt.Errorf("%s: want KEY=VALUE", config.ShownText(text))
 				}
-				values[key] = value
+				if err := config.CheckUnit(key, value); err != nil {
+					return command.Usagef("%v", err)
+				}
+				values[key] = config.WithoutUnit(key, value)
 			}
 			a, done, err := f.Open()
 			if err != nil {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -23,6 +24,8 @@ type Kind struct {
 	Format int
 	// Check returns an error for an invalid value. For RocketMQ's attributes it has RocketMQ's text, which does not name the attribute.
 	Check func(value string) error
+
+	unit time.Duration // what the number 1 means, if the value is a time that is stored as a number
 
 	needs      string   // "key" or "key=value" of the attribute without which this one has no effect
 	understood []string // the values that mean the same as in RocketMQ; nil: all valid ones

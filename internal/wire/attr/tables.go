@@ -6,6 +6,7 @@ package attr
 import (
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -18,11 +19,11 @@ var Topic = Table{
 	"cleanup.policy": {Default: "DELETE", Fixed: true, Check: oneOf("DELETE", "COMPACTION")},
 	"message.type":   {Default: "NORMAL", Check: oneOf("UNSPECIFIED", "MIXED", "TRANSACTION", "PRIORITY", "FIFO", "DELAY", "LITE", "NORMAL")},
 
-	"reserve.time":          {Default: "-1", Check: number(-1, math.MaxInt64)},                             // hours; -1 and 0: the broker's fileReservedTime
-	"lite.topic.expiration": {Default: "-1", Check: number(-1, math.MaxInt64), needs: "message.type=LITE"}, // minutes
+	ReserveTime:             {Default: "-1", Check: timeIn(time.Hour), unit: time.Hour},
+	"lite.topic.expiration": {Default: "-1", Check: timeIn(time.Minute), unit: time.Minute, needs: "message.type=LITE"},
 
 	"trace":                  {Own: true, Default: "false", Check: boolean},
-	"tiered.local.time":      {Own: true, Default: "-1", Check: checkLocalTime},
+	LocalTime:                {Own: true, Default: "-1", Check: checkLocalTime, unit: time.Hour},
 	protocol.AttrDedupWindow: {Own: true, Check: func(text string) error { _, err := protocol.ParseDedupWindow(text); return err }},
 	protocol.AttrDedupBy:     {Own: true, Check: oneOf(protocol.DedupByID, protocol.DedupByKey), needs: protocol.AttrDedupWindow},
 }
@@ -50,13 +51,6 @@ var Group = Table{
 	protocol.AttrPausedMembers: {Own: true, Format: membersFormat, Check: protocol.CheckPausedMembers},
 	protocol.AttrDeliverTo:     {Own: true, Format: membersFormat, Check: checkDeliverTo},
 	protocol.AttrMemberExpiry:  {Own: true, Format: membersFormat, Check: checkMemberExpiry, needs: "deliver.to=all"},
-}
-
-func checkLocalTime(text string) error {
-	if number(-1, math.MaxInt64)(text) != nil {
-		return fmt.Errorf("tiered.local.time is %.64q: want a whole number of hours without a unit, or -1 for a topic that is not tiered", text)
-	}
-	return nil
 }
 
 func checkOrder(text string) error {

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
 // AttrDeliverTo is the attribute of a consumer group that says who gets a message: one member, which is the default, or
@@ -51,8 +53,8 @@ func (c *SubscriptionGroupConfig) MemberExpiry() time.Duration {
 
 // ParseMemberExpiry returns the time that a value of AttrMemberExpiry stands for.
 func ParseMemberExpiry(text string) (time.Duration, error) {
-	expiry, err := time.ParseDuration(text)
-	if err != nil || expiry < minMemberExpiry || expiry > maxMemberExpiry {
+	expiry, err := textvalue.Duration(text)
+	if err != nil || len(text) > 40 || expiry < minMemberExpiry || expiry > maxMemberExpiry {
 		return 0, fmt.Errorf("%s is %.40q: want a time from 1s to 168h, such as 30m", AttrMemberExpiry, text)
 	}
 	return expiry, nil

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 )
 
 // These attributes make a consumer group a consumer lane, which gets some messages instead of its base group. Goddard
@@ -85,7 +87,7 @@ func ParseLaneFallback(text string) (time.Duration, error) {
 	if text == FallbackNever {
 		return 0, nil
 	}
-	fallback, err := time.ParseDuration(text)
+	fallback, err := textvalue.Duration(text)
 	if err != nil || len(text) > 40 || fallback < time.Second {
 		return 0, fmt.Errorf("%s is %.40q: want a time of at least 1s, such as 30s or 5m, or %s",
 			AttrLaneFallback, text, FallbackNever)
