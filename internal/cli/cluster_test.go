@@ -120,7 +120,7 @@ func TestTopicCommands(t *testing.T) {
 		{"list of a cluster", []string{"topic", "list", "-c", "DefaultCluster"}, exitOK, []string{"archive\njobs\norders\n"}, ""},
 		{"list of no cluster", []string{"topic", "list", "-c", "Nope"}, exitFailed, nil, "no cluster is called"},
 		{"list all", []string{"topic", "list", "--all"}, exitOK, []string{"TBW102\n", "SELF_TEST_TOPIC\n", "orders\n"}, ""},
-		{"list with details", []string{"topic", "list", "-l"}, exitOK, []string{"archive  broker-b  2     1      r--\n", "orders   broker-a  3     3      rw-\n"}, ""},
+		{"list with details", []string{"topic", "list", "-l"}, exitOK, []string{"archive  broker-b  2     1      r--   0 ", "orders   broker-a  3     3      rw-   0 "}, ""},
 		{"describe", []string{"topic", "describe", "jobs"}, exitOK, []string{"Topic jobs: 0 messages in 8 queues", "message.type=FIFO", "Consumer groups: none"}, ""},
 		{"describe what is not there", []string{"topic", "describe", "nope"}, exitFailed, nil, "the topic does not exist: create it with 'goddard topic create'"},
 		{"update", []string{"topic", "update", "orders", "--queues", "5"}, exitOK,

@@ -94,7 +94,7 @@ func TestClusterChanges(t *testing.T) {
 	for _, s := range []invocation{
 		{"a topic at both brokers", "topic create half -q 1", exitOK, ".*", ""},
 		{"deleted at one", "topic delete half -b broker-a", exitOK, `half deleted at broker-a .*`, ""},
-		{"the other has it", "topic list -l", exitOK, `TOPIC [^\n]*\nhalf    broker-b  1     1      rw-\norders .*`, ""},
+		{"the other has it", "topic list -l", exitOK, `TOPIC [^\n]*\nhalf    broker-b  1     1      rw-  0  0 B  0 B\norders .*`, ""},
 		{"and deletes it", "topic delete half", exitOK, `half deleted at broker-a .*`, ""},
 		{"what would change", "topic expand orders -q 3 --dry-run", exitOK,
 			`orders would be expanded at broker-a \(\S+\): 3 queues instead of 2\norders would be expanded at broker-b \(\S+\): 3 queues instead of 0\n`, ""},
@@ -103,7 +103,7 @@ func TestClusterChanges(t *testing.T) {
 		{"again", "topic expand orders -q 3", exitFailed, "", "already has 3 queues or more at each broker"},
 		{"no queues", "topic shrink orders -q 0", exitFailed, "", "at least one must remain"},
 		{"fewer queues", "topic shrink orders -q 1 --settle 1s", exitOK, `orders shrunk at broker-a \(\S+\): 1 queue instead of 3\n.*broker-b.*`, "producers may not know the change yet"},
-		{"the result", "topic list -l", exitOK, `TOPIC .*orders  broker-a  1     1      rw-\norders  broker-b  1     1      rw-\n`, ""},
+		{"the result", "topic list -l", exitOK, `TOPIC .*orders  broker-a  1     1      rw-  \d [^\n]*\norders  broker-b  1     1      rw-  \d [^\n]*\n`, ""},
 		{"a message for a broker", "produce orders x --queue broker-b:0", exitOK, `.*\n`, ""},
 		{"and a group that has it before it", "offset reset billing orders --to beginning --queue broker-b:0", exitOK, `.*`, ""},
 	} {

@@ -12,6 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -22,7 +23,7 @@ const History Kind = "history"
 
 // isTiered reports whether new messages of a topic go to the tiered store.
 func isTiered(cfg *protocol.TopicConfig) bool {
-	hours, err := strconv.ParseInt(cfg.Attributes[attrLocal], 10, 64)
+	hours, err := strconv.ParseInt(cfg.Attributes[attr.LocalTime], 10, 64)
 	return err == nil && hours >= 0
 }
 

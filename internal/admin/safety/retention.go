@@ -12,7 +12,9 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -44,7 +46,7 @@ func StorageLimit(key, old, value string) *Warning {
 // lowers reports whether a new value of a limit is lower. fileReservedBytes=0 means no limit.
 func lowers(key, old, value string) bool {
 	limit := func(text string) int64 {
-		n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
+		n, err := strconv.ParseInt(config.WithoutUnit(key, strings.TrimSpace(text)), 10, 64)
 		if err != nil || n == 0 && key == "fileReservedBytes" {
 			return math.MaxInt64 // the broker refuses what is not a number
 		}
@@ -53,17 +55,11 @@ func lowers(key, old, value string) bool {
 	return limit(value) < limit(old)
 }
 
-// Attributes that decide how long the messages of a topic are stored.
-const (
-	attrReserve = "reserve.time"
-	attrLocal   = "tiered.local.time"
-)
-
 // retention returns a warning if attributes shorten the retention time of a topic. Removing one can do so, too.
 func (c *Checker) retention(before, changed Configs) Warnings {
 	for _, broker := range admin.SortedKeys(changed) {
 		old, cfg := before[broker], changed[broker]
-		if old == nil || old.Attributes[attrReserve] == cfg.Attributes[attrReserve] && old.Attributes[attrLocal] == cfg.Attributes[attrLocal] {
+		if old == nil || old.Attributes[attr.ReserveTime] == cfg.Attributes[attr.ReserveTime] && old.Attributes[attr.LocalTime] == cfg.Attributes[attr.LocalTime] {
 			continue
 		}
 		for _, s := range c.settings() {
@@ -79,20 +75,20 @@ func (c *Checker) retention(before, changed Configs) Warnings {
 
 // retentionHours returns how long brokers with a value of fileReservedTime keep the messages of a topic.
 func retentionHours(cfg *protocol.TopicConfig, general string) int64 {
-	if own, err := strconv.ParseInt(cfg.Attributes[attrReserve], 10, 64); err == nil && own > 0 {
-		return own
+	switch r := topicadmin.RetentionOf(cfg.Attributes, general); {
+	case r.Source == topicadmin.RetentionOfTier:
+		return math.MaxInt64
+	case r.Hours == nil: // brokers refuse a setting that is not a number
+		return 0
+	default:
+		return *r.Hours
 	}
-	if local, err := strconv.ParseInt(cfg.Attributes[attrLocal], 10, 64); err == nil && local >= 0 {
-		return math.MaxInt64 // the tiered store keeps them for ever
-	}
-	hours, _ := strconv.ParseInt(general, 10, 64) // brokers refuse what is not a number
-	return hours
 }
 
 // tier returns a warning if a topic becomes tiered, and some brokers have no tiered store.
 func (c *Checker) tier(before, changed Configs) Warnings {
 	for broker, cfg := range changed {
-		if hours, old := cfg.Attributes[attrLocal], before[broker]; hours == "" || hours == "-1" || old != nil && old.Attributes[attrLocal] == hours {
+		if hours, old := cfg.Attributes[attr.LocalTime], before[broker]; hours == "" || hours == "-1" || old != nil && old.Attributes[attr.LocalTime] == hours {
 			continue
 		}
 		var without []string

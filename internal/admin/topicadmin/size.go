@@ -19,11 +19,7 @@ func Size(ctx context.Context, a *admin.Conn, t admin.Target, topic string) (*pr
 		return nil, err
 	}
 	sizes, err := admin.Each("ask for the size of topic "+topic, brokers, func(b admin.Broker) (*protocol.TopicSize, error) {
-		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.GetTopicSize, Header: header.Of(&protocol.TopicHeader{Topic: topic})})
-		if err != nil {
-			return nil, err
-		}
-		return admin.Read[protocol.TopicSize](resp, "the size of topic "+topic)
+		return sizeAt(ctx, a, b, topic)
 	})
 	if err != nil {
 		return nil, err
@@ -38,4 +34,13 @@ func Size(ctx context.Context, a *admin.Conn, t admin.Target, topic string) (*pr
 		sum.RemovedMessages += s.RemovedMessages
 	}
 	return sum, nil
+}
+
+func sizeAt(ctx context.Context, a *admin.Conn, b admin.Broker, topic string) (*protocol.TopicSize, error) {
+	req := &remoting.Command{Code: protocol.GetTopicSize, Header: header.Of(&protocol.TopicHeader{Topic: topic})}
+	resp, err := a.Ask(ctx, b.Addr, req)
+	if err != nil {
+		return nil, err
+	}
+	return admin.Read[protocol.TopicSize](resp, "the size of topic "+topic)
 }

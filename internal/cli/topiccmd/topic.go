@@ -28,6 +28,7 @@ type topicSettings struct {
 	order               bool
 	attributes          []string
 	dedup               dedupFlags
+	retention           retentionFlag
 }
 
 func (s *topicSettings) addTo(flags *pflag.FlagSet) {
@@ -37,7 +38,9 @@ func (s *topicSettings) addTo(flags *pflag.FlagSet) {
 	flags.Int32Var(&s.write, "write-queues", 0, "number of queues for writing, if it differs from --queues")
 	flags.VarP(&s.perm, "perm", "p", "whether clients may read (r) and write (w)")
 	flags.BoolVar(&s.order, "order", false, "mark the topic as a topic of ordered messages")
-	flags.StringArrayVarP(&s.attributes, "attribute", "a", nil, "attribute as NAME=VALUE, such as message.type=FIFO or reserve.time=24 (retention in hours); can be repeated")
+	flags.StringArrayVarP(&s.attributes, "attribute", "a", nil, "attribute as NAME=VALUE, such as message.type=FIFO; can be repeated")
+	flags.Var(&s.retention, "retention",
+		"keep messages for this `duration` in whole hours, such as 36h or 7d; the word default removes the topic's own time")
 	s.dedup.addTo(flags)
 }
 
@@ -67,6 +70,9 @@ func (s *topicSettings) apply(flags *pflag.FlagSet, cfg *protocol.TopicConfig, a
 	if err := command.AddAttributes(cfg.Attributes, s.attributes, !all); err != nil {
 		return err
 	}
+	if err := s.retention.apply(cfg.Attributes, old); err != nil {
+		return err
+	}
 	return s.dedup.apply(flags, cfg.Attributes, old)
 }
 
@@ -81,5 +87,5 @@ func topicText(cfg *protocol.TopicConfig, old map[string]string) string {
 	if cfg.Order {
 		text += ", ordered"
 	}
-	return text + dedupText(cfg, old)
+	return text + retentionChangeText(cfg) + dedupText(cfg, old)
 }

@@ -29,7 +29,7 @@ func newTopicCreate() *cobra.Command {
 			"created where it is missing. For a topic with messages, use 'goddard topic expand'.\n\n" +
 			"A topic with --dedup-window is created on one broker group, which --broker can name: Java producers\n" +
 			"repeat a send at another group if the topic has one, and each group has its own window.",
-		Example: "  goddard topic create orders --queues 16\n" +
+		Example: "  goddard topic create orders --queues 16 --retention 7d\n" +
 			"  goddard topic create payments --dedup-window 10m --dedup-by key\n" +
 			"  goddard topic create prices --attribute cleanup.policy=COMPACTION\n" +
 			"  goddard topic create jobs --attribute message.type=FIFO --cluster DefaultCluster",

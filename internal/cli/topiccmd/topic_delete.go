@@ -5,6 +5,7 @@ package topiccmd
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -14,7 +15,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
+
+// deleteRights is what the command needs under access control.
+const deleteRights = "the role admin, or Get and Delete on the topic; " +
+	"counting unread messages, which --yes skips, also needs Get on the topic's groups"
 
 func newTopicDelete() *cobra.Command {
 	var f command.ClusterFlags
@@ -46,7 +52,11 @@ func newTopicDelete() *cobra.Command {
 				brokers, err := topicadmin.DeleteTopic(cmd.Context(), a, f.Target, topic)
 				errs = append(errs, command.ReportDone(cmd, f.Output.Value, "deleted", topic, brokers, ""), f.Explain(err))
 			}
-			return errors.Join(errs...)
+			err = errors.Join(errs...)
+			if errors.Is(err, protocol.ErrNoRight) { // the broker's text is RocketMQ's, which names only the resource
+				return fmt.Errorf("%w. This command needs %s", err, deleteRights)
+			}
+			return err
 		},
 	}
 	f.AddTo(cmd)

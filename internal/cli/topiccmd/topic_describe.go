@@ -27,7 +27,7 @@ func newTopicDescribe() *cobra.Command {
 	var watch command.Watching
 	cmd := &cobra.Command{
 		Use:   "describe TOPIC",
-		Short: "Show settings, queues and consumer groups of a topic",
+		Short: "Show settings, retention, queues and consumer groups of a topic",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()
 			if err != nil {
@@ -72,6 +72,8 @@ type topicAtBroker struct {
 	Perm        string            `json:"perm"`
 	Order       bool              `json:"order"`
 	Attributes  map[string]string `json:"attributes,omitempty"`
+
+	Retention topicadmin.Retention `json:"retention,omitzero"`
 }
 
 // queueLine is one queue with the offsets of its oldest message and of the next one.
@@ -96,6 +98,7 @@ func describeTopic(cmd *cobra.Command, a *admin.Conn, t admin.Target, topic stri
 	if configs == nil {
 		return nil, configErr // the target is wrong
 	}
+	retentions := topicadmin.Retentions(ctx, a, t, topic, configs)
 	for _, q := range data.QueueDatas {
 		if t != (admin.Target{}) && configs[q.BrokerName] == nil {
 			continue
@@ -106,6 +109,7 @@ func describeTopic(cmd *cobra.Command, a *admin.Conn, t admin.Target, topic stri
 		}
 		if cfg := configs[q.BrokerName]; cfg != nil {
 			at.Order, at.Attributes = cfg.Order, cfg.Attributes
+			at.Retention = retentions[q.BrokerName]
 		}
 		d.Brokers = append(d.Brokers, at)
 	}
@@ -178,7 +182,7 @@ func (d *topicDescription) print(cmd *cobra.Command) error {
 	} else if d.lacksQueues {
 		size += ", without the brokers that have failed"
 	}
-	if _, err := fmt.Fprintf(out, "Topic %s: %s\n\n", d.Topic, size); err != nil {
+	if _, err := fmt.Fprintf(out, "Topic %s: %s\n%s\n", d.Topic, size, retentionLines(d.Brokers)); err != nil {
 		return err
 	}
 	if err := brokers.Print(out); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -25,7 +26,9 @@ func newTopicList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List topics",
-		Long:  "List the topics of the cluster, one per line. --all includes retry, dead-letter and system topics.",
+		Long: "List the topics of the cluster, one per line. --all includes retry, dead-letter and system topics.\n\n" +
+			"--long prints a line for each topic and broker. SIZE estimates the space on the disk of one replica, and\n" +
+			"TIERED is the space in the tiered store. A dash means that the broker has not reported the value.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a, done, err := f.Open()
 			if err != nil {
@@ -44,7 +47,7 @@ func newTopicList() *cobra.Command {
 	broker := cmd.Flags().VarPF(ignoredFlag{cmd, "--broker is deprecated and has no effect: name servers list the topics of all brokers"}, "broker", "b", "")
 	broker.Hidden = true
 	cmd.Flags().BoolVar(&all, "all", false, "include retry, dead-letter and system topics")
-	cmd.Flags().BoolVarP(&long, "long", "l", false, "show brokers, queues and permissions")
+	cmd.Flags().BoolVarP(&long, "long", "l", false, "show brokers, queues, permissions, message counts and sizes")
 	return cmd
 }
 
@@ -83,36 +86,89 @@ type topicLine struct {
 	ReadQueues  int32  `json:"readQueues,omitempty"`
 	WriteQueues int32  `json:"writeQueues,omitempty"`
 	Perm        string `json:"perm,omitempty"`
+	topicadmin.Content
 }
 
 func printTopics(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, topics []string, long bool) error {
+	lines, err := readTopicLines(cmd.Context(), a, topics, long)
+	if err != nil {
+		return err
+	}
 	out := cmd.OutOrStdout()
-	rows := render.Table{Head: []string{"TOPIC", "BROKER", "READ", "WRITE", "PERM"}}
-	for _, topic := range topics {
-		lines := []topicLine{{Topic: topic}}
-		if long {
-			data, err := a.TopicRoute(cmd.Context(), topic)
-			if err != nil {
-				return err
-			}
-			lines = topicLines(topic, data)
+	rows := render.Table{Head: []string{"TOPIC", "BROKER", "READ", "WRITE", "PERM", "MESSAGES", "SIZE", "TIERED"}}
+	for _, line := range lines {
+		switch {
+		case f.Output.Value == "json":
+			err = render.PrintJSON(out, line)
+		case long:
+			rows.Add(line.cells()...)
+		default:
+			_, err = fmt.Fprintln(out, line.Topic)
 		}
-		for _, line := range lines {
-			var err error
-			switch {
-			case f.Output.Value == "json":
-				err = render.PrintJSON(out, line)
-			case long:
-				rows.Add(line.Topic, line.Broker, strconv.Itoa(int(line.ReadQueues)), strconv.Itoa(int(line.WriteQueues)), line.Perm)
-			default:
-				_, err = fmt.Fprintln(out, line.Topic)
-			}
-			if err != nil {
-				return err
-			}
+		if err != nil {
+			return err
 		}
 	}
 	return rows.Print(out)
+}
+
+// cells returns the columns of --long.
+func (l *topicLine) cells() []string {
+	messages, local, tiered := "-", "-", "-"
+	if l.Messages != nil {
+		messages = strconv.FormatInt(*l.Messages, 10)
+	}
+	if l.Size != nil {
+		local = textvalue.FormatBytes(l.Size.LocalBytes)
+		tiered = textvalue.FormatBytes(l.Size.TieredBytes)
+	}
+	read, write := strconv.Itoa(int(l.ReadQueues)), strconv.Itoa(int(l.WriteQueues))
+	return []string{l.Topic, l.Broker, read, write, l.Perm, messages, local, tiered}
+}
+
+// readTopicLines returns a line with the name of each topic. With long, it returns a full line for each topic and broker.
+func readTopicLines(ctx context.Context, a *admin.Conn, topics []string, long bool) (lines []topicLine, err error) {
+	for _, topic := range topics {
+		if !long {
+			lines = append(lines, topicLine{Topic: topic})
+			continue
+		}
+		data, err := a.TopicRoute(ctx, topic)
+		if err != nil {
+			return nil, err
+		}
+		lines = append(lines, topicLines(topic, data)...)
+	}
+	if long && len(lines) > 0 {
+		if err := addContents(ctx, a, lines); err != nil { // the list of topics is complete nevertheless
+			a.Notice("some counts and sizes are missing: %v", err)
+		}
+	}
+	return lines, ctx.Err()
+}
+
+// addContents asks the brokers for the message counts and sizes in lines.
+func addContents(ctx context.Context, a *admin.Conn, lines []topicLine) error {
+	brokers, err := a.Readable(ctx, admin.AllClusters)
+	if err != nil {
+		return err
+	}
+	_, err = admin.Each("ask for the topics", brokers, func(b admin.Broker) (struct{}, error) {
+		var own []*topicLine
+		var topics []string
+		for i := range lines {
+			if line := &lines[i]; line.Broker == b.Name {
+				own = append(own, line)
+				topics = append(topics, line.Topic)
+			}
+		}
+		contents, err := topicadmin.Contents(ctx, a, b, topics)
+		for i, line := range own {
+			line.Content = contents[i]
+		}
+		return struct{}{}, err
+	})
+	return err
 }
 
 func topicLines(topic string, data *protocol.TopicRouteData) []topicLine {

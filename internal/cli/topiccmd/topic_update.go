@@ -30,7 +30,7 @@ func newTopicUpdate() *cobra.Command {
 			"'goddard topic shrink', which lose no messages. This command refuses to remove queues with unread\n" +
 			"messages, unless --force is given.",
 		Example: "  goddard topic update orders --queues 32\n  goddard topic update orders --perm r\n" +
-			"  goddard topic update orders --attribute reserve.time=24",
+			"  goddard topic update orders --retention 7d",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()
 			if err != nil {
@@ -50,8 +50,8 @@ func newTopicUpdate() *cobra.Command {
 // updateTopic changes the settings that each broker has, because they may differ.
 func updateTopic(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *topicSettings, topic string, force, dryRun bool) error {
 	flags := cmd.Flags()
-	if !slices.ContainsFunc([]string{"queues", "read-queues", "write-queues", "perm", "order", "attribute", "dedup-window", "dedup-by"}, flags.Changed) {
-		return errors.New("nothing to change: use --queues, --read-queues, --write-queues, --perm, --order, --attribute, --dedup-window or --dedup-by")
+	if !slices.ContainsFunc([]string{"queues", "read-queues", "write-queues", "perm", "order", "retention", "attribute", "dedup-window", "dedup-by"}, flags.Changed) {
+		return errors.New("nothing to change: use --queues, --read-queues, --write-queues, --perm, --order, --retention, --attribute, --dedup-window or --dedup-by")
 	}
 	configs, err := topicadmin.TopicConfigsToChange(cmd.Context(), a, f.Target, topic)
 	errs := []error{err}

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package topicadmin
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/text/textvalue"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Values of Retention.Source.
+const (
+	RetentionOfTopic  = "topic"  // the topic's attribute reserve.time
+	RetentionOfBroker = "broker" // the broker's setting fileReservedTime
+	RetentionOfTier   = "tier"   // a tiered topic without reserve.time keeps its messages for ever
+)
+
+// Retention is how long a broker keeps the messages of a topic.
+type Retention struct {
+	Source   string `json:"source" enum:"topic|broker|tier" doc:"where the retention time comes from: the topic's reserve.time, the broker's fileReservedTime, or the tiered store, which has no limit"`
+	Hours    *int64 `json:"hours,omitempty" doc:"retention time in hours; absent if there is no limit, or if the broker's settings cannot be read"`
+	MaxBytes int64  `json:"brokerMaxBytes,omitempty" doc:"size of all topics together above which the broker removes messages earlier (fileReservedBytes); absent if there is no such limit"`
+}
+
+// RetentionOf returns the retention of a topic with some attributes. fileReservedTime is the setting of its broker, or
+// "" if that setting is unknown.
+func RetentionOf(attributes map[string]string, fileReservedTime string) Retention {
+	if own, err := strconv.ParseInt(attributes[attr.ReserveTime], 10, 64); err == nil && own > 0 {
+		return Retention{Source: RetentionOfTopic, Hours: &own}
+	}
+	if local, err := strconv.ParseInt(attributes[attr.LocalTime], 10, 64); err == nil && local >= 0 {
+		return Retention{Source: RetentionOfTier}
+	}
+	r := Retention{Source: RetentionOfBroker}
+	if hours, err := strconv.ParseInt(fileReservedTime, 10, 64); err == nil {
+		r.Hours = &hours
+	}
+	return r
+}
+
+// Time returns the retention time with a unit, such as 7d. It returns "" if r.Hours is nil.
+func (r Retention) Time() string {
+	if r.Hours == nil {
+		return ""
+	}
+	return textvalue.FormatHours(*r.Hours)
+}
+
+// Retentions returns the retention of a topic at each broker in configs, which is the result of TopicConfigs. If the
+// settings of a broker cannot be read, for example without the right, its result has only what the topic defines.
+func Retentions(
+	ctx context.Context, a *admin.Conn, t admin.Target, topic string, configs map[string]*protocol.TopicConfig,
+) map[string]Retention {
+	masters, _ := a.MastersOfTopic(ctx, t, topic)
+	answers, _ := admin.Each("ask for the settings", masters, func(b admin.Broker) (map[string]string, error) {
+		if configs[b.Name] == nil {
+			return nil, nil // do not wait again for a broker that has just failed
+		}
+		return a.SettingsAt(ctx, admin.NodeSettings(admin.Node{Broker: b}))
+	})
+	settings := map[string]map[string]string{}
+	for i, values := range answers {
+		settings[masters[i].Name] = values
+	}
+	retentions := map[string]Retention{}
+	for broker, cfg := range configs {
+		retentions[broker] = retentionAt(settings[broker], cfg.Attributes)
+	}
+	return retentions
+}
+
+// retentionAt returns the retention of a topic at a broker. The broker's settings are nil if they are unknown.
+func retentionAt(settings, attributes map[string]string) Retention {
+	maxBytes, isGoddard := settings["fileReservedBytes"]
+	if settings != nil && !isGoddard && settings["messageStorePlugIn"] == "" {
+		attributes = nil // a Java broker reads reserve.time only in its plug-in for tiered storage
+	}
+	r := RetentionOf(attributes, settings["fileReservedTime"])
+	r.MaxBytes, _ = strconv.ParseInt(maxBytes, 10, 64)
+	return r
+}
+
+// DefaultRetention is what a user writes for a topic without a retention time of its own.
+const DefaultRetention = "default"
+
+// ParseRetention reads a duration, a number of hours, or DefaultRetention, and returns the hours. It returns 0 for
+// DefaultRetention. A time of zero is refused, because brokers would not take it to mean "keep nothing".
+func ParseRetention(text string) (hours int64, err error) {
+	if strings.EqualFold(text, DefaultRetention) {
+		return 0, nil
+	}
+	hours, err = textvalue.Int(attr.WithoutUnit(attr.ReserveTime, text), 64)
+	if err != nil || hours < 1 {
+		return 0, errors.New("want a whole number of hours from 1h, such as 36h or 7d, or the word default")
+	}
+	return hours, nil
+}
+
+// SetRetention adds a result of ParseRetention to the changes of a topic's attributes. old has the attributes before
+// the changes. SetRetention reports whether the attribute gets another value.
+func SetRetention(changes, old map[string]string, hours int64) (differs bool) {
+	before, had := old[attr.ReserveTime]
+	if hours > 0 {
+		value := strconv.FormatInt(hours, 10)
+		changes["+"+attr.ReserveTime] = value
+		return value != before
+	}
+	if had { // brokers refuse to remove an attribute that the topic lacks
+		changes["-"+attr.ReserveTime] = ""
+	}
+	return had
+}
