@@ -76,6 +76,9 @@ type passwordChange struct {
 
 // changePassword ends all sessions of the user.
 func changePassword(ctx context.Context, c *call, in *passwordChange) (*done, error) {
+	if c.user.SingleSignOn() {
+		return nil, invalid("You use single sign-on. Change your password at the identity provider.")
+	}
 	if c.guard.wait(c.addr, c.user.Name) > 0 {
 		return nil, refused(http.StatusTooManyRequests, "too many wrong passwords: wait a moment")
 	}

@@ -20,7 +20,7 @@ type auditEntry = audit.Entry
 
 // record adds an entry of the console to the audit log, and writes it before the response is sent.
 func (c *Console) record(e auditEntry) {
-	if e.Via = audit.ViaConsole; e.Action == logIn {
+	if e.Via = audit.ViaConsole; e.Action == logIn || e.Action == logOut {
 		e.Repeats = audit.Freely
 	}
 	c.audit.Add(e)

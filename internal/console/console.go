@@ -21,8 +21,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/budget"
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/console/httpconsumer"
+	"github.com/goddard-mq/goddard/internal/console/sso"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
 
@@ -42,6 +44,10 @@ type Config struct {
 	Credentials signing.Credentials
 	// Users are those of the cluster. nil: the console has its own, in Dir.
 	Users *auth.Directory
+	// SSO configures single sign-on. If it is nil, only local users can log in.
+	SSO *sso.Config
+	// Metadata stores the logouts of single sign-on. It is required if SSO is set.
+	Metadata *metadata.Store
 	// Quotas are those of the process. nil: users have none.
 	Quotas *quota.Limiter
 	// Memory is the memory budget of the process. nil: there is no limit.
@@ -74,6 +80,7 @@ type Console struct {
 	admin       *admin.Conn
 	users       *users
 	sessions    *sessions
+	signOn      *signOn // nil if single sign-on is off
 	guard       *guard
 	audit       *audit.Log
 	history     *history
@@ -112,6 +119,10 @@ func New(cfg Config) (_ *Console, err error) {
 			_ = c.Close()
 		}
 	}()
+	// This step comes before openUsers. If the start failed after openUsers, nobody would see the first password.
+	if c.signOn, err = newSignOn(c); err != nil {
+		return nil, err
+	}
 	if c.users, c.password, err = openUsers(&cfg); err != nil {
 		return nil, err
 	}
@@ -158,6 +169,9 @@ func (c *Console) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { c.users.run(ctx, c.log) })
+	if c.signOn != nil {
+		running.Go(func() { c.signOn.Run(ctx) })
+	}
 	c.watcher.run(ctx)
 	return nil
 }

@@ -273,7 +273,7 @@ func resendDeadLetters(ctx context.Context, c *call, in *resendInput) (_ *done, 
 		memory, release := c.jobMemory("resend job of " + in.Group)
 		defer release()
 		job.Memory = memory
-		_, err := messageadmin.Resend(ctx, c.admin, job, report)
+		_, err := messageadmin.Resend(c.user.attribute(ctx), c.admin, job, report)
 		return err
 	})
 	c.note("messages", total)

@@ -35,11 +35,14 @@ func document(ops []*operation) object {
 				"forms such as 2026-01-31 8:00, @SECONDS and 10m. Requests apply to the first " +
 				"cluster, or to the one in the parameter cluster. If only some brokers have responded, the header Goddard-Warning says so.",
 		},
-		"security": []object{{"password": []string{}}},
+		"security": []object{{"password": []string{}}, {"token": []string{}}},
 		"paths":    paths,
 		"components": object{
-			"schemas":         schemas,
-			"securitySchemes": object{"password": object{"type": "http", "scheme": "basic", "description": "name and password of a user of the console"}},
+			"schemas": schemas,
+			"securitySchemes": object{
+				"password": object{"type": "http", "scheme": "basic", "description": "name and password of a user of the console"},
+				"token":    object{"type": "http", "scheme": "bearer", "description": "JWT of the provider of single sign-on"},
+			},
 		},
 	}
 }

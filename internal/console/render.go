@@ -57,6 +57,8 @@ func serveAsset(w http.ResponseWriter, r *http.Request) {
 
 // pages holds the templates. They are parsed when they are needed, because that takes time and memory, and most servers show no page.
 type pages struct {
+	signOnURL string // the address at which single sign-on begins; "" if single sign-on is off
+
 	mu     sync.Mutex
 	byName map[string]*template.Template
 }
@@ -150,14 +152,28 @@ func (p *pages) fail(w http.ResponseWriter, r *http.Request, c *call, err error)
 	p.show(w, r, c, "error", statusOf(err), failure{(&printer{lang: langOf(r)}).fault(err)})
 }
 
-type loginPage struct{ Next, Name, Error string }
+type loginPage struct {
+	Next, Name, Error string
+
+	// These fields belong to single sign-on.
+	SignOnURL         string
+	SignOnError       string // already translated
+	ProviderLogoutURL string // set after a logout
+	PartialLogout     bool   // true if the other servers have not learned of the logout
+}
 
 func (p *pages) login(w http.ResponseWriter, r *http.Request, status int, fault string) {
 	next := r.URL.Query().Get("next")
 	if r.Method == http.MethodPost {
 		next = r.PostFormValue("next")
 	}
-	p.show(w, r, nil, "login", status, loginPage{ownPath(next), r.PostFormValue("name"), fault})
+	p.showLogin(w, r, status, loginPage{Next: next, Name: r.PostFormValue("name"), Error: fault})
+}
+
+func (p *pages) showLogin(w http.ResponseWriter, r *http.Request, status int, page loginPage) {
+	page.Next = ownPath(page.Next)
+	page.SignOnURL = p.signOnURL
+	p.show(w, r, nil, "login", status, page)
 }
 
 // langOf returns the language of a request: the chosen one, or that of the browser.

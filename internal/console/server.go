@@ -54,7 +54,10 @@ func (c *Console) routes() http.Handler {
 	})
 	mux.HandleFunc("GET /login", func(w http.ResponseWriter, r *http.Request) { pages.login(w, r, http.StatusOK, "") })
 	mux.HandleFunc("POST /login", func(w http.ResponseWriter, r *http.Request) { c.serveLogin(w, r, pages) })
-	mux.HandleFunc("POST /logout", c.serveLogout)
+	mux.HandleFunc("POST /logout", func(w http.ResponseWriter, r *http.Request) { c.serveLogout(w, r, pages) })
+	if c.signOn != nil {
+		c.signOn.addRoutes(mux, pages)
+	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { c.notFound(w, r, pages) })
 	return secured(mux)
 }
@@ -86,26 +89,9 @@ func secured(next http.Handler) http.Handler {
 // api returns the handler of an operation for programs and scripts.
 func (c *Console) api(o *operation) http.Handler {
 	return withinBudget(func(w *meteredWriter, r *http.Request) {
-		u, ok, retry := c.callerOf(r, o)
-		if !ok {
-			if retry > 0 {
-				w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(retry.Seconds()))))
-				writeError(w, r, refused(http.StatusTooManyRequests, "too many wrong passwords from this address: wait %s", retry.Round(time.Second)))
-				return
-			}
-			if _, _, sent := r.BasicAuth(); sent && c.users.directory.Guard().Loading() {
-				w.Header().Set("Retry-After", "1")
-				writeError(w, r, refused(http.StatusServiceUnavailable, "%s", auth.ErrLoading.Remark))
-				return
-			}
-			if r.Header.Get("Sec-Fetch-Site") == "" { // a browser would open its own dialog
-				w.Header().Set("WWW-Authenticate", `Basic realm="Goddard"`)
-			}
-			if _, _, sent := r.BasicAuth(); sent {
-				writeError(w, r, refused(http.StatusUnauthorized, "wrong name or password, or the user is disabled or has no role; a secret key is no password"))
-				return
-			}
-			writeError(w, r, refused(http.StatusUnauthorized, "log in first: send a user name and password with HTTP basic authentication"))
+		u, err := c.authenticate(w, r, o)
+		if err != nil {
+			writeError(w, r, err)
 			return
 		}
 		call, out, err := c.run(w, r, o, u)
@@ -125,6 +111,43 @@ func (c *Console) api(o *operation) http.Handler {
 		}
 		writeJSON(w, http.StatusOK, out)
 	})
+}
+
+// authenticate returns the user of a request to the API. With an error, it sets the headers of the refusal.
+func (c *Console) authenticate(w http.ResponseWriter, r *http.Request, o *operation) (user, error) {
+	token, hasToken := bearerToken(r)
+	if hasToken && c.signOn != nil {
+		return c.signOn.bearerUser(w, r, token)
+	}
+	u, ok, retry := c.callerOf(r, o)
+	_, _, hasPassword := r.BasicAuth()
+	switch {
+	case ok:
+		return u, nil
+	case retry > 0:
+		w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(retry.Seconds()))))
+		return user{}, refused(http.StatusTooManyRequests,
+			"too many wrong passwords from this address: wait %s", retry.Round(time.Second))
+	case hasPassword && c.users.directory.Guard().Loading():
+		w.Header().Set("Retry-After", "1")
+		return user{}, refused(http.StatusServiceUnavailable, "%s", auth.ErrLoading.Remark)
+	}
+	if r.Header.Get("Sec-Fetch-Site") == "" { // a browser would open its own dialog
+		w.Header().Set("WWW-Authenticate", `Basic realm="Goddard"`)
+	}
+	switch {
+	case hasPassword:
+		return user{}, refused(http.StatusUnauthorized,
+			"wrong name or password, or the user is disabled or has no role; a secret key is no password")
+	case hasToken:
+		return user{}, refused(http.StatusUnauthorized,
+			"bearer tokens need single sign-on, which is off at this server: send a user name and password")
+	case c.signOn != nil:
+		return user{}, refused(http.StatusUnauthorized,
+			"log in first: reload the page, or send a bearer token or a user name and password")
+	}
+	return user{}, refused(http.StatusUnauthorized,
+		"log in first: send a user name and password with HTTP basic authentication")
 }
 
 // run executes an operation for a user, and adds changes to the audit log.
@@ -159,13 +182,16 @@ func (c *Console) run(w *meteredWriter, r *http.Request, o *operation, u user) (
 		ctx := r.Context()
 		if o.changes() && !o.frequent {
 			ctx = context.WithoutCancel(ctx) // a change must not stop half-way if the browser leaves the page
+			ctx = u.attribute(ctx)
 		}
 		out, err = o.run(ctx, call, in)
 		call.warnAbsent()
 	}
 	if o.changes() {
 		entry := auditEntry{Time: c.cfg.Now(), User: u.Name, Address: clientOf(r).String(), Action: o.action, Object: objectOf(o, r, in, call.namespace), Details: detailsOf(in, call.notes)}
-		if _, _, program := r.BasicAuth(); program && o.frequent {
+		_, _, hasPassword := r.BasicAuth()
+		hasToken := u.SingleSignOn() && u.person.Login.IsZero()
+		if o.frequent && (hasPassword || hasToken) {
 			entry.Repeats = audit.Constantly
 		}
 		if err != nil {
@@ -333,10 +359,7 @@ func (c *Console) serveLogin(w http.ResponseWriter, r *http.Request, pages *page
 		pages.login(w, r, http.StatusUnauthorized, "The name or the password is wrong.")
 		return
 	}
-	http.SetCookie(w, &http.Cookie{
-		Name: sessionCookie, Value: c.sessions.start(u), Path: prefixOf(r) + "/", HttpOnly: true, SameSite: http.SameSiteLaxMode,
-		Secure: isSecure(r),
-	})
+	setSessionCookie(w, r, c.sessions.start(u), isSecure(r))
 	redirect(w, r, ownPath(r.PostFormValue("next")), http.StatusSeeOther)
 }
 
@@ -354,10 +377,14 @@ func ownPath(next string) string {
 	return next
 }
 
-func (c *Console) serveLogout(w http.ResponseWriter, r *http.Request) {
+func (c *Console) serveLogout(w http.ResponseWriter, r *http.Request, pages *pages) {
 	if cookie, err := r.Cookie(sessionCookie); err == nil {
 		c.sessions.end(cookie.Value)
 	}
 	http.SetCookie(w, &http.Cookie{Name: sessionCookie, Path: prefixOf(r) + "/", MaxAge: -1, HttpOnly: true})
+	if u, ok := c.signOn.sessionUser(r); ok {
+		c.signOn.serveLogout(w, r, pages, *u.person)
+		return
+	}
 	redirect(w, r, "/login", http.StatusSeeOther)
 }

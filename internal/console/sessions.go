@@ -125,6 +125,9 @@ func (s *sessions) end(secret string) {
 // userOf returns the user of a request: that of its session, or of its Authorization header. retry is the time after which the
 // address may try a password again, if it has tried too many.
 func (c *Console) userOf(r *http.Request) (u user, ok bool, retry time.Duration) {
+	if u, ok = c.signOn.sessionUser(r); ok {
+		return u, true, 0
+	}
 	name, password, basic := r.BasicAuth()
 	var x session
 	if basic {
@@ -147,6 +150,30 @@ func (c *Console) userOf(r *http.Request) (u user, ok bool, retry time.Duration)
 	}
 	u, ok = c.users.find(x.user, x.changed)
 	return u, ok, 0
+}
+
+// stillLoggedIn reports whether the login of a long-running request is still valid.
+func (c *call) stillLoggedIn() bool {
+	if c.user.SingleSignOn() {
+		return c.signOn.Valid(*c.user.person)
+	}
+	_, found := c.users.find(c.user.Name, c.user.Changed)
+	if found && c.session != "" {
+		_, found = c.sessions.find(c.session, false)
+	}
+	return found
+}
+
+// setSessionCookie gives the browser its session. If secure is true, the browser sends the cookie only with TLS.
+func setSessionCookie(w http.ResponseWriter, r *http.Request, value string, secure bool) {
+	http.SetCookie(w, &http.Cookie{
+		Name:     sessionCookie,
+		Value:    value,
+		Path:     prefixOf(r) + "/",
+		HttpOnly: true,
+		SameSite: http.SameSiteLaxMode,
+		Secure:   secure,
+	})
 }
 
 // sessionOf returns the secret of the session of a request, "" if it has a user name and password.

@@ -59,11 +59,7 @@ func tailTopic(ctx context.Context, c *call, in *tailQuery) (*tail, error) {
 		return nil, errors.Join(refused(http.StatusTooManyRequests, "user %s follows too many topics at the moment: try again later", c.user.Name), reader.Close())
 	}
 	return &tail{reader, in.Text, end, func() bool {
-		_, found := c.users.find(c.user.Name, c.user.Changed)
-		if found && c.session != "" {
-			_, found = c.sessions.find(c.session, false)
-		}
-		return found && c.mayRead(in.Topic)
+		return c.stillLoggedIn() && c.mayRead(in.Topic)
 	}, c.readFault, c.reads}, nil
 }
 

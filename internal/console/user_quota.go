@@ -21,7 +21,11 @@ func (c *call) withinQuota(count func(p *quota.Pass, now time.Time) error) error
 	if guard == nil || !c.cfg.Quotas.Active() {
 		return nil
 	}
-	p := c.cfg.Quotas.For(quota.Client{User: caller.User, Admin: guard.Unrestricted(caller)}, "")
+	isAdmin := c.user.Role == manager
+	if !c.user.SingleSignOn() { // access control knows only local users
+		isAdmin = guard.Unrestricted(caller)
+	}
+	p := c.cfg.Quotas.For(quota.Client{User: caller.User, Admin: isAdmin}, "")
 	if err := count(&p, time.Now()); err != nil {
 		return refused(http.StatusTooManyRequests, "%v", err)
 	}

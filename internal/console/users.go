@@ -22,6 +22,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/console/sso"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 )
 
@@ -49,6 +50,8 @@ type user struct {
 	byKey bool // authenticated by a secret key, see callerOf; only Name is set
 	// namespace is the one to which the user is confined, or "". Role then applies only within that namespace.
 	namespace string
+	// person is set for a user of single sign-on. Of the other fields, only Name and Role are set then.
+	person *sso.Person
 }
 
 func (u *user) password() auth.Password {

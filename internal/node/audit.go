@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/proxy"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // openAudit creates the audit log. It is closed after all roles have stopped.
@@ -77,7 +78,11 @@ func (n *node) auditUser(c auth.Change) {
 	if !c.Addr.IsValid() {
 		e.Via = audit.ViaServer
 	}
-	e.Details, _ = json.Marshal(map[string]string{"change": audit.Shortened(c.What, 10*audit.MaxDetail)})
+	details := map[string]string{"change": audit.Shortened(c.What, 10*audit.MaxDetail)}
+	if c.OnBehalfOf != "" {
+		details[protocol.OnBehalfOfField] = audit.Shortened(c.OnBehalfOf, audit.MaxDetail)
+	}
+	e.Details, _ = json.Marshal(details)
 	n.audit.Add(e)
 }
 

@@ -13,13 +13,21 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/console"
+	"github.com/goddard-mq/goddard/internal/console/sso"
 )
 
 // ConsoleConfig is the configuration of the web console.
 type ConsoleConfig struct {
-	Dir         string   // for its files
-	NameServers []string // of the cluster; none: those of the broker in this process
+	Dir         string     // for its files
+	NameServers []string   // of the cluster; none: those of the broker in this process
+	SSO         *SSOConfig // nil if single sign-on is off
 }
+
+// SSOConfig is the configuration of single sign-on to the console.
+type SSOConfig = sso.Config
+
+// DefaultSSOConfig returns the default values of the optional fields of an SSOConfig.
+func DefaultSSOConfig() SSOConfig { return sso.DefaultConfig() }
 
 // ResetConsolePassword sets a generated password for a user of the console with a directory and returns it.
 func ResetConsolePassword(dir, user string) (string, error) { return console.ResetPassword(dir, user) }
@@ -40,6 +48,8 @@ func (n *node) startConsole(context.Context) error {
 		return n.dialAsServer(ctx, n.local.registered(addr))
 	}
 	cfg.Memory = n.cfg.Memory
+	cfg.SSO = n.cfg.Console.SSO
+	cfg.Metadata = n.metadata
 	cfg.Credentials = n.cfg.Remote.Credentials
 	if guard := n.users.Guard(); guard != nil && (n.cfg.Access.Stored || cfg.Credentials.AccessKey == "") {
 		cfg.Credentials = guard.Credentials()

@@ -27,6 +27,8 @@ type Change struct {
 	Addr netip.AddrPort
 	What string // for example "create a user". It contains no secret
 	Name string // of the changed user
+	// OnBehalfOf is the person for whom the author claims to act, or "". See protocol.OnBehalfOfField.
+	OnBehalfOf string
 	// Audited is set if the author reports the change itself. OnChange is not called then.
 	Audited bool
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/environ"
+	"github.com/goddard-mq/goddard/internal/node"
 )
 
 // serverFlags holds the flags of the commands that start servers.
@@ -26,6 +27,7 @@ type serverFlags struct {
 
 	data             string
 	console          bool
+	sso              node.SSOConfig
 	configFile       string
 	listen           string
 	advertise        string
@@ -147,6 +149,9 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 	f.console = r.console
 	if r.console && r.broker {
 		flags.BoolVar(&f.console, "console", true, "serve the web console")
+	}
+	if r.console {
+		f.addSSO(flags)
 	}
 	flags.BoolVar(&f.remotePprof, "remote-pprof", false, "allow other machines to use /debug/pprof")
 	if r.broker {

@@ -97,6 +97,11 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 	if r.console && f.console {
 		s.node.Console = &node.ConsoleConfig{Dir: filepath.Join(s.data, "console")}
 	}
+	if r.console {
+		if err := f.setSSO(s, flags, environ); err != nil {
+			return nil, err
+		}
+	}
 	if r.console && !r.broker {
 		s.node.AuditDir = s.node.Console.Dir
 		// Another process with a broker may use the same data directory. The console gets its own metadata directory,

@@ -84,7 +84,8 @@ func onlyLocal(handle func(*remoting.Exchange) (*remoting.Command, error)) func(
 // author returns a Change with the caller of a request.
 func (h *handler) author(x *remoting.Exchange, what, name string) auth.Change {
 	c := h.gate.Caller(x)
-	return auth.Change{By: c.User, Addr: c.Addr, What: what, Name: name}
+	person := x.Request.Fields.Text(protocol.OnBehalfOfField)
+	return auth.Change{By: c.User, Addr: c.Addr, What: what, Name: name, OnBehalfOf: person}
 }
 
 const maxBody = 1 << 20 // bytes
