@@ -23,6 +23,7 @@ type registry struct {
 	view      *view
 	consensus *consensus
 	proposer  *proposer
+	ended     endedInstances
 }
 
 // registerBroker serves 1003.
@@ -55,6 +56,12 @@ func (reg *registry) registerBroker(x *remoting.Exchange, done func(*remoting.Co
 		Server:   q.Server,
 		Groups:   int(q.Groups),
 		Lease:    q.Lease,
+	}
+	// State.register detects an outdated request by itself only if the request has the id of the broker.
+	if e.ID == 0 && reg.ended.has(e.Addr, e.Instance) {
+		reg.log.Info("delayed registration ignored: the broker has restarted since", "group", e.Group, "addr", e.Addr)
+		done(nil, errEndedInstance)
+		return
 	}
 	reg.proposer.propose(Event{Register: e}, func(r Result) {
 		h := &protocol.RegisterReplicaResponse{ClusterName: q.ClusterName, BrokerName: q.BrokerName}
