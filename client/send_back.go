@@ -139,6 +139,11 @@ func (c *Consumer) retryCopy(m *Received, level int, reason string) *outgoing {
 	}
 	properties := m.allProperties()
 	delete(properties, message.PropTransaction)
+	if properties[message.PropWait] != "" {
+		// Brokers store retries with WAIT=false. This copy must wait for the disk and the slaves, because the consumer
+		// commits the original as soon as the copy is acknowledged.
+		properties[message.PropWait] = "true"
+	}
 	properties[message.PropRetryTopic] = m.Topic
 	if properties[message.PropOriginID] == "" {
 		properties[message.PropOriginID] = m.ID

@@ -30,6 +30,8 @@ type Pending struct {
 	messageType stats.MessageType
 	innerBatch  bool
 	oneway      bool
+	// returned is true if a consumer has sent the message to its retry topic, after failing to process the original.
+	returned bool
 	// many is true if the store wrote this message in a group of at least manyAnswers messages. See Pending.Many.
 	many bool
 	// uniqueID is the message's property UNIQ_KEY, which the response returns as the transaction id.
@@ -46,6 +48,7 @@ func (p *Pending) set(s *sending) {
 	p.cfg = s.cfg
 	p.began = s.req.Arrived
 	p.oneway = s.req.Oneway
+	p.returned = s.dead || (s.req.ReconsumeTimes > 0 && s.topic.IsRetry())
 	p.topic = s.message.Topic
 	p.storedQueueID = s.message.QueueID
 	p.queueID = s.queueID
@@ -73,6 +76,13 @@ func (p *Pending) Finish(a *store.Appended, r *Result) {
 		}
 	}
 	r.Code, r.Remark = h.outcome(a)
+	if p.returned && stored && a.Unconfirmed() {
+		// A failover can still remove this copy. Java consumers take FLUSH_SLAVE_TIMEOUT for a success, and would
+		// commit the original message. So they get an error, as they do for an unconfirmed send-back.
+		stored = false
+		r.Code = protocol.SystemError
+		r.Remark = a.Status.String() + ": " + a.Err.Error()
+	}
 	r.Header = protocol.SendResponse{
 		MessageID: r.Header.MessageID[:0],
 		Region:    p.cfg.RegionID,

@@ -43,7 +43,9 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	if err != nil {
 		return protocol.Errorf(protocol.SystemError, "delay level %.64q is not a number", p.delay)
 	}
-	s.message.NoWait = p.noWait
+	// A send to a retry topic always waits for the disk and the slaves, because the consumer then commits the original
+	// message. Clients copy the properties of that message, which has WAIT=false if it is itself a retry.
+	s.message.NoWait = p.noWait && !s.topic.IsRetry()
 	s.half = p.transaction && !(s.req.ReconsumeTimes > 0 && level > 0)
 	if s.half {
 		if s.cfg.RejectTransactions {
