@@ -76,10 +76,11 @@ func requestRights() map[int32]router.Rights {
 
 	// Requests of administration tools.
 	set(router.Rights{Topic: topic},
-		protocol.GetTopicDefinition, protocol.AddResends,
+		protocol.GetTopicDefinition, protocol.AddResends, protocol.PurgeTopic,
 		protocol.UpdateAndCreateTopic, protocol.DeleteTopicInBroker, protocol.QueryTopicConsumeByWho,
 		protocol.ListTransactions, protocol.ListTimers,
 		protocol.CancelTimer, protocol.QueryCorrectionOffset, protocol.QueryConsumeQueue, protocol.GetParentTopicInfo)
+	set(router.Rights{Topic: topic, Or: auth.Delete}, protocol.PlanPurge)
 	set(router.Rights{Topic: topic, Or: auth.Pub | auth.Sub}, protocol.GetTopicConfig)
 	set(router.Rights{
 		Topic: topic,

@@ -175,6 +175,7 @@ type Broker struct {
 	retries      *retry.Owners
 	subgroups    *subgroup.Table
 	canary       *canary.Service
+	purges       purgeHandler
 	delay        *delay.Scheduler
 	timers       *timer.Scheduler
 	transactions *transaction.Manager
@@ -295,6 +296,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.createBroadcasts,
 		b.openPop,
 		b.createLite,
+		b.openPurges,
 		// startRole replays the changes that are recorded in the log into the tables of b.state. So it must come after
 		// all steps that add a table to b.state.
 		b.startRole,

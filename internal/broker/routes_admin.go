@@ -35,6 +35,18 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Handle: h.topics.remove,
 		},
 		{
+			Code:   protocol.PlanPurge,
+			Name:   "plan purge",
+			Access: router.Get.On(router.Topic).AtSettledMaster(),
+			Handle: b.purges.plan,
+		},
+		{
+			Code:   protocol.PurgeTopic,
+			Name:   "purge topic",
+			Access: router.Delete.On(router.Topic).AtSettledMaster(),
+			Handle: b.purges.purge,
+		},
+		{
 			Code:   protocol.GetAllTopicConfig,
 			Name:   "all topics",
 			Access: router.List.On(router.Topic),

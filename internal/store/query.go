@@ -222,8 +222,7 @@ func (q *search) topic(topic string) (all bool, err error) {
 	// last is the physical offset of the record that was read last. The index can return a record twice, if two of its
 	// keys have the same hash.
 	last := int64(-1)
-	topicStart, _ := k.queues.topicStart(topic)
-	first := max(k.log.Min(), topicStart) // Messages below this physical offset have expired.
+	first := max(k.log.Min(), k.queues.hiddenBelow(topic)) // Messages below this physical offset have expired.
 	// passed becomes true when the search, which goes from new to old messages, finds the first expired message.
 	passed := false
 	unreadable := false // becomes true if a message that may have the key cannot be read

@@ -48,7 +48,9 @@ func (t *queueTable) createQueue(topic string, id int32, physicalOffset int64) (
 }
 
 // start returns the physical offset from which on messages of the queue can be read.
-func (t *queueTable) start(q *queue) int64 { return max(t.log.Min(), q.topicStart.Load()) }
+func (t *queueTable) start(q *queue) int64 {
+	return max(t.log.Min(), q.topicStart.Load(), t.purgedBelow(q))
+}
 
 // queueRecord is what a queue stores of a record.
 type queueRecord struct {

@@ -110,6 +110,14 @@ var cases = []tableCase{{
 	kept:   shows("0", func(s *subject) string { return s.end("%LMQ%deleted") }),
 	except: map[trait]string{deletes: "the change is a deletion itself"},
 }, {
+	table:  "purges",
+	change: purgeFirstTwo,
+	kept:   hasOnlyUnpurged, gone: keepsNewMessages,
+}, {
+	table: "purges", attributes: "+tiered.local.time=0", old: true,
+	change: purgeFirstTwo,
+	kept:   hasOnlyUnpurged, gone: keepsNewMessages,
+}, {
 	table: "queue ends", old: true,
 	change: func(s *subject) { s.sendAll("a b c") },
 	kept:   shows("3", nextOffset), gone: shows("0", nextOffset),

@@ -126,6 +126,8 @@ var requests = map[int32]*entry{
 	protocol.UpdateAndCreateTopic:         inHeader,
 	protocol.UpdateAndCreateTopicList:     {request: inRequest(fullTopicConfigs)},
 	protocol.DeleteTopicInBroker:          inHeader,
+	protocol.PlanPurge:                    inHeader,
+	protocol.PurgeTopic:                   inHeader,
 	protocol.GetTopicConfig:               {fields: usualFields, response: inResponse(shortTopicConfig)},
 	protocol.GetTopicStatsInfo:            {fields: usualFields, response: inResponse(shortTopicStats)},
 	protocol.QueryTopicConsumeByWho:       {fields: usualFields, response: inResponse(shortGroupList)},

@@ -49,6 +49,10 @@ func (s *State) deletionTable() Table {
 		},
 		Backup:   func(b *Backup) { b.Files[file] = t.File() },
 		CaughtUp: func(context.Context, Master) error { return s.removeDeletedLightQueues() },
+		Cut: func(end int64) error {
+			t.Confine(0, end)
+			return nil
+		},
 		Lead: func() error {
 			t.Confine(0, s.store.LogEnd())
 			for _, d := range t.Pending() {

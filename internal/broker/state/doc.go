@@ -23,7 +23,7 @@
 //	what if its file is lost?         Derived, Rebuild, SavedAtOnce            start: State.Unapplied, State.Lead
 //	does a slave have all of it?      Incomplete                               election: State.Unapplied
 //	can the copy take over?           Lacks, Compare                           planned moves: State.Lacks, State.Compare
-//	what does it do in each role?     Follow, Lead, Run, Arrived               failover: State.Lead
+//	what does it do in each role?     Follow, Cut, Lead, Run, Arrived          failover: State.Lead
 //	which log positions does it need? Needs, FreesSpace, Expired, Cleaned      retention: ForStore
 //	can it do without an old file?    Waiting, Move                            retention: ForStore.Free
 //	what does it have to deliver?     Pending                                  drain and removal: State.Pending

@@ -227,7 +227,15 @@ func (s *State) EndLateTransactions() error { return s.d.Transactions.EndLate() 
 // Cut is called when the log of a slave continues at a physical offset with the records of another master.
 func (s *State) Cut(end int64) {
 	s.applier.Cut(end)
-	s.deletions.Confine(0, end)
+	for _, t := range s.tables() {
+		if t.Cut == nil {
+			continue
+		}
+		if err := t.Cut(end); err != nil {
+			s.log.Error("cannot save a table after a change of the master; it is saved again with the consumer offsets",
+				"table", t.Name, "err", err)
+		}
+	}
 }
 
 // NewMaster is called before Follow with the end of the log, which the new master may not have.

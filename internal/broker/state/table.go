@@ -77,6 +77,9 @@ type Table struct {
 
 	// Follow runs while the broker copies a master.
 	Follow func(ctx context.Context) error
+	// Cut is called at a slave before its log continues at a physical offset with the records of another master. A
+	// position beyond that offset will then belong to other records.
+	Cut func(end int64) error
 	// Lead is called when the broker becomes the master, also at its start: all records are applied, and no change is accepted yet.
 	Lead func() error
 	// Run runs while the broker is the master, from the moment when all messages of earlier masters are readable.

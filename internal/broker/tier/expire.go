@@ -15,8 +15,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/store"
 )
 
-// expire removes the objects from the catalog whose messages are all older than the retention time of their topic. A topic without one
-// keeps its messages.
+// expire removes the objects from the catalog whose messages are all purged, or older than the retention time of their
+// topic. The messages of a topic without a retention time never expire.
 func (u *uploader) expire(ctx context.Context) error {
 	c := u.catalog.Load()
 	for name, a := range c.topics {
@@ -28,7 +28,7 @@ func (u *uploader) expire(ctx context.Context) error {
 			u.RemoveTopic(name)
 			continue
 		}
-		expired := a.lastExpired(u.s.Now(), cfg.Reserved)
+		expired := max(a.lastExpired(u.s.Now(), cfg.Reserved), a.lastBelow(u.purgeOf(name).Position))
 		if expired == 0 {
 			continue
 		}

@@ -30,8 +30,8 @@ func (r *reads) init() {
 // Range implements store.Tier.
 func (t *Tier) Range(topic string, queueID int32) (first, next int64) {
 	c := t.catalog.Load()
-	if pieces := c.pieces(topic, queueID, -1); len(pieces) > 0 {
-		return pieces[0].First, c.end(topic, queueID)
+	if pieces, first := t.keptPieces(c, topic, queueID); len(pieces) > 0 {
+		return first, c.end(topic, queueID)
 	}
 	return 0, 0
 }
@@ -146,7 +146,8 @@ func (t *Tier) eachWithHash(ctx context.Context, o *object, hash uint32, w waite
 		var loaded *records
 		if loaded, err = t.records(ctx, o, &blocks[i], w); err == nil {
 			loaded.each(func(record []byte, r *message.Record) {
-				if r.PhysicalOffset <= o.Last { // see cutToLog
+				purged := r.PhysicalOffset < t.purgeOf(string(r.Topic)).Position
+				if !purged && r.PhysicalOffset <= o.Last { // see cutToLog
 					use(record, r)
 				}
 			})
@@ -161,8 +162,8 @@ func (t *Tier) OffsetByTime(ctx context.Context, topic string, queueID int32, ms
 	s := t.store.Load()
 	local := s.OffsetByTime(topic, queueID, ms, upper)
 	low, end := s.Local().Range(topic, queueID)
-	pieces := t.catalog.Load().pieces(topic, queueID, -1)
-	if len(pieces) == 0 || end > 0 && (pieces[0].First >= low || local > low) {
+	pieces, first := t.keptPieces(t.catalog.Load(), topic, queueID)
+	if len(pieces) == 0 || end > 0 && (first >= low || local > low) {
 		return local, nil
 	}
 	// Find the first message that is stored at ms or later. For upper, the result is the message before the first one that is later.
@@ -180,9 +181,9 @@ func (t *Tier) OffsetByTime(ctx context.Context, topic string, queueID int32, ms
 		offset = min(offset, low)
 	}
 	if upper {
-		offset = max(offset-1, pieces[0].First)
+		offset--
 	}
-	return offset, err
+	return max(offset, first), err
 }
 
 // firstAt returns the queue offset of the first message in some pieces that was stored at ms or later, or -1.

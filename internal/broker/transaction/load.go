@@ -229,7 +229,8 @@ func (m *Manager) findCommitted(from int64) error {
 		if err != nil {
 			continue
 		}
-		if f.memory, err = m.store.ReadRecord(f.memory[:0], final[i], &f.Record); err != nil {
+		// Unlike ReadRecord, ReadProperties also finds a message that was purged after its commit.
+		if f.memory, err = m.store.ReadProperties(f.memory[:0], final[i], &f.Record); err != nil {
 			continue
 		}
 		// Clients can set the system flag, but not the prepared offset, which is then 0.

@@ -9,7 +9,7 @@ var features = []struct {
 	name   string
 }{
 	{V5, "gRPC push consumers keep their messages when a server restarts"},
-	{V6, "consumer lanes, broadcasting at the server, paused members, and namespaces"},
+	{V6, "consumer lanes, broadcasting at the server, paused members, purging topics, and namespaces"},
 }
 
 // Waiting returns the features that need a higher format than finished.

@@ -264,6 +264,13 @@ func (q *Queue) Range(logMin int64) (low, end int64) {
 	return min(low, end), end
 }
 
+// ForgetRange makes the next call of Range search again. Without it, Range assumes that logMin never decreases.
+func (q *Queue) ForgetRange() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.min, q.minOffset, q.minFor = 0, 0, -1
+}
+
 // firstOffset is like OffsetOf. If the unit cannot be read now, it returns the start of the queue, so that nothing is skipped.
 func (q *Queue) firstOffset(number int64) int64 {
 	if q.set.layout == Simple {

@@ -198,6 +198,8 @@ var requestNames = map[int32]string{
 	OpenTunnel:                           "OPEN_TUNNEL",
 	DeclareOrigin:                        "DECLARE_ORIGIN",
 	GetServerIdentity:                    "GET_SERVER_IDENTITY",
+	PlanPurge:                            "PLAN_PURGE",
+	PurgeTopic:                           "PURGE_TOPIC",
 	GetTopicSize:                         "GET_TOPIC_SIZE",
 	GetMirrorStatus:                      "GET_MIRROR_STATUS",
 	LeadMirror:                           "LEAD_MIRROR",

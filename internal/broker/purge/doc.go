@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// Package purge removes the oldest messages of a topic, or all of them, at the request of an operator. See
+// docs/operate/purge.md.
+//
+// A purge is a position in the log (store.Purge). The store and the tier hide the topic's messages below that position,
+// as they hide expired messages. No queue offset changes. The positions are a replicated table of package state.
+//
+// Three rules keep a purge away from the messages that are sent after it:
+//
+//   - The request names the newest message to remove, and not "all messages". So a repeated request removes nothing
+//     more. The master refuses the request if its log has lost that message.
+//   - A position never stays beyond the point from which the log continues with other records. See table.confine.
+//   - A re-created topic has all its messages above the position, so the purge of the deleted topic is harmless.
+//
+// The lock order is: Service.purging, table.saving, table.mu, the locks of the store.
+//
+// RocketMQ has no counterpart, and ignores the file of this package.
+package purge
