@@ -23,6 +23,8 @@ func operations() []*operation {
 		operate("GET /topics/{topic}/plan", viewer,
 			"preview the warnings about a topic change", planTopic),
 		operate("PUT /topics/{topic}", operator, "change a topic", changeTopic),
+		operate("GET /topics/{topic}/purge/plan", viewer, "preview the purge of a topic", planPurge),
+		operate("POST /topics/{topic}/purge", manager, "purge a topic", purgeTopic),
 		operate("DELETE /topics/{topic}", manager, "delete a topic", deleteTopic),
 		operate("GET /topics/{topic}/tail", viewer, "follow new messages (server-sent events)", tailTopic),
 		operate("POST /topics/{topic}/messages", operator, "send a message", sendMessage).often().withMessage(),

@@ -101,6 +101,8 @@ func (o *operation) require(k *auth.Check, n names) {
 		topic(auth.Update, "")
 	case "POST /topics":
 		topic(auth.Create, n.Name)
+	case "POST /topics/{topic}/purge":
+		topic(auth.Delete, n.Topic)
 	case "POST /groups":
 		group(auth.Create, n.Name)
 	default:

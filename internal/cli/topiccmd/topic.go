@@ -17,7 +17,7 @@ import (
 func NewTopic() *cobra.Command {
 	cmd := &cobra.Command{Use: "topic", Short: "Create, list, describe, change and delete topics; export and import their messages"}
 	cmd.AddCommand(newTopicCreate(), newTopicUpdate(), newTopicExpand(), newTopicShrink(), newTopicList(), newTopicDescribe(), newTopicLite(), newTopicDelete(),
-		newTopicExport(), newTopicImport())
+		newTopicPurge(), newTopicExport(), newTopicImport())
 	return cmd
 }
 

@@ -97,6 +97,9 @@ func (w *world) auditBefore(t *topic, before time.Time) error {
 		} else if len(places[m]) > 1 {
 			w.model.allowsLocked(why, m)
 		}
+		if len(places[m]) > 0 && w.model.purgedLocked(m) {
+			problems = append(problems, fmt.Sprintf("%s was purged, and is stored at %v", m, places[m]))
+		}
 		if m.acked.IsZero() || m.banned != "" || !m.acked.Before(before) || !m.due.Before(before) {
 			return
 		}

@@ -17,7 +17,7 @@
 //   - A key stays in one queue of its topic, and ordered groups get the messages of a key in order.
 //   - A consumer group and its lane together handle each message, on one side (operation_lanes_test.go).
 //   - No message arrives before it is due.
-//   - Nothing returns that was deleted, recalled or rolled back.
+//   - Nothing returns that was deleted, purged, recalled or rolled back.
 //   - An operation that has reported success has had its effect.
 //   - After the repair, all servers, producers, consumers and operations make progress, and all reserved memory is
 //     released.

@@ -101,6 +101,7 @@ type message struct {
 	excused     *rule  // by which it may be missing
 	banned      string // why it must not be seen
 	bannedAt    time.Time
+	purged      period // of the successful command that has purged it, or zero
 }
 
 // fact is a value that an operation has set with success.

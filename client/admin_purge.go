@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package client
+
+import (
+	"context"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+)
+
+// PurgeTopic removes all messages of a topic, and returns their number. The topic and its consumer groups stay, and the
+// offsets continue. Dead letters, retries of pull consumers, timed messages that are not due, and open transactions
+// also stay. Compacted topics, lite topics and system topics cannot be purged.
+//
+// After an error, some broker groups may have removed their messages. If the topic does not exist, the error has the
+// code [CodeTopicNotExist]. PurgeTopic needs brokers of Goddard 1.1 or later.
+func (a *Admin) PurgeTopic(ctx context.Context, topic string) (removed int64, err error) {
+	return a.purge(ctx, topic, nil)
+}
+
+// PurgeTopicBefore is like [Admin.PurgeTopic], but removes only the messages that were stored before a time. The time
+// must not be in the future.
+func (a *Admin) PurgeTopicBefore(ctx context.Context, topic string, before time.Time) (removed int64, err error) {
+	return a.purge(ctx, topic, &before)
+}
+
+func (a *Admin) purge(ctx context.Context, topic string, before *time.Time) (int64, error) {
+	name := a.cfg.cluster.fullName(topic)
+	parts, err := topicadmin.PlanPurge(ctx, a.a, a.some(), name, before)
+	if err == nil {
+		parts, err = topicadmin.Purge(ctx, a.a, name, parts)
+	}
+	removed, _ := parts.Count()
+	return removed, a.failure("purge topic "+topic, err)
+}

@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package broker
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// planPurge returns the fields of the request that purges a topic, before a time if one is given.
+func (r *running) planPurge(topic string, before ...time.Time) ext {
+	r.Helper()
+	e := ext{"topic": topic}
+	for _, at := range before {
+		e["before"] = at.UnixMilli()
+	}
+	var plan protocol.PurgePlan
+	r.noError(javajson.Unmarshal(r.success(protocol.PlanPurge, e).Body, &plan))
+	return ext{"topic": topic, "position": plan.Position, "storeTime": plan.StoreTime}
+}
+
+// hasRange checks the offsets of queue 0, and that a pull and a search by time lead to the first offset.
+func (r *running) hasRange(topic string, first, end int64) {
+	r.Helper()
+	if low, high := r.store.QueueRange(topic, 0); low != first || high != end {
+		r.Fatalf("the queue has the offsets %d to %d, want %d to %d", low, high, first, end)
+	}
+	found := r.success(protocol.SearchOffsetByTimestamp, ext{"topic": topic, "queueId": 0, "timestamp": 1})
+	if found.ext("offset") != fmt.Sprint(first) {
+		r.Errorf("the search by time found offset %s, want %d", found.ext("offset"), first)
+	}
+	if first == 0 {
+		return
+	}
+	if a := r.pull(topic, protocol.GroupTools, 0, nil); len(a.Body) > 0 || a.ext("nextBeginOffset") != fmt.Sprint(first) {
+		r.Errorf("a pull got %d bytes and the next offset %s, want offset %d", len(a.Body), a.ext("nextBeginOffset"), first)
+	}
+}
+
+// cannotFind checks that a message is found neither by its key nor by its physical offset.
+func (r *running) cannotFind(topic, key string, physicalOffset int64) {
+	r.Helper()
+	byID := r.call(protocol.ViewMessageByID, ext{"topic": topic, "offset": physicalOffset})
+	if byKey := r.query(topic, key, nil); len(byID.Body)+len(byKey.Body) > 0 {
+		r.Errorf("found %d bytes by id and %d bytes by key", len(byID.Body), len(byKey.Body))
+	}
+}
+
+func TestPurgeByTime(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t)
+		topic, other := r.topic(), r.topic()
+		r.send(other, "other", nil)
+		r.sendKeyed(topic, 2, 0, 6)
+		purged := r.first(topic, 1).PhysicalOffset
+		time.Sleep(time.Second)
+		before := time.Now()
+		r.sendKeyed(topic, 2, 6, 10)
+		r.success(protocol.PurgeTopic, r.planPurge(topic, before))
+		crashed := r.afterCrash()
+		crashed.hasRange(topic, 3, 5)
+		r.stop()
+		r.noError(os.RemoveAll(filepath.Join(r.cfg.Store.Root, "consumequeue")))
+		r = startWith(t, r.cfg)
+		r.hasRange(topic, 3, 5)
+		r.hasRange(other, 0, 1)
+		r.cannotFind(topic, "k1", purged)
+	})
+}
+
+func TestPurgeInTheTier(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		tiers := newTieredStore(t)
+		r := start(t, smallTieredFiles)
+		r.stop()
+		r = startWith(t, r.cfg, tiers.use)
+		topic := r.topic(tieredTopic(1))
+		r.sendKeyed(topic, 1, 0, 3)
+		purged := r.first(topic, 0).PhysicalOffset
+		request := r.planPurge(topic)
+		r.sendKeyed(topic, 1, 3, 140)
+		r.untilArchived(r.Broker)
+		r.success(protocol.PurgeTopic, request)
+		time.Sleep(100 * time.Millisecond)
+		r.hasRange(topic, 3, 140)
+		r.cannotFind(topic, "k0", purged)
+		if len(r.query(topic, "k3", nil).records()) != 1 {
+			t.Error("the first kept message is not found")
+		}
+
+		r.success(protocol.PurgeTopic, r.planPurge(topic))
+		r.hasRange(topic, 140, 140)
+		r.until("the objects are deleted", func() bool { return len(tiers.objects(topic)) == 0 })
+
+		r.success(protocol.DeleteTopicInBroker, ext{"topic": topic})
+		r.topic(tieredTopic(1), func(c *protocol.TopicConfig) { c.TopicName = topic })
+		r.sendKeyed(topic, 1, 0, 140)
+		r.untilArchived(r.Broker)
+		r.hasRange(topic, 0, 140)
+	})
+}
+
+func TestPurgeRemovesPopRetriesOfPurgedMessagesOnly(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		p := start(t).popper()
+		p.options["invisibleTime"] = 1000
+		p.sends("purged")
+		request := p.planPurge(p.topicName)
+		p.sends("kept")
+		for range 2 {
+			p.gets("purged kept")
+			time.Sleep(3 * time.Second)
+		}
+		p.success(protocol.PurgeTopic, request)
+		p.ack(p.gets("kept")...)
+		p.gets("")
+	})
+}
+
+func TestPurgeUnblocksAnOrderedQueue(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		p := start(t).popper()
+		p.options["order"] = true
+		p.sends("leased waiting")
+		p.gets("leased")
+		p.success(protocol.PurgeTopic, p.planPurge(p.topicName))
+		p.sends("new")
+		p.gets("new")
+	})
+}
+
+func TestPurgeBeyondTheLogSparesNewMessages(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t)
+		topic := r.topic()
+		r.send(topic, "a", nil)
+		shorter := r.afterCrash()
+		r.send(topic, "b", nil)
+		request := r.planPurge(topic)
+		r.success(protocol.PurgeTopic, request)
+
+		// The broker with the shorter log has copied the table, and then its log continues with another message.
+		shorter.store.SetPurges(r.store.Purges())
+		shorter.hasRange(topic, 1, 1)
+		shorter.state.Cut(shorter.store.LogEnd())
+		time.Sleep(time.Second)
+		shorter.send(topic, "c", nil)
+		if a := shorter.call(protocol.PurgeTopic, request); !strings.Contains(a.Remark, "was not purged") {
+			t.Errorf("the repeated request was answered with %d %s", a.Code, a.Remark)
+		}
+		shorter.hasRange(topic, 1, 2)
+
+		// The next master does not have the purge at all.
+		shorter.store.SetPurges(map[string]store.Purge{})
+		shorter.hasRange(topic, 0, 2)
+	})
+}
+
+func TestPurgedMessageIsNoDuplicate(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t)
+		topic := r.windowed("id", "")
+		r.sendPatiently(topic, "a", props("UNIQ_KEY=U"))
+		r.success(protocol.PurgeTopic, r.planPurge(topic))
+		for range 2 {
+			r.sendPatiently(topic, "a", props("UNIQ_KEY=U"))
+			r.hasRange(topic, 1, 2)
+		}
+	})
+}
+
+func TestPurgedTopicBecomesCompacted(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t, smallTieredFiles)
+		topic := r.topic()
+		r.sendValues(topic, "a=1")
+		r.success(protocol.PurgeTopic, r.planPurge(topic))
+		r.setAttributes(topic, "+cleanup.policy=COMPACTION").is(protocol.Success, "")
+		r.sendValues(topic, "b=1")
+		r.removeLogFiles()
+		if all := r.readRecords(topic, 0, nil); len(all) != 1 || all[0].QueueOffset != 1 {
+			t.Errorf("the topic has the records %v", all)
+		}
+	})
+}
+
+func TestPurgeRefusals(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := startBeforeFormat6(t)
+		with := func(key, value string) string {
+			return r.topic(func(c *protocol.TopicConfig) { c.Attributes = map[string]string{key: value} })
+		}
+		for topic, want := range map[string]string{
+			r.topic():                            "goddard cluster upgrade finish",
+			"none":                               "does not exist",
+			"%LMQ%a":                             "light message queue",
+			protocol.TopicSchedule:               "system topic",
+			with("cleanup.policy", "COMPACTION"): "compacted",
+			with("message.type", "LITE"):         "lite topics",
+		} {
+			for _, code := range []int32{protocol.PlanPurge, protocol.PurgeTopic} {
+				if a := r.call(code, ext{"topic": topic, "position": 1, "storeTime": 1}); !strings.Contains(a.Remark, want) {
+					t.Errorf("%s of %s: %q, want %q", protocol.CodeName(code), topic, a.Remark, want)
+				}
+			}
+		}
+		r.stop()
+		if _, err := os.Stat(filepath.Join(r.cfg.Store.Root, "config", "purges.json")); err == nil {
+			t.Error("the refused purges have left a file")
+		}
+	})
+}
