@@ -44,6 +44,11 @@ func (o *operation) decode(w http.ResponseWriter, r *http.Request, now time.Time
 			if name == "until" {
 				parseTime = clock.End
 			}
+			if strings.HasSuffix(name, "Seconds") {
+				if texts[0], err = textvalue.WithoutUnit(texts[0], time.Second); err != nil {
+					return nil, invalid("%s: %v", name, err)
+				}
+			}
 			if err := set(field, texts, parseTime); err != nil {
 				return nil, invalid("%s: %v", name, err)
 			}

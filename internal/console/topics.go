@@ -22,6 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/safety"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/parallel"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -134,6 +135,8 @@ type topicSettings struct {
 	Write  int32  `json:"writeQueues" doc:"number of queues at this broker that producers write to"`
 	Perm   int32  `json:"permission" doc:"access to the topic: 2 is write only, 4 is read only, and 6 is read and write"`
 	Order  bool   `json:"ordered" doc:"true if the topic is marked as ordered, as by goddard topic create --order"`
+
+	Retention topicadmin.Retention `json:"retention" doc:"how long this broker keeps the messages of the topic"`
 }
 
 // Access returns the access to the topic, "" if it differs between brokers.
@@ -211,9 +214,10 @@ func showTopic(ctx context.Context, c *call, in *topicQuery) (*topicPage, error)
 	if err = c.partial(err); err != nil {
 		return nil, err
 	}
+	retentions := topicadmin.Retentions(ctx, c.admin, c.target, in.Topic, configs)
 	for _, broker := range slices.Sorted(maps.Keys(configs)) {
 		t := configs[broker]
-		p.Settings = append(p.Settings, topicSettings{broker, t.ReadQueueNums, t.WriteQueueNums, t.Perm, t.Order})
+		p.Settings = append(p.Settings, topicSettings{broker, t.ReadQueueNums, t.WriteQueueNums, t.Perm, t.Order, retentions[broker]})
 		p.Attributes = t.Attributes
 	}
 	if p.Dedup, err = c.dedupRows(ctx, in.Topic, configs); err != nil {
@@ -269,7 +273,8 @@ type topicInput struct {
 	Dedup  int32  `json:"dedupSeconds" doc:"length of the deduplication window, in seconds, at most 604800; a topic with a window is created at only one broker; default: no deduplication"`
 	By     string `json:"dedupBy" enum:"id|key" doc:"whether duplicates are recognized by message id or by key; ignored without dedupSeconds; default: id"`
 
-	Compacted bool `json:"compacted" doc:"true keeps the last message of each key beyond the retention time; this cannot be changed later; default: false"`
+	Retention string `json:"retention" doc:"how long messages are kept, in whole hours, such as 36h or 7d; default: the brokers' fileReservedTime"`
+	Compacted bool   `json:"compacted" doc:"true keeps the last message of each key beyond the retention time; this cannot be changed later; default: false"`
 }
 
 const defaultQueues = 8
@@ -286,6 +291,9 @@ func createTopic(ctx context.Context, c *call, in *topicInput) (*doneWarned, err
 	}
 	if in.Compacted {
 		cfg.Attributes["+"+protocol.AttrCleanupPolicy] = protocol.CleanupCompaction
+	}
+	if _, err := setRetention(cfg.Attributes, nil, in.Retention); err != nil {
+		return nil, err
 	}
 	if in.Dedup != 0 {
 		window, err := dedupChange{&in.Dedup, in.By}.of(nil)
@@ -307,8 +315,9 @@ func createTopic(ctx context.Context, c *call, in *topicInput) (*doneWarned, err
 
 type topicChange struct {
 	topicName
-	Queues     int32 `json:"queues" doc:"new number of queues at each broker, which must not be smaller than the current number; default: unchanged"`
-	Permission int32 `json:"permission" doc:"new access to the topic: 2 is write only, 4 is read only, and 6 is read and write; default: unchanged"`
+	Queues     int32  `json:"queues" doc:"new number of queues at each broker, which must not be smaller than the current number; default: unchanged"`
+	Permission int32  `json:"permission" doc:"new access to the topic: 2 is write only, 4 is read only, and 6 is read and write; default: unchanged"`
+	Retention  string `json:"retention" doc:"new retention time in whole hours, such as 36h or 7d, or the word default to remove the topic's own time; default: unchanged"`
 	dedupChange
 }
 
@@ -346,6 +355,9 @@ func changeTopic(ctx context.Context, c *call, in *topicChange) (*doneWarned, er
 			window := protocol.DedupOf(cfg.Attributes)
 			values["dedupSeconds"], values["dedupBy"] = window.Window.Seconds(), window.By()
 		}
+		if in.Retention != "" {
+			values["retention"] = cmp.Or(cfg.Attributes[attr.ReserveTime], topicadmin.DefaultRetention)
+		}
 		old[broker] = values
 	}
 	var changed []string
@@ -377,7 +389,7 @@ func changeTopic(ctx context.Context, c *call, in *topicChange) (*doneWarned, er
 	updates := map[string]*protocol.TopicConfig{}
 	for _, broker := range slices.Sorted(maps.Keys(configs)) {
 		next := configs[broker].Clone()
-		next.Attributes = nil
+		next.Attributes = map[string]string{}
 		if in.Permission != 0 && next.Perm&6 != in.Permission {
 			next.Perm, updates[broker] = next.Perm&^6|in.Permission, next
 			changed = append(changed, c.say("the access at %s", broker))
@@ -385,6 +397,11 @@ func changeTopic(ctx context.Context, c *call, in *topicChange) (*doneWarned, er
 		if window, changes := windows[broker]; changes {
 			next.Attributes, updates[broker] = dedupAttributes(window), next
 			changed = append(changed, c.say("the deduplication window at %s", broker))
+		}
+		// in.plan has checked the parameter.
+		if differs, _ := setRetention(next.Attributes, configs[broker].Attributes, in.Retention); differs {
+			updates[broker] = next
+			changed = append(changed, c.say("the retention time at %s", broker))
 		}
 	}
 	if _, err := topicadmin.UpdateTopic(ctx, c.admin, c.target, updates); err != nil {

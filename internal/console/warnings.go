@@ -67,6 +67,9 @@ func (in *topicChange) plan(ctx context.Context, c *call, configs safety.Configs
 		next := old.Clone()
 		next.ReadQueueNums, next.WriteQueueNums = max(old.ReadQueueNums, in.Queues), max(old.WriteQueueNums, in.Queues)
 		next.Perm, next.Attributes = old.Perm&^6|cmp.Or(in.Permission, old.Perm&6), dedupAttributes(window)
+		if _, err := setRetention(next.Attributes, old.Attributes, in.Retention); err != nil {
+			return nil, err
+		}
 		changed[broker] = topicadmin.WithChanges(next, old.Attributes)
 	}
 	return new(c.warn(safety.NewChecker(ctx, c.admin, c.target).Topic(ctx, in.Topic, configs, changed))), nil
