@@ -32,6 +32,8 @@ type Config struct {
 	InParent func(groupview.Place) (groupview.Place, bool)
 	// Lanes, if set, returns the faults of consumer lanes, which need not have members.
 	Lanes func() []protocol.GroupFault
+	// Hidden, if set, is HiddenQueues.Faults.
+	Hidden func() []protocol.GroupFault
 }
 
 // Limits are the check interval and the time after which a lack of progress is a fault.
@@ -116,6 +118,7 @@ func (c *Checker) Check(now time.Time) {
 		p.checkHeads()
 		c.cfg.Groups(p.checkGroup)
 		p.checkLanes()
+		p.checkHidden()
 	} else {
 		p.now, c.heads = time.Time{}, nil
 	}

@@ -58,6 +58,8 @@ type Hooks struct {
 	// Expanded is like Created, but is called for a topic that gets more readable queues. It is not called for changes
 	// that a slave copies from its master.
 	Expanded func(before, after *Config)
+	// Shrunk is like Expanded, for a topic that gets fewer readable queues.
+	Shrunk func(before, after *Config)
 	// Record is called with each change, in the order of the changes, so that the slaves can pass them to Apply. It
 	// must neither block nor use the table.
 	Record func(change []byte)
@@ -127,6 +129,9 @@ func (t *Table) Get(name string) *Config {
 	}
 	return t.names.Get(name)
 }
+
+// Each calls f for the topics in no order, until f returns false. Unlike All, it does not hold up changes.
+func (t *Table) Each(f func(name string, c *Config) bool) { t.names.Each(f) }
 
 // Exists reports whether Get finds a topic. It does not allocate the settings of an LMQ topic.
 func (t *Table) Exists(name string) bool { return t.isLMQ(name) || t.names.Get(name) != nil }
@@ -369,6 +374,9 @@ func (t *Table) putLocked(c *Config) uint64 {
 		if c.ReadQueueNums > before.ReadQueueNums && t.hooks.Expanded != nil {
 			t.hooks.Expanded(before, c)
 		}
+		if c.ReadQueueNums < before.ReadQueueNums && t.hooks.Shrunk != nil {
+			t.hooks.Shrunk(before, c)
+		}
 	} else {
 		if t.hooks.LogEnd != nil {
 			c.Since = t.hooks.LogEnd()
@@ -380,8 +388,8 @@ func (t *Table) putLocked(c *Config) uint64 {
 	return t.replaceLocked(before, c)
 }
 
-// replaceLocked is like putLocked, for a Config whose Since is already set. It calls neither Hooks.Created nor
-// Hooks.Expanded.
+// replaceLocked is like putLocked, for a Config whose Since is already set. It does not call the hooks Created,
+// Expanded and Shrunk.
 func (t *Table) replaceLocked(before, c *Config) uint64 {
 	n := t.appendLocked(change{Topic: stored(c)})
 	c.creation = n

@@ -35,6 +35,8 @@ broker found:
   stuck_member           a member's queues have messages, but it commits no offsets (stuckConsumerTimeout, 30 seconds):
                          its handler hangs or runs for long, it is paused, or it does not commit
   offset_beyond_end      a committed offset is beyond the end of its queue, so that messages are missed
+  hidden_messages        unread messages are in queues that the topic no longer offers for reading, for example after
+                         a client has created the topic again with fewer queues; also for groups without members
   not_orderly            POP or gRPC consumers receive the messages of a FIFO topic out of order
   blocked_lane           a consumer lane cannot fall back or take a change, or its messages wait for nobody
 

@@ -23,13 +23,14 @@ const (
 	InSync   Kind = "in-sync"  // changes of in-sync sets
 	Health   Kind = "health"   // impaired servers, full and failing disks
 	Deletion Kind = "deletion" // of messages before their time
+	Topic    Kind = "topic"    // changes of topics that hide messages
 	Mirror   Kind = "mirror"   // steps of cut-overs
 	Cluster  Kind = "cluster"  // members, placement and upgrades
 	Key      Kind = "key"      // changes of the cluster key
 )
 
 // Kinds lists all kinds.
-var Kinds = []Kind{Server, Leader, Election, InSync, Health, Deletion, Mirror, Cluster, Key}
+var Kinds = []Kind{Server, Leader, Election, InSync, Health, Deletion, Topic, Mirror, Cluster, Key}
 
 const kindKey = "event"
 

@@ -32,6 +32,7 @@ const (
 	FaultUnconsumedQueue      = "unconsumed_queue"
 	FaultStuckMember          = "stuck_member"
 	FaultOffsetBeyondEnd      = "offset_beyond_end"
+	FaultHiddenMessages       = "hidden_messages"
 	FaultNotOrderly           = "not_orderly"
 	FaultBlockingMessage      = "blocking_message"
 	FaultBlockedLane          = "blocked_lane"
@@ -40,7 +41,7 @@ const (
 
 // FaultKinds lists all kinds. Causes come before the kinds that can be their symptoms.
 var FaultKinds = [...]string{
-	FaultAllMembersPaused,
+	FaultAllMembersPaused, FaultHiddenMessages,
 	FaultUnequalSubscriptions, FaultSharedClientID, FaultBlockingMessage, FaultOffsetBeyondEnd, FaultNotOrderly,
 	FaultBlockedLane, FaultUnconsumedQueue, FaultStuckMember,
 }
