@@ -205,19 +205,27 @@ func (h *groupHandler) remove(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
 		return nil, err
 	}
+	if err := h.checkDelete(x, req.GroupName); err != nil {
+		return nil, err
+	}
+	return h.sharing.serve(x, h.deletion(req.GroupName, req.CleanOffset || req.RemoveOffset))
+}
+
+// checkDelete returns an error if this broker must not delete a group for the sender of a request.
+func (h *groupHandler) checkDelete(x *remoting.Exchange, name string) error {
 	if err := refuseOnSlave(h.role); err != nil {
-		return nil, err
+		return err
 	}
-	if protocol.IsMemberGroup(req.GroupName) {
-		return nil, protocol.CheckGroup(req.GroupName)
+	if protocol.IsMemberGroup(name) {
+		return protocol.CheckGroup(name)
 	}
-	name := req.GroupName
-	if err := h.lanes.checkRights(x, &group.Config{GroupName: name}); err != nil {
-		return nil, err
-	}
-	clean := req.CleanOffset || req.RemoveOffset
+	return h.lanes.checkRights(x, &group.Config{GroupName: name})
+}
+
+// deletion returns the change that deletes a group, and with clean also its progress.
+func (h *groupHandler) deletion(name string, clean bool) scoped {
 	change := h.sharing.deletion(metadata.Groups, name, clean, func() error { return h.lanes.canary.RemoveGroup(name, clean) })
-	return h.sharing.serve(x, h.lanes.around(change, func() error { return h.lanes.canary.CheckDeletion(name) }, name))
+	return h.lanes.around(change, func() error { return h.lanes.canary.CheckDeletion(name) }, name)
 }
 
 func (h *groupHandler) forbidden(x *remoting.Exchange) (*remoting.Command, error) {

@@ -149,13 +149,20 @@ func checkFilterType(c *protocol.TopicConfig) error {
 	return nil
 }
 
-// checkDelete returns an error for invalid names. Existing topics may have characters that new ones cannot have, because
-// they may come from a Java broker. LMQ topics have no settings.
+// checkDelete returns an error if this broker must not delete a topic. Existing topics may have characters that new ones
+// cannot have, because they may come from a Java broker. LMQ topics have no settings.
 func (h *topicHandler) checkDelete(name string) error {
-	if h.topics.Get(name) != nil || protocol.IsLMQ(name) && nametable.ValidTopic(name) {
-		return nil
+	if err := refuseOnSlave(h.role); err != nil {
+		return err
 	}
-	return protocol.CheckTopic(name)
+	exists := h.topics.Get(name) != nil || (protocol.IsLMQ(name) && nametable.ValidTopic(name))
+	if err := protocol.CheckTopic(name); err != nil && !exists {
+		return err
+	}
+	if h.cfg.Load().Topics.ValidateSystem && h.topics.IsSystem(name) {
+		return protocol.SystemTopicConflict(name)
+	}
+	return nil
 }
 
 // remove deletes a topic with its queues and the progress of groups. If clearRetryTopicWhenDeleteTopic is set, it also
@@ -168,15 +175,8 @@ func (h *topicHandler) remove(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
 		return nil, err
 	}
-	cfg := h.cfg.Load()
-	if err := refuseOnSlave(h.role); err != nil {
-		return nil, err
-	}
 	if err := h.checkDelete(req.Topic); err != nil {
 		return nil, err
-	}
-	if cfg.Topics.ValidateSystem && h.topics.IsSystem(req.Topic) {
-		return nil, protocol.SystemTopicConflict(req.Topic)
 	}
 	if h.deletesLater(req.Topic) {
 		return okAnswer, nil

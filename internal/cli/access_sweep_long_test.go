@@ -54,12 +54,13 @@ var (
 		protocol.UnregisterClient, protocol.GetConsumerListByGroup, protocol.UpdateAndCreateSubscriptionGroup, protocol.UpdateAndCreateSubscriptionGroupList,
 		protocol.DeleteSubscriptionGroup, protocol.GetSubscriptionGroupConfig, protocol.GetConsumerConnectionList, protocol.GetConsumerRunningInfo,
 		protocol.QueryTopicsByConsumer, protocol.GetLiteClientInfo, protocol.GetLiteGroupInfo, protocol.TriggerLiteDispatch, protocol.CheckConsumerGroups,
-		protocol.PauseMember,
+		protocol.PauseMember, protocol.DeleteSubscriptionGroupList,
 	}
 	byOffset = []int32{protocol.ViewMessageByID, protocol.ConsumerSendMsgBack, protocol.EndTransaction, protocol.ConsumeMessageDirectly, protocol.ResumeCheckHalfMessage}
 	byBody   = []int32{
 		protocol.HeartBeat, protocol.LockBatchMQ, protocol.UnlockBatchMQ, protocol.BatchAckMessage, protocol.LiteSubscriptionCtl, protocol.QueryAssignment,
 		protocol.SetMessageRequestMode, protocol.UpdateAndCreateTopicList, protocol.UpdateAndCreateSubscriptionGroup, protocol.UpdateAndCreateSubscriptionGroupList,
+		protocol.DeleteTopicInBrokerList, protocol.DeleteSubscriptionGroupList,
 	}
 )
 

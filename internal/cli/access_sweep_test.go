@@ -64,6 +64,7 @@ func anyRequest(code int32, inHeader, inBody named, id string) *remoting.Command
 	req.Body = []byte(strings.NewReplacer("TOPIC", inBody.topic, "GROUP", inBody.group).Replace(`{"topic":"TOPIC","consumerGroup":"GROUP","groupName":"GROUP",` +
 		`"clientID":"k","mqSet":[{"topic":"TOPIC"}],"consumerDataSet":[{"groupName":"GROUP","subscriptionDataSet":[{"topic":"TOPIC"}]}],` +
 		`"acks":[{"c":"GROUP","t":"TOPIC"}],"subscriptionSet":[{"group":"GROUP","topic":"TOPIC"}],` +
+		`"topicList":["TOPIC"],"groupNameList":["GROUP"],` +
 		`"topicConfigList":[{"topicName":"TOPIC"}],"groupConfigList":[{"groupName":"GROUP"}]}`))
 	return req
 }

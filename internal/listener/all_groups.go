@@ -38,6 +38,7 @@ var memberRequests = map[int32]mergeFunc{
 var definitionRequests = []int32{
 	protocol.UpdateAndCreateTopic, protocol.UpdateAndCreateTopicList, protocol.DeleteTopicInBroker, protocol.UpdateAndCreateSubscriptionGroup,
 	protocol.UpdateAndCreateSubscriptionGroupList, protocol.DeleteSubscriptionGroup, protocol.SetMessageRequestMode,
+	protocol.DeleteTopicInBrokerList, protocol.DeleteSubscriptionGroupList,
 }
 
 // slowGroupWait is how long one of the memberRequests waits for the other groups after the first success.

@@ -184,6 +184,8 @@ func TestAnswersOfSeveralGroups(t *testing.T) {
 		{"one group stops", deletion, brokers{accepts(), {code: protocol.GoAway}}, unavailable, "only 1 of 2"},
 		{"one group refuses", deletion, brokers{accepts(), accepts(), refuses()}, refusal, "only 2 of 3"},
 		{"the first failed group is named", deletion, brokers{accepts(), down(), refuses()}, unavailable, "broker-b"},
+		{"a list of topics", protocol.DeleteTopicInBrokerList, brokers{accepts(), refuses()}, refusal, "only 1 of 2"},
+		{"a list of groups", protocol.DeleteSubscriptionGroupList, brokers{accepts(), refuses()}, refusal, "only 1 of 2"},
 		{"no group deletes", deletion, brokers{down(), refuses()}, refusal, ""},
 		{"all groups are down", deletion, brokers{down(), down()}, unavailable, "cannot reach broker-a"},
 

@@ -111,6 +111,18 @@ func fullGroupConfigs(t *translation, b *protocol.SubscriptionGroupListBody) {
 	}
 }
 
+func fullDeletedTopics(t *translation, b *protocol.DeleteTopicListBody) {
+	for i := range b.TopicList {
+		t.topic(&b.TopicList[i])
+	}
+}
+
+func fullDeletedGroups(t *translation, b *protocol.DeleteGroupListBody) {
+	for i := range b.GroupNameList {
+		t.group(&b.GroupNameList[i])
+	}
+}
+
 // fullOrderKey translates the key of a key-value setting, if that key is the name of an ordered topic.
 func fullOrderKey(t *translation, x *remoting.Exchange) error {
 	fields := x.Request.Fields

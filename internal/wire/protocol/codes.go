@@ -166,6 +166,8 @@ const (
 	AuthGetACL                           int32 = 3009   // sent from admin to broker
 	AuthListACL                          int32 = 3010   // sent from admin to broker
 	SwitchTimerEngine                    int32 = 5001   // sent from admin to broker
+	DeleteTopicInBrokerList              int32 = 5002   // sent from admin to broker
+	DeleteSubscriptionGroupList          int32 = 5003   // sent from admin to broker
 	PopMessage                           int32 = 200050 // sent from consumer or proxy to broker
 	AckMessage                           int32 = 200051 // sent from consumer or proxy to broker
 	PeekMessage                          int32 = 200052 // sent from admin or proxy to broker

@@ -46,7 +46,7 @@ func Record(log *audit.Log, gate router.Gate, r router.Route) router.Route {
 				if slices.Contains(copiedBySlaves, r.Code) {
 					e.Repeats, e.Object = audit.Constantly, "from "+e.Address
 				}
-				x.Observer = &pending{log, e, x.Observer, slices.Contains(ofDirectory, r.Code)}
+				x.Observer = &pending{log, perObject(e, &x.Request), x.Observer, slices.Contains(ofDirectory, r.Code)}
 			}
 			return handle(x)
 		}
@@ -77,10 +77,10 @@ func actionOf(action string, req *remoting.Command) string {
 	return action
 }
 
-// pending is the entry of a request without a response.
+// pending holds the entries of a request without a response.
 type pending struct {
 	log         *audit.Log
-	entry       audit.Entry
+	entries     []audit.Entry
 	next        remoting.Observer // may be nil
 	onlyFailure bool
 }
@@ -90,11 +90,17 @@ func (p *pending) Wrap(next remoting.Observer) { p.next = next }
 
 // Answered implements remoting.Observer.
 func (p *pending) Answered(resp *remoting.Command, a remoting.Answer) {
-	if resp.Code != protocol.Success {
-		p.entry.Error = cmp.Or(resp.Remark, protocol.ResponseName(resp.Code))
+	var partial protocol.PartialDeletion
+	if resp.Code != protocol.Success && len(p.entries) > 1 {
+		_ = javajson.Unmarshal(resp.Body, &partial) // without such a body, nothing was deleted
 	}
-	if p.entry.Error != "" || !p.onlyFailure {
-		p.log.Add(p.entry)
+	for _, e := range p.entries {
+		if resp.Code != protocol.Success && !slices.Contains(partial.Deleted, e.Object) {
+			e.Error = cmp.Or(resp.Remark, protocol.ResponseName(resp.Code))
+		}
+		if e.Error != "" || !p.onlyFailure {
+			p.log.Add(e)
+		}
 	}
 	if p.next != nil {
 		p.next.Answered(resp, a)
