@@ -88,6 +88,7 @@ func requestRights() map[int32]router.Rights {
 	}, protocol.GetTopicStatsInfo, protocol.GetTopicSize, protocol.GetResends)
 	set(router.Rights{Topic: []string{"parentTopic"}}, protocol.GetLiteTopicInfo)
 	set(router.Rights{Find: inBody(needTopicList)}, protocol.UpdateAndCreateTopicList)
+	set(router.Rights{Find: inBody(needDeletedTopics)}, protocol.DeleteTopicInBrokerList)
 	set(router.Rights{
 		Find: inBody(needDefinitions),
 		Note: "also Get on the cluster, and Update on it for settings",
@@ -99,6 +100,7 @@ func requestRights() map[int32]router.Rights {
 	set(router.Rights{Group: group, Or: auth.Get, Note: "without a name, on all groups"}, protocol.CheckConsumerGroups)
 	set(router.Rights{Group: group}, protocol.PauseMember)
 	set(router.Rights{Group: []string{"groupName"}, Note: noteLane}, protocol.DeleteSubscriptionGroup)
+	set(router.Rights{Find: inBody(needDeletedGroups), Note: noteLane}, protocol.DeleteSubscriptionGroupList)
 	set(router.Rights{Group: consumerGroup, Or: auth.Sub}, protocol.GetConsumerConnectionList)
 	set(router.Rights{Group: consumerGroup}, protocol.GetConsumerRunningInfo)
 	set(router.Rights{Group: consumerGroup, Stored: true}, protocol.ConsumeMessageDirectly)
@@ -259,6 +261,18 @@ func needGroupList(n needs, b *protocol.SubscriptionGroupListBody) {
 		if c != nil {
 			n.group(c.GroupName)
 		}
+	}
+}
+
+func needDeletedTopics(n needs, b *protocol.DeleteTopicListBody) {
+	for _, name := range b.TopicList {
+		n.topic(name)
+	}
+}
+
+func needDeletedGroups(n needs, b *protocol.DeleteGroupListBody) {
+	for _, name := range b.GroupNameList {
+		n.group(name)
 	}
 }
 

@@ -451,6 +451,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		RateLimited: b.rates.Limits,
 		OtherSides:  b.view.OtherSides,
 	}
+	hidden := groupcheck.NewHiddenQueues(tables, b.log)
 	b.checker = groupcheck.New(groupcheck.Config{
 		Logger:   b.log,
 		Now:      d.Clock.Now,
@@ -459,6 +460,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Heads:    b.pop.Heads,
 		InParent: b.view.InParent,
 		Lanes:    b.canary.Faults,
+		Hidden:   hidden.Faults,
 	})
 	b.windows = b.newWindows(d.Clock)
 	b.sender = b.newSender()
@@ -468,6 +470,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		LogEnd:    b.store.LogEnd,
 		Created:   func(c *topic.Config) { b.state.TopicCreated(c.TopicName, c.ReadQueueNums) },
 		Expanded:  b.startInNewQueues,
+		Shrunk:    hidden.Shrunk,
 		Changed:   b.topicsChanged,
 	})
 	return nil

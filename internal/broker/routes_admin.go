@@ -35,6 +35,12 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Handle: h.topics.remove,
 		},
 		{
+			Code:   protocol.DeleteTopicInBrokerList,
+			Name:   "delete topics",
+			Access: router.Delete.On(router.Topic).AtMaster(),
+			Handle: h.topics.removeList,
+		},
+		{
 			Code:   protocol.PlanPurge,
 			Name:   "plan purge",
 			Access: router.Get.On(router.Topic).AtSettledMaster(),
@@ -77,6 +83,12 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Name:   "delete group",
 			Access: router.Delete.On(router.Group).AtMaster(),
 			Handle: h.groups.remove,
+		},
+		{
+			Code:   protocol.DeleteSubscriptionGroupList,
+			Name:   "delete groups",
+			Access: router.Delete.On(router.Group).AtMaster(),
+			Handle: h.groups.removeList,
 		},
 		{
 			Code:   protocol.GetAllSubscriptionGroupConfig,

@@ -161,6 +161,8 @@ var requestNames = map[int32]string{
 	AuthGetACL:                           "AUTH_GET_ACL",
 	AuthListACL:                          "AUTH_LIST_ACL",
 	SwitchTimerEngine:                    "SWITCH_TIMER_ENGINE",
+	DeleteTopicInBrokerList:              "DELETE_TOPIC_IN_BROKER_LIST",
+	DeleteSubscriptionGroupList:          "DELETE_SUBSCRIPTION_GROUP_LIST",
 	PopMessage:                           "POP_MESSAGE",
 	AckMessage:                           "ACK_MESSAGE",
 	PeekMessage:                          "PEEK_MESSAGE",
