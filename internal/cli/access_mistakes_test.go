@@ -17,7 +17,7 @@ func TestMistypedSecretsAreNotRepeated(t *testing.T) {
 		{"config", "set", "-n", "127.0.0.1:0", "metricsGrpcExporterHeader:auth:HIDDEN"},
 	} {
 		var text strings.Builder
-		if code := Run(t.Context(), args, nil, &text, &text); code != exitFailed || !strings.Contains(text.String(), "***: want KEY=VALUE") || strings.Contains(text.String(), "HIDDEN") {
+		if code := Run(t.Context(), args, nil, &text, &text); code != exitUsage || !strings.Contains(text.String(), "***: want KEY=VALUE") || strings.Contains(text.String(), "HIDDEN") {
 			t.Errorf("%q: code %d, %s", args, code, &text)
 		}
 	}

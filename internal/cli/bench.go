@@ -51,6 +51,10 @@ func newBenchProduce() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			topicArg(&c.Target, args)
 			c.NameServers, c.TLS, c.Credentials = to.NameServers, to.TLS, to.Credentials
+			if err := c.Validate(); err != nil {
+				return err
+			}
+			command.BeginWork(cmd)
 			r, err := bench.RunProduce(cmd.Context(), c, cmd.ErrOrStderr())
 			return printBench(cmd, &output, &r, to.Explain(err))
 		},
@@ -88,6 +92,10 @@ func newBenchConsume() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			topicArg(&c.Target, args)
 			c.NameServers, c.TLS, c.Credentials = to.NameServers, to.TLS, to.Credentials
+			if err := c.Validate(); err != nil {
+				return err
+			}
+			command.BeginWork(cmd)
 			r, err := bench.RunConsume(cmd.Context(), c, cmd.ErrOrStderr())
 			return printBench(cmd, &output, &r, to.Explain(err))
 		},

@@ -37,9 +37,9 @@ func TestBenchSaysWhatIsWrong(t *testing.T) {
 	}{
 		{[]string{"produce", "-n", "127.0.0.1:1"}, exitFailed, "no name server answers at 127.0.0.1:1"},
 		{[]string{"produce", "--broker", "127.0.0.1:1"}, exitFailed, "127.0.0.1:1"},
-		{[]string{"produce", "--depth", "0"}, exitFailed, "depth 0"},
+		{[]string{"produce", "--depth", "0"}, exitUsage, "depth 0"},
 		{[]string{"produce", "a", "b"}, exitUsage, `unexpected argument "b"`},
-		{[]string{"consume", "--follow", "--until-end"}, exitFailed, "cannot both follow new messages and stop at the end"},
+		{[]string{"consume", "--follow", "--until-end"}, exitUsage, "cannot both follow new messages and stop at the end"},
 	} {
 		var out, errOut bytes.Buffer
 		code := Run(t.Context(), append([]string{"bench"}, row.args...), nil, &out, &errOut)

@@ -58,7 +58,7 @@ func TestStuckConsumer(t *testing.T) {
 		{"try a good message", "message consume " + ids["good"] + " -t orders -g billing", exitOK, ids["good"] + `  consumed by ` + id + ` in \d+ ms: CR_SUCCESS\n`, ""},
 		{"try a bad one", "message consume " + ids["bad"] + " -t orders -g billing --client " + id, exitFailed, ids["bad"] + ` .*\n`, "no such customer"},
 		{"with a client that is not there", "message consume " + ids["bad"] + " -t orders -g billing --client x", exitFailed, "", `client "x": no connected member of the group billing`},
-		{"without a group", "message consume " + ids["bad"] + " -t orders", exitFailed, "", "use --group"},
+		{"without a group", "message consume " + ids["bad"] + " -t orders", exitUsage, "", "use --group"},
 		{"who has consumed it", "message get " + ids["bad"] + " -t orders --groups", exitOK, `.*billing  in flight\n`, ""},
 		{"send it to the group again, by trial", "message resend " + ids["bad"] + " -t orders --to-group billing --dry-run", exitOK, `broker-a:0@2  .*would be resent to orders for this group only\n`, ""},
 		{"send it to the group again", "message resend " + ids["bad"] + " -t orders --to-group billing", exitOK, `broker-a:0@2  .*resent to orders for this group only  broker-a:0@0\n`, ""},

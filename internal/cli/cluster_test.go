@@ -69,6 +69,9 @@ var (
 func must(t *testing.T, c *testcluster.Cluster, in string, args ...string) string {
 	t.Helper()
 	got := run(t, c, in, args...)
+	if strings.HasPrefix(got.err, "goddard: created topic ") { // Many tests let produce create their topics.
+		_, got.err, _ = strings.Cut(got.err, "\n")
+	}
 	if got.code != exitOK || got.err != "" {
 		t.Fatalf("goddard %s: exit %d, said %q", strings.Join(args, " "), got.code, got.err)
 	}
@@ -106,14 +109,14 @@ func TestTopicCommands(t *testing.T) {
 		{"produce to it", []string{"produce", "archive", "x"}, exitFailed, nil, "it is read-only"},
 		{"create with an attribute, by the broker's address", []string{"topic", "create", "jobs", "-b", a.Addr, "-a", "message.type=FIFO", "-o", "json"}, exitOK,
 			[]string{`"broker":"broker-a","cluster":"DefaultCluster","done":"created","name":"jobs"`}, ""},
-		{"a bad name", []string{"topic", "create", "a.b"}, exitFailed, nil, "illegal characters"},
-		{"too many queues", []string{"topic", "create", "x", "-q", "2147483647"}, exitFailed, nil, "2147483647 queues are too many: a topic can have 65536 per broker"},
-		{"create with queues that nobody can read", []string{"topic", "create", "unread", "--read-queues", "2"}, exitFailed, nil, "nobody could read the messages in 6 of 8 queues"},
-		{"write to queues that nobody can read", []string{"topic", "update", "orders", "--write-queues", "60"}, exitFailed, nil, "nobody could read the messages in"},
+		{"a bad name", []string{"topic", "create", "a.b"}, exitUsage, nil, "illegal characters"},
+		{"too many queues", []string{"topic", "create", "x", "-q", "2147483647"}, exitUsage, nil, "2147483647 queues are too many: a topic can have 65536 per broker"},
+		{"create with queues that nobody can read", []string{"topic", "create", "unread", "--read-queues", "2"}, exitUsage, nil, "nobody could read the messages in 6 of 8 queues"},
+		{"write to queues that nobody can read", []string{"topic", "update", "orders", "--write-queues", "60"}, exitUsage, nil, "nobody could read the messages in"},
 		{"too many queues to read", []string{"topic", "update", "orders", "--read-queues", "65537"}, exitFailed, nil, "a topic can have 65536 per broker"},
-		{"no queues", []string{"topic", "create", "x", "-q", "0"}, exitFailed, nil, "there must be at least one of each"},
+		{"no queues", []string{"topic", "create", "x", "-q", "0"}, exitUsage, nil, "there must be at least one of each"},
 		{"a bad permission", []string{"topic", "create", "x", "--perm", "x"}, exitUsage, nil, "want rw, r or w"},
-		{"a bad attribute", []string{"topic", "create", "x", "-a", "y"}, exitFailed, nil, "--attribute y: want NAME=VALUE"},
+		{"a bad attribute", []string{"topic", "create", "x", "-a", "y"}, exitUsage, nil, "--attribute y: want NAME=VALUE"},
 		{"a cluster that is not there", []string{"topic", "create", "x", "-c", "Nope"}, exitFailed, nil, `no cluster is called "Nope": there is DefaultCluster`},
 		{"a broker that is not there", []string{"topic", "create", "x", "-b", "nope"}, exitFailed, nil, `no broker has the name or address "nope": there are broker-a, broker-b`},
 		{"list", []string{"topic", "list"}, exitOK, []string{"archive\njobs\norders\n"}, ""},
@@ -129,7 +132,7 @@ func TestTopicCommands(t *testing.T) {
 			[]string{"orders would be updated at broker-a (" + a.Addr + "): 9 queues, rw\n", "broker-b"}, ""},
 		{"update one broker, the rest stays", []string{"topic", "update", "orders", "--perm", "w", "-b", "broker-a"}, exitOK, []string{"broker-a (" + a.Addr + "): 5 queues, w\n"}, ""},
 		{"remove an attribute", []string{"topic", "update", "jobs", "--attribute=-message.type"}, exitOK, []string{"jobs updated"}, ""},
-		{"update nothing", []string{"topic", "update", "orders"}, exitFailed, nil, "nothing to change: use --queues"},
+		{"update nothing", []string{"topic", "update", "orders"}, exitUsage, nil, "nothing to change: use --queues"},
 		{"update what is not there", []string{"topic", "update", "nope", "-q", "1"}, exitFailed, nil, "the topic does not exist"},
 		{"update where it is not", []string{"topic", "update", "archive", "-q", "1", "-b", "broker-a"}, exitFailed, nil, "does not exist at the selected brokers"},
 		{"describe as JSON", []string{"topic", "describe", "orders", "-o", "json"}, exitOK, []string{`"broker":"broker-a","cluster":"DefaultCluster","readQueues":5,"writeQueues":5,"perm":"-w-"`, `"perm":"rw-"`}, ""},
@@ -141,7 +144,7 @@ func TestTopicCommands(t *testing.T) {
 		{"it is still in its route", []string{"topic", "describe", "TBW102"}, exitOK, []string{"Topic TBW102"}, ""},
 		{"no command of that name", []string{"topic", "make", "x"}, exitUsage, nil, `unknown command "make" for "goddard topic"`},
 		{"no name server there", []string{"topic", "list", "-n", "127.0.0.1:1"}, exitFailed, nil, "no name server answers at 127.0.0.1:1 (connection refused): start it"},
-		{"no address at all", []string{"topic", "list", "-n", "h:x"}, exitFailed, nil, `--nameserver: name server "h:x" has no valid port`},
+		{"no address at all", []string{"topic", "list", "-n", "h:x"}, exitUsage, nil, `--nameserver: name server "h:x" has no valid port`},
 	} {
 		got := run(t, c, "", step.args...)
 		if got.code != step.code {
@@ -196,9 +199,9 @@ func TestGroupCommands(t *testing.T) {
 		{"create", []string{"group", "create", "billing", "--retry-max", "5"}, exitOK, []string{"billing created at " + at + ": at most 5 retries\n"}, ""},
 		{"create again", []string{"group", "create", "billing"}, exitFailed, nil, "group billing already exists at broker-a"},
 		{"create again if need be", []string{"group", "create", "billing", "--if-not-exists"}, exitOK, nil, ""},
-		{"a bad name", []string{"group", "create", "a b"}, exitFailed, nil, "illegal characters"},
-		{"too many retry queues", []string{"group", "create", "x", "--retry-queues=65537"}, exitFailed, nil, "a retry topic can have at most 65536 queues"},
-		{"bad retries", []string{"group", "create", "x", "--retry-max=-1"}, exitFailed, nil, "neither can be below zero"},
+		{"a bad name", []string{"group", "create", "a b"}, exitUsage, nil, "illegal characters"},
+		{"too many retry queues", []string{"group", "create", "x", "--retry-queues=65537"}, exitUsage, nil, "a retry topic can have at most 65536 queues"},
+		{"bad retries", []string{"group", "create", "x", "--retry-max=-1"}, exitUsage, nil, "neither can be below zero"},
 		{"list", []string{"group", "list"}, exitOK, []string{"billing\n"}, ""},
 		{"list all as JSON", []string{"group", "list", "--all", "-o", "json"}, exitOK, []string{`{"group":"TOOLS_CONSUMER","brokers":["broker-a"]}`}, ""},
 		{"describe", []string{"group", "describe", "billing"}, exitOK, []string{"Group billing: 0 members, 0 messages behind", "broker-a  true     true       false    5        1"}, ""},
@@ -206,7 +209,7 @@ func TestGroupCommands(t *testing.T) {
 		{"and it was not created by asking", []string{"group", "list"}, exitOK, []string{"billing\n"}, ""},
 		{"update by trial", []string{"group", "update", "billing", "--retry-max", "1", "--dry-run"}, exitOK, []string{"billing would be updated at " + at + ": at most 1 retry\n"}, ""},
 		{"update", []string{"group", "update", "billing", "--enable=false", "--orderly"}, exitOK, []string{"billing updated at " + at + ": at most 5 retries, may not consume, orderly\n"}, ""},
-		{"update nothing", []string{"group", "update", "billing"}, exitFailed, nil, "nothing to change: use at least one of --enable"},
+		{"update nothing", []string{"group", "update", "billing"}, exitUsage, nil, "nothing to change: use at least one of --enable"},
 		{"describe as JSON", []string{"group", "describe", "billing", "-o", "json"}, exitOK, []string{`"enabled":false,"broadcast":true,"orderly":true,"retryMax":5,"retryQueues":1`}, ""},
 		{"delete", []string{"group", "delete", "billing", "nope"}, exitFailed, []string{"billing deleted at " + at}, "group nope: the consumer group does not exist"},
 		{"none is left", []string{"group", "list"}, exitOK, nil, ""},
@@ -254,14 +257,14 @@ func TestProduce(t *testing.T) {
 		{"a given queue", "", []string{"q", "--queue", "broker-a:0"}, exitOK, []string{"q"}, ""},
 		{"one of three can not be sent", "", []string{"a", "", "c"}, exitFailed, []string{"a", "c"}, "message 2: send to topic one: MESSAGE_ILLEGAL (13): the body is empty"},
 		{"a queue that is not there", "", []string{"q", "--queue", "broker-a:7"}, exitFailed, nil, "INVALID_PARAMETER (29)"},
-		{"a queue that is none", "", []string{"q", "--queue", "7"}, exitFailed, nil, "--queue 7: want BROKER:NUMBER, see 'goddard topic describe one'"},
-		{"a queue number that is none", "", []string{"q", "--queue", "a:b"}, exitFailed, nil, `"b" is not a queue number`},
-		{"arguments and a file", "", []string{"q", "--file", file}, exitFailed, nil, "--file cannot be used together"},
+		{"a queue that is none", "", []string{"q", "--queue", "7"}, exitUsage, nil, "--queue 7: want BROKER:NUMBER, see 'goddard topic describe one'"},
+		{"a queue number that is none", "", []string{"q", "--queue", "a:b"}, exitUsage, nil, `"b" is not a queue number`},
+		{"arguments and a file", "", []string{"q", "--file", file}, exitUsage, nil, "--file cannot be used together"},
 		{"a file that is not there", "", []string{"--file", file + "x"}, exitFailed, nil, "no such file"},
-		{"a bad property", "", []string{"q", "--property", "x"}, exitFailed, nil, "--property x: want NAME=VALUE"},
-		{"two delays", "", []string{"q", "--delay", "1s", "--delay-level", "1"}, exitFailed, nil, "cannot be used together"},
-		{"no times", "", []string{"q", "--count", "0"}, exitFailed, nil, "--count=0: want at least 1"},
-		{"queue and sharding key", "", []string{"q", "--queue", "broker-a:0", "--sharding-key", "k"}, exitFailed, nil, "cannot be used together"},
+		{"a bad property", "", []string{"q", "--property", "x"}, exitUsage, nil, "--property x: want NAME=VALUE"},
+		{"two delays", "", []string{"q", "--delay", "1s", "--delay-level", "1"}, exitUsage, nil, "cannot be used together"},
+		{"no times", "", []string{"q", "--count", "0"}, exitUsage, nil, "--count=0: want at least 1"},
+		{"queue and sharding key", "", []string{"q", "--queue", "broker-a:0", "--sharding-key", "k"}, exitUsage, nil, "cannot be used together"},
 		{"no key in a line", "a:1\nb\n", []string{"--key-separator", ":"}, exitFailed, []string{"1"}, `message 2: message "b" has no key`},
 	} {
 		t.Run(step.situation, func(t *testing.T) {
@@ -393,16 +396,16 @@ func TestConsumeRefusesWhatItCanNotDo(t *testing.T) {
 		err       string
 	}{
 		{"no such topic", []string{"nope"}, exitFailed, "the topic does not exist: create it with 'goddard topic create'"},
-		{"a bad begin", []string{"news", "--from", "yesterday"}, exitFailed, "--from yesterday: want beginning, latest, an offset"},
-		{"an offset below zero", []string{"news", "--from=-1"}, exitFailed, "cannot be negative"},
-		{"a bad time", []string{"news", "--from", "@x"}, exitFailed, "milliseconds"},
-		{"a bad limit", []string{"news", "--max=-1"}, exitFailed, "--max=-1"},
-		{"a bad queue", []string{"news", "--queue", "x"}, exitFailed, "want BROKER:NUMBER"},
-		{"two filters", []string{"news", "--filter", "A", "--sql", "a>1"}, exitFailed, "cannot be used together"},
+		{"a bad begin", []string{"news", "--from", "yesterday"}, exitUsage, "--from yesterday: want beginning, latest, an offset"},
+		{"an offset below zero", []string{"news", "--from=-1"}, exitUsage, "cannot be negative"},
+		{"a bad time", []string{"news", "--from", "@x"}, exitUsage, "milliseconds"},
+		{"a bad limit", []string{"news", "--max=-1"}, exitUsage, "--max=-1"},
+		{"a bad queue", []string{"news", "--queue", "x"}, exitUsage, "want BROKER:NUMBER"},
+		{"two filters", []string{"news", "--filter", "A", "--sql", "a>1"}, exitUsage, "cannot be used together"},
 		{"a broker without SQL92", []string{"news", "--sql", "a > 1"}, exitFailed, "set enablePropertyFilter=true on the broker"},
-		{"a filter of nothing", []string{"news", "--filter", "||"}, exitFailed, "want a tag"},
-		{"queue and group", []string{"news", "--group", "g", "--queue", "broker-a:0"}, exitFailed, "--queue and --group cannot be used together"},
-		{"a bad group", []string{"news", "--group", "a b"}, exitFailed, "illegal characters"},
+		{"a filter of nothing", []string{"news", "--filter", "||"}, exitUsage, "want a tag"},
+		{"queue and group", []string{"news", "--group", "g", "--queue", "broker-a:0"}, exitUsage, "--queue and --group cannot be used together"},
+		{"a bad group", []string{"news", "--group", "a b"}, exitUsage, "illegal characters"},
 		{"a bad format", []string{"news", "-o", "xml"}, exitUsage, "want text or json or body"},
 		{"two topics", []string{"news", "more"}, exitUsage, `unexpected argument "more"`},
 	} {

@@ -95,14 +95,14 @@ func TestDLQCommands(t *testing.T) {
 		{"show a single one", []string{"show", "billing", "--offset", "0@2", "-o", "body"}, exitOK, []string{"m2\n"}, ""},
 		{"show from an hour ago", []string{"show", "billing", "--from", "1h", "-o", "body"}, exitOK, []string{"m0\nm1\nm2\n"}, ""},
 		{"show until an hour ago", []string{"show", "billing", "--until", "1h"}, exitOK, []string{"the options select none of the 3 dead letters of group billing\n"}, ""},
-		{"show from nowhere", []string{"show", "billing", "--from", "soon"}, exitFailed, nil, "--from soon: want a time such as 2026-01-31T08:00:00"},
+		{"show from nowhere", []string{"show", "billing", "--from", "soon"}, exitUsage, nil, "--from soon: want a time such as 2026-01-31T08:00:00"},
 		{"show a place that is not there", []string{"show", "billing", "--offset", "0@7"}, exitFailed, nil, "there is no dead letter 0@7: queue broker-a:0 has 0 to 2"},
-		{"show a place that is none", []string{"show", "billing", "--offset", "7"}, exitFailed, nil, "--offset 7: want BROKER:QUEUE@OFFSET"},
-		{"resend nothing", []string{"resend", "billing", "--to-group"}, exitFailed, nil, "no dead letters selected: use --id"},
-		{"resend nowhere", []string{"resend", "billing", "--all"}, exitFailed, nil, "use either --to-group"},
-		{"resend everywhere", []string{"resend", "billing", "--all", "--to-group", "--to-topic"}, exitFailed, nil, "use either --to-group"},
-		{"resend all and some", []string{"resend", "billing", "--all", "--from", "1h", "--to-group"}, exitFailed, nil, "--all cannot be used together with"},
-		{"resend at no rate", []string{"resend", "billing", "--all", "--to-group", "--rate=-1"}, exitFailed, nil, "--rate=-1: must be above 0"},
+		{"show a place that is none", []string{"show", "billing", "--offset", "7"}, exitUsage, nil, "--offset 7: want BROKER:QUEUE@OFFSET"},
+		{"resend nothing", []string{"resend", "billing", "--to-group"}, exitUsage, nil, "no dead letters selected: use --id"},
+		{"resend nowhere", []string{"resend", "billing", "--all"}, exitUsage, nil, "use either --to-group"},
+		{"resend everywhere", []string{"resend", "billing", "--all", "--to-group", "--to-topic"}, exitUsage, nil, "use either --to-group"},
+		{"resend all and some", []string{"resend", "billing", "--all", "--from", "1h", "--to-group"}, exitUsage, nil, "--all cannot be used together with"},
+		{"resend at no rate", []string{"resend", "billing", "--all", "--to-group", "--rate=-1"}, exitUsage, nil, "--rate=-1: must be above 0"},
 		{"resend an id that is not there", []string{"resend", "billing", "--id", "nope", "--to-group"}, exitFailed, nil, "group billing has no selected dead letter with the id nope"},
 		{"resend by key, by trial", []string{"resend", "billing", "--key", "1", "--to-group", "--dry-run"}, exitOK, []string{ids[1] + "  would be resent", "\n1 dead letter would be resent"}, ""},
 		{"resend a key that is not there", []string{"resend", "billing", "--key", "nope", "--to-group", "-o", "json"}, exitFailed, nil, "group billing has no selected dead letter with the key nope"},
@@ -211,17 +211,17 @@ func TestMessageGetAndBrowse(t *testing.T) {
 		{"by key, until an hour ago", []string{"get", "--key", "k0", "--topic", "orders", "--until", "1h"}, exitFailed, nil, "k0 in topic orders: message not found"},
 		{"by a key that nothing has", []string{"get", "--key", "nope", "--topic", "orders"}, exitFailed, nil, "nope in topic orders: message not found"},
 		{"by id, without a topic", []string{"get", sent[1].ID}, exitFailed, nil, "message id not found; add --topic to search by unique id"},
-		{"by an id that is none", []string{"get", "x"}, exitFailed, nil, "message id not found; add --topic to search by unique id"},
+		{"by an id that is none", []string{"get", "x"}, exitUsage, nil, "message id not found; add --topic to search by unique id"},
 		{"by a place that is not there", []string{"get", sent[1].OffsetID[:16] + "00000000FFFFFFFF"}, exitFailed, nil, "message id not found; add --topic to search by unique id"},
 		{"by a place in a message", []string{"get", sent[1].OffsetID[:16] + "0000000000000003"}, exitFailed, nil, "message id not found; add --topic to search by unique id"},
-		{"by nothing", []string{"get"}, exitFailed, nil, "no message specified"},
-		{"by key without a topic", []string{"get", "--key", "k"}, exitFailed, nil, "requires --topic"},
+		{"by nothing", []string{"get"}, exitUsage, nil, "no message specified"},
+		{"by key without a topic", []string{"get", "--key", "k"}, exitUsage, nil, "requires --topic"},
 		{"in a topic that is not there", []string{"get", "--key", "k", "--topic", "nope"}, exitFailed, nil, "the topic does not exist: create it"},
 		{"browse", []string{"browse", "orders", "-o", "body"}, exitOK, []string{"m0\nm1\nm2\n"}, ""},
 		{"browse from an offset", []string{"browse", "orders", "--from", "1", "--limit", "1", "-o", "body"}, exitOK, []string{"m1\n"}, ""},
 		{"browse by tag", []string{"browse", "orders", "--filter", "B || C", "--queue", "broker-a:0", "-o", "body"}, exitOK, []string{"m1\n"}, ""},
 		{"browse from a time", []string{"browse", "orders", "--from", "1h", "-o", "body"}, exitOK, []string{"m0\nm1\nm2\n"}, ""},
-		{"browse less than nothing", []string{"browse", "orders", "--limit=-1"}, exitFailed, nil, "--limit=-1"},
+		{"browse less than nothing", []string{"browse", "orders", "--limit=-1"}, exitUsage, nil, "--limit=-1"},
 	} {
 		got := run(t, c, "", append([]string{"message"}, step.args...)...)
 		if got.code != step.code || !strings.Contains(got.err, step.err) || step.err == "" && got.err != "" {
@@ -281,7 +281,7 @@ func TestMessageTrace(t *testing.T) {
 	if got := run(t, c, "", "message", "trace", "nope"); got.code != exitFailed || !strings.Contains(got.err, "no trace events of nope: check that tracing is enabled") {
 		t.Errorf("exit %d, stderr %q", got.code, got.err)
 	}
-	if got := run(t, c, "", "message", "trace"); got.code != exitFailed || !strings.Contains(got.err, "no message specified") {
+	if got := run(t, c, "", "message", "trace"); got.code != exitUsage || !strings.Contains(got.err, "no message specified") {
 		t.Errorf("exit %d, stderr %q", got.code, got.err)
 	}
 }

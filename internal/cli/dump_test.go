@@ -268,7 +268,7 @@ func TestDumpErrors(t *testing.T) {
 		{[]string{"commitlog", filepath.Join(dir, "nothing")}, exitFailed, "", "no such file"},
 		{[]string{"commitlog", filepath.Join(dir, "checkpoint")}, exitFailed, "", "is not a commit log file"},
 		{[]string{"consumequeue", filepath.Join(dir, "index")}, exitFailed, "", "no consume queues"},
-		{[]string{"index", dir, "--key", "K"}, exitFailed, "", "must be used together"},
+		{[]string{"index", dir, "--key", "K"}, exitUsage, "", "must be used together"},
 		{[]string{"index", filepath.Join(dir, "checkpoint")}, exitFailed, "", "is not an index file"},
 		{[]string{"timerlog", filepath.Join(dir, "checkpoint")}, exitFailed, "", "is not a file of the timer log"},
 		{[]string{"timerlog", dir}, exitFailed, "", "no timer log in"},

@@ -96,13 +96,13 @@ func TestCommandsReadTimesAndNumbers(t *testing.T) {
 		err  string
 	}{
 		{"produce orders m --deliver-at @179845840", exitOK, "in the past"},
-		{"produce orders m --deliver-at 01/02/2027", exitFailed, "year first"},
+		{"produce orders m --deliver-at 01/02/2027", exitUsage, "year first"},
 		{"produce orders m --delay 30", exitUsage, "with a unit"},
 		{"produce orders m --count 1,000", exitUsage, "separators"},
-		{"timer list --from 2d --until 1d", exitFailed, "begins after its end"},
-		{"message get --topic orders --key k --from 1d --until 2d", exitFailed, "begins after its end"},
+		{"timer list --from 2d --until 1d", exitUsage, "begins after its end"},
+		{"message get --topic orders --key k --from 1d --until 2d", exitUsage, "begins after its end"},
 		{"context set c -n 127.0.0.1:1 --access-key a --secret-key-file -", exitFailed, "is empty"},
-		{"dlq show g --from 1d --until 2d", exitFailed, "begins after its end"},
+		{"dlq show g --from 1d --until 2d", exitUsage, "begins after its end"},
 	} {
 		if got := run(t, c, "", strings.Fields(row.line)...); got.code != row.code || !strings.Contains(got.err, row.err) {
 			t.Errorf("%s: %+v", row.line, got)

@@ -13,15 +13,16 @@ import (
 )
 
 // newMQAdmin returns the command mqadmin. Package mqadmin parses its arguments, because RocketMQ's options have other rules.
-func newMQAdmin(began *bool) *cobra.Command {
+func newMQAdmin() *cobra.Command {
 	return &cobra.Command{
 		Use:                "mqadmin [COMMAND] [OPTION]...",
 		Short:              "Run a command of RocketMQ's mqadmin, without a JVM",
 		DisableFlagParsing: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c := command.Connection{Env: command.EnvOf(cmd.Context()), ErrOut: cmd.ErrOrStderr}
+			opened := false
 			open := func(addrs string) (*admin.Conn, error) {
-				*began = true
+				opened = true
 				err := c.UseDefault(command.SplitAddrs(addrs))
 				if err != nil {
 					return nil, err
@@ -33,8 +34,11 @@ func newMQAdmin(began *bool) *cobra.Command {
 				}
 				return c.Admin(0)
 			}
-			*began = false
-			return c.Explain(mqadmin.Run(cmd.Context(), open, args, cmd.OutOrStdout()))
+			err := c.Explain(mqadmin.Run(cmd.Context(), open, args, cmd.OutOrStdout()))
+			if !opened { // Package mqadmin has refused the options.
+				return command.AsUsage(err)
+			}
+			return err
 		},
 	}
 }

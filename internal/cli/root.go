@@ -5,7 +5,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -54,7 +53,8 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 		_, _ = fmt.Fprintf(errOut, "goddard: %v\n", err)
 		return exitUsage
 	}
-	root, began := newRoot()
+	ctx, attempt := command.NewAttempt(ctx)
+	root := Commands()
 	root.SetArgs(servercmd.WithProxyOptions(args))
 	root.SetIn(in)
 	root.SetOut(out)
@@ -63,7 +63,7 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 	switch {
 	case err == nil:
 		return exitOK
-	case *began && !errors.As(err, new(command.UsageError)):
+	case !attempt.HadInvalidArguments(err):
 		_, _ = fmt.Fprintf(errOut, "goddard: %v\n", err)
 		return exitFailed
 	default:
@@ -82,24 +82,17 @@ const (
 
 // Commands returns the tree of all commands. The reference page of the commands is generated from this tree.
 func Commands() *cobra.Command {
-	root, _ := newRoot()
-	return root
-}
-
-// newRoot returns the root command. The second result points to a variable that becomes true when the arguments have
-// been accepted and a command starts to run. Run uses that variable to tell invalid arguments from a failed command.
-func newRoot() (root *cobra.Command, began *bool) {
-	began = new(bool)
-	root = &cobra.Command{
+	root := &cobra.Command{
 		Use:   "goddard",
 		Short: "A distributed message queue that speaks RocketMQ",
 		Long: "Goddard is a distributed message queue that speaks RocketMQ: clients, tools and configuration files of\n" +
 			"RocketMQ 4.9 to 5.x work with it unchanged. 'goddard server' starts everything in one process.\n\n" +
+			"A command with the flag --max also accepts it as --limit, and the other way round.\n\n" +
 			"The exit code is 0 on success, 1 if a command failed, and 2 for invalid arguments.",
 		Version:          buildinfo.Current().String(),
 		SilenceUsage:     true,
 		SilenceErrors:    true,
-		PersistentPreRun: func(*cobra.Command, []string) { *began = true },
+		PersistentPreRun: command.BeginUnlessClient,
 	}
 	root.AddGroup(
 		&cobra.Group{ID: groupServers, Title: "Servers:"},
@@ -145,7 +138,7 @@ func newRoot() (root *cobra.Command, began *bool) {
 		clustercmd.NewMigrate(),
 		clustercmd.NewMirror(),
 		contextcmd.NewContext(),
-		newMQAdmin(began),
+		newMQAdmin(),
 	)
 	addTo(root, groupStore,
 		storecmd.NewDump(),
@@ -156,7 +149,8 @@ func newRoot() (root *cobra.Command, began *bool) {
 	command.CheckArgs(root)
 	servercmd.AcceptIgnoredArgs(root)
 	command.ParseValues(root)
-	return root, began
+	command.AcceptSynonyms(root)
+	return root
 }
 
 // addNamespaces adds --namespace to the commands that name or list topics and groups.

@@ -67,7 +67,7 @@ func TestVerifyErrors(t *testing.T) {
 	}{
 		{[]string{t.TempDir()}, exitFailed, "is not a store"},
 		{[]string{filepath.Join(t.TempDir(), "nothing")}, exitFailed, "no such file"},
-		{[]string{t.TempDir(), "--set", "nonsense=1"}, exitFailed, "unknown key nonsense"},
+		{[]string{t.TempDir(), "--set", "nonsense=1"}, exitUsage, "unknown key nonsense"},
 		{[]string{t.TempDir(), "--set", "messageDelayLevel=1x"}, exitFailed, "messageDelayLevel"},
 		{nil, exitUsage, "missing directory"},
 	} {

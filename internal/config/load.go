@@ -124,6 +124,11 @@ func Load(targets []Target, layers ...Layer) (*Loaded, error) {
 	return l, l.Lay(layers...)
 }
 
+// FlagError reports an unknown key or a malformed value in a setting from the command line.
+type FlagError struct{ error }
+
+func (e FlagError) Unwrap() error { return e.error }
+
 // Lay applies more layers on top of those that are already loaded, and validates the targets again.
 func (l *Loaded) Lay(layers ...Layer) error {
 	var faults []error
@@ -141,6 +146,9 @@ func (l *Loaded) Lay(layers ...Layer) error {
 			if err == nil && !protects && !taken && !l.warned[s.Key] {
 				l.warned[s.Key] = true
 				err = l.notApplied(layer.Source, s)
+			}
+			if err != nil && layer.Source == FromFlag {
+				err = FlagError{err}
 			}
 			if err != nil {
 				faults = append(faults, fmt.Errorf("%s: %w", s.Where, err))

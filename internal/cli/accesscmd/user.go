@@ -66,6 +66,7 @@ func (s *secretSource) read(cmd *cobra.Command) (string, error) {
 	if !s.stdin {
 		return auth.NewSecret(), nil
 	}
+	command.BeginWork(cmd)
 	text, err := textfile.ReadAll(io.LimitReader(cmd.InOrStdin(), 4<<10))
 	if err != nil {
 		return "", fmt.Errorf("--secret-stdin: %w", err)
@@ -197,8 +198,6 @@ func newUserRotate() *cobra.Command {
 				return command.Usagef("--finish makes no new key, so it takes neither --grace nor --secret-stdin")
 			case finish:
 				return c.run(cmd, auth.Command{Op: auth.OpRetire, Name: args[0]}, fixedText("has only its newest key now"))
-			case grace < 0:
-				return command.Usagef("--grace=%v: want 0 or more", grace)
 			}
 			secret, err := c.secret.read(cmd)
 			if err != nil {

@@ -50,6 +50,7 @@ func newUserImport() *cobra.Command {
 			"between brokers is reported and left out; --from-broker selects a broker. Users that exist stay as they are, unless --replace is given.",
 		Example: "  goddard user import --file conf/plain_acl.yml\n  goddard user import --from 192.0.2.7:9876 --dry-run",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			command.BeginWork(cmd)
 			im.note = func(text string) { _, _ = fmt.Fprintln(cmd.ErrOrStderr(), "goddard: "+text) }
 			var users []auth.User
 			var left, err error
@@ -108,7 +109,7 @@ func (im *userImport) askBrokers(ctx context.Context) (users []auth.User, left, 
 	}
 	source, err := admin.New(admin.Config{NameServers: im.from, Credentials: keys})
 	if err != nil {
-		return nil, nil, fmt.Errorf("--from: %w", err)
+		return nil, nil, command.Usagef("--from: %w", err)
 	}
 	defer func() { _ = source.Close() }()
 	masters, err := source.Masters(ctx, im.source)

@@ -47,7 +47,7 @@ func newBackupRestore() *cobra.Command {
 			}
 			if tier != "" {
 				if o.Tier, err = openArchive(tier); err != nil {
-					return fmt.Errorf("--tiered-store: %w", err)
+					return command.Usagef("--tiered-store: %w", err)
 				}
 			}
 			if o.Key, err = keyFile.read(cmd); err != nil {

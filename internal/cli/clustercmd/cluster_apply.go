@@ -45,6 +45,7 @@ func newClusterApply() *cobra.Command {
 			"limits.",
 		Example: "  goddard cluster apply cluster.yaml --dry-run\n  goddard cluster apply cluster.yaml",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			command.BeginWork(cmd)
 			err := f.run(cmd, args[0])
 			if faults, ok := errors.AsType[definitions.Faults](err); ok {
 				name := args[0]

@@ -44,8 +44,6 @@ func newClusterMayStop() *cobra.Command {
 				return command.Usagef("name the server, as in 'goddard cluster describe'")
 			case (q.UnlessAllStop || q.MaxWait != 0) && !q.Wait:
 				return command.Usagef("--unless-all-stop and --max-wait need --wait")
-			case q.MaxWait < 0:
-				return command.Usagef("--max-wait must not be negative")
 			}
 			conn, done, err := f.Open()
 			if err != nil {

@@ -38,7 +38,7 @@ func newDebugBundle() *cobra.Command {
 			"messages. With access control, this needs the role admin.",
 		Example: "  goddard debug bundle\n  goddard debug bundle incident.zip --cpu-profile 20s",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if cpuProfile < 0 || cpuProfile > diagnosis.MaxCPUProfile {
+			if cpuProfile > diagnosis.MaxCPUProfile {
 				return command.Usagef("--cpu-profile %v: want 0 to %v", cpuProfile, diagnosis.MaxCPUProfile)
 			}
 			a, done, err := f.Open()

@@ -47,11 +47,8 @@ func newMirrorPromote() *cobra.Command {
 			"balancer of the name servers at the mirror.",
 		Example: "  goddard mirror promote -n standby:9876\n  goddard mirror promote -n standby:9876 --force",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			switch {
-			case f.force && f.undo:
+			if f.force && f.undo {
 				return command.Usagef("--force and --undo exclude each other: a promotion cannot be undone")
-			case f.cutover.Settle < 0:
-				return command.Usagef("--settle is %v: want 0 or more", f.cutover.Settle)
 			}
 			a, done, err := f.Open()
 			if err != nil {

@@ -31,9 +31,6 @@ func newMirrorStatus() *cobra.Command {
 			"source, if a server does not respond, during a cut-over, and while both sites accept messages.",
 		Example: "  goddard mirror status -n standby1:9876\n  goddard mirror status -n standby1:9876 --max-lag 5s",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if maxLag < 0 {
-				return command.Usagef("--max-lag=%v: want a positive time", maxLag)
-			}
 			a, done, err := f.Open()
 			if err != nil {
 				return err

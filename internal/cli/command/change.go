@@ -20,7 +20,7 @@ import (
 // RefuseLoss returns an error if a change of a topic would make messages unreadable.
 func RefuseLoss(warnings safety.Warnings) error {
 	if w := warnings.First(safety.Unreadable); w != nil {
-		return fmt.Errorf("%s: --read-queues must be at least --write-queues", w)
+		return Usagef("%s: --read-queues must be at least --write-queues", w)
 	}
 	if w := warnings.First(safety.LastValues); w != nil {
 		return fmt.Errorf("%s: copy them with 'goddard topic export --latest', and use --force", w)
@@ -41,7 +41,7 @@ func AddAttributes(changes map[string]string, texts []string, mayRemove bool) er
 		case !ok && strings.HasPrefix(text, "-") && mayRemove:
 			changes[text] = ""
 		default:
-			return fmt.Errorf("--attribute %s: want NAME=VALUE", text)
+			return Usagef("--attribute %s: want NAME=VALUE", text)
 		}
 	}
 	return nil

@@ -7,7 +7,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -58,19 +57,19 @@ func prepareTLS(c *tlsconfig.Client) (err error) {
 func (c *NamedCluster) tlsOptions() (tlsconfig.Client, error) {
 	o := c.TLS
 	for name, to := range map[string]*string{TLSCAVariable: &o.CAFile, TLSCertVariable: &o.CertFile, TLSKeyVariable: &o.KeyFile, TLSServerNameVariable: &o.ServerName} {
-		if value := os.Getenv(name); value != "" {
+		if value := c.variables.get(name); value != "" {
 			*to = value
 		}
 	}
 	for name, to := range map[string]*bool{TLSVariable: &o.Enable, TLSInsecureVariable: &o.Insecure} {
-		if value := os.Getenv(name); value != "" {
+		if value := c.variables.get(name); value != "" {
 			var err error
 			if *to, err = textvalue.Bool(value); err != nil {
 				return o, fmt.Errorf("%s=%s: %w", name, value, err)
 			}
 		}
 	}
-	if os.Getenv(TLSVariable) != "" && !o.Enable {
+	if c.variables.get(TLSVariable) != "" && !o.Enable {
 		return tlsconfig.Client{}, nil
 	}
 	return o, nil
@@ -79,6 +78,7 @@ func (c *NamedCluster) tlsOptions() (tlsconfig.Client, error) {
 // Use takes the name servers, the credentials and the TLS of a cluster.
 func (c *Connection) Use(named NamedCluster) error {
 	c.NameServers, c.Credentials, c.KeyFile = named.NameServers, named.Credentials(), named.ClusterKeyFile
+	c.variables = named.variables
 	options, err := named.tlsOptions()
 	if err == nil {
 		c.TLSOptions = options

@@ -78,6 +78,12 @@ func (c *Connection) Explain(err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case c.variables.ignored && c.tlsRemedy(err) != "":
+		return fmt.Errorf("%w: %s. With --context, use the flags of 'goddard context set' instead of variables",
+			err, c.tlsRemedy(err))
+	case c.variables.ignored && errors.Is(err, protocol.ErrUnsigned):
+		return fmt.Errorf("%w: the context has no keys, and --context ignores %s: add keys with "+
+			"'goddard context set', or choose the context with %s", err, AccessKeyVariable, ContextVariable)
 	case c.tlsRemedy(err) != "":
 		return fmt.Errorf("%w: %s", err, c.tlsRemedy(err))
 	case missing != nil && missing.Elsewhere != "", errors.Is(err, client.ErrNotWritable):

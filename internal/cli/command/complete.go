@@ -93,16 +93,13 @@ func brokerNames(cmd *cobra.Command, _ []string) (names []string) {
 
 // query calls f with an Admin for the cluster of the command line.
 func query(cmd *cobra.Command, f func(ctx context.Context, a *admin.Conn)) {
-	c, err := DefaultCluster()
+	c, err := chosenCluster(cmd)
 	if err != nil {
 		return
 	}
 	var to Connection
 	if to.Use(c) != nil {
 		return
-	}
-	if flag := cmd.Flags().Lookup("nameserver"); flag != nil && flag.Changed {
-		to.NameServers = SplitAddrs(flag.Value.String())
 	}
 	a, err := to.Admin(completeTimeout)
 	if err != nil {

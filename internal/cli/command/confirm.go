@@ -40,6 +40,7 @@ func (c *Confirmation) Needed(cmd *cobra.Command) bool {
 
 // Ask prints a yes-or-no question and reads the answer.
 func (c *Confirmation) Ask(cmd *cobra.Command, question string) error {
+	BeginWork(cmd)
 	cmd.PrintErrf("%s [y/N] ", question)
 	answer, err := readLine(cmd.InOrStdin())
 	if err != nil {

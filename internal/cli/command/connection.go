@@ -40,20 +40,23 @@ type Connection struct {
 	// ActsAsUser is set by commands that do their work with Option, which never uses the cluster key.
 	ActsAsUser bool
 	warned     bool // warnOfOverriddenUser has printed its warning
+
+	attempt   *Attempt // nil unless AddTo was called
+	variables variables
 }
 
-// AddTo adds -n, --nameserver. See DefaultCluster for the default, and for the credentials.
+// AddTo adds --nameserver and --context. See chosenCluster for their precedence and their default.
 func (c *Connection) AddTo(cmd *cobra.Command) {
 	cmd.Flags().VarP((*AddrList)(&c.NameServers), "nameserver", "n", "name servers, HOST:PORT separated by ; or , (environment: NAMESRV_ADDR)")
 	cmd.Flags().Lookup("nameserver").DefValue = DefaultNameServer
+	cmd.Flags().String(contextFlag, "", "`name` of the context to use, with only its own addresses, keys and TLS")
+	completeFlag(cmd, contextFlag, "NAME")
 	cmd.Flags().SetNormalizeFunc(RocketMQNames)
 	c.ErrOut = cmd.ErrOrStderr
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		c.Env = EnvOf(cmd.Context())
-		if cmd.Flags().Changed("nameserver") {
-			return c.Use(NamedCluster{NameServers: c.NameServers})
-		}
-		named, err := DefaultCluster()
+		c.attempt = attemptOf(cmd)
+		named, err := chosenCluster(cmd)
 		if err == nil {
 			err = c.Use(named)
 		}
@@ -61,6 +64,7 @@ func (c *Connection) AddTo(cmd *cobra.Command) {
 			err = useNamespace(cmd, named)
 		}
 		if err != nil {
+			c.attempt.beginWork() // A fault in a file or a variable is no invalid argument.
 			return err
 		}
 		if cluster := cmd.Flags().Lookup("cluster"); cluster != nil && !cluster.Changed && named.Cluster != "" {
@@ -73,14 +77,17 @@ func (c *Connection) AddTo(cmd *cobra.Command) {
 // Admin returns an Admin for the cluster. 0 is the default timeout. Commands that change a replica group need the key of the cluster.
 func (c *Connection) Admin(timeout time.Duration) (*admin.Conn, error) {
 	// If the key is refused, the command continues without it, but never in plain text instead of TLS.
-	key, err := clusterkey.Open(clusterkey.Config{File: cmp.Or(os.Getenv(config.EnvName("cluster-key-file")), c.KeyFile), Optional: c.TLS == nil, Dialer: c.Env.Network})
+	keyFile := cmp.Or(c.variables.get(config.EnvName("cluster-key-file")), c.KeyFile)
+	key, err := clusterkey.Open(clusterkey.Config{File: keyFile, Optional: c.TLS == nil, Dialer: c.Env.Network})
 	if err != nil {
+		c.attempt.beginWork()
 		return nil, err
 	}
 	cfg := admin.Config{NameServers: c.NameServers, Timeout: timeout, Credentials: c.Credentials, Dial: key.Dial}
 	if c.TLS != nil && !key.Shared() {
 		cfg.Dial = tlsconfig.DialerOver(c.Env.Dial, c.TLS)
 	}
+	cfg.Dial = c.attempt.beginOnDial(cfg.Dial)
 	if c.ErrOut != nil {
 		cfg.Notice = func(text string) { _, _ = fmt.Fprintln(c.ErrOut(), "goddard: "+text) }
 	}
@@ -90,7 +97,7 @@ func (c *Connection) Admin(timeout time.Duration) (*admin.Conn, error) {
 
 // warnOfOverriddenUser warns once if the environment names a user, but the context's cluster key takes precedence.
 func (c *Connection) warnOfOverriddenUser() {
-	user := CredentialsInEnvironment().AccessKey
+	user := c.variables.get(AccessKeyVariable)
 	keyFromContext := c.KeyFile != "" && os.Getenv(config.EnvName("cluster-key-file")) == ""
 	if user == "" || !keyFromContext || c.ActsAsUser || c.warned || c.ErrOut == nil {
 		return

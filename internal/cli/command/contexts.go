@@ -32,11 +32,13 @@ type NamedCluster struct {
 	SecretKey      string           `json:"secretKey,omitempty"`
 	TLS            tlsconfig.Client `json:"tls,omitzero"`
 	ClusterKeyFile string           `json:"clusterKeyFile,omitempty"`
+
+	variables variables // They override the keys and the TLS options above.
 }
 
 // Credentials returns those in the environment, or those of the context.
 func (c *NamedCluster) Credentials() signing.Credentials {
-	if own := CredentialsInEnvironment(); own.AccessKey != "" {
+	if own := CredentialsInEnvironment(); own.AccessKey != "" && !c.variables.ignored {
 		return own
 	}
 	return signing.Credentials{AccessKey: c.AccessKey, SecretKey: c.SecretKey}
@@ -174,10 +176,10 @@ func (c *NamedCluster) Merge(given *NamedCluster, changed func(flag string) bool
 // Prepare checks a context, and makes its paths absolute.
 func (c *NamedCluster) Prepare() (err error) {
 	if (c.AccessKey == "") != (c.SecretKey == "") {
-		return errors.New("--access-key and --secret-key-file must be used together")
+		return Usagef("--access-key and --secret-key-file must be used together")
 	}
 	if len(c.NameServers) == 0 {
-		return errors.New("no name servers: use --nameserver")
+		return Usagef("no name servers: use --nameserver")
 	}
 	if c.Namespace != "" {
 		if err := CheckNamespace(c.Namespace); err != nil {

@@ -9,5 +9,5 @@
 //   - Confirmation, Watching and Settling are the flags --yes, --watch and --settle.
 //   - CheckArgs and ParseValues set up argument checks, shell completion and the syntax of values for a whole command
 //     tree.
-//   - UsageError marks an error as an invalid argument, so that the program exits with code 2.
+//   - Attempt and UsageError tell invalid arguments from other errors, so that the program exits with code 2 for them.
 package command

@@ -5,10 +5,8 @@ package command
 
 import "fmt"
 
-// UsageError reports an invalid argument that a command finds after it has started to run, but before it has done
-// anything. The program then exits with code 2.
-//
-// Commands that were released with exit code 1 for such an argument keep that code, because scripts may test it.
+// UsageError reports an invalid argument that a command finds before it has changed anything. The program then exits
+// with code 2, even if the command has already begun to work. See Attempt.
 type UsageError struct{ error }
 
 func (e UsageError) Unwrap() error { return e.error }

@@ -49,16 +49,25 @@ func (v typedValue) Set(text string) error {
 		parsed, err = textvalue.Int(text, 64)
 	}
 	if err != nil {
-		if _, whole := parsed.(int64); whole && strings.ContainsAny(text, ".,%") {
+		if _, whole := parsed.(int64); whole && !isDigits(text) {
 			// The error of textvalue has an example, which may be outside the range of this flag.
 			return errors.New("want a whole number, without fraction, unit or separators")
 		}
 		return err
 	}
+	if d, ok := parsed.(time.Duration); ok && d < 0 {
+		return errors.New("a duration cannot be negative")
+	}
 	if v.Value.Set(fmt.Sprint(parsed)) != nil {
 		return strconv.ErrRange
 	}
 	return nil
+}
+
+// isDigits reports whether text is a decimal number of any size, with or without a sign.
+func isDigits(text string) bool {
+	digits := strings.TrimPrefix(text, "-")
+	return digits != "" && strings.Trim(digits, "0123456789") == ""
 }
 
 // ParseTime parses a time, or a duration before now.

@@ -19,12 +19,14 @@ func NewContext() *cobra.Command {
 		Use:   "context",
 		Short: "Give names to clusters, and select one",
 		Long: "Store the name servers of clusters under names. Commands use the selected context if neither -n nor\n" +
-			"the variable NAMESRV_ADDR is set. The variable " + command.ContextVariable + " selects another one for a command or a shell.\n\n" +
+			"the variable NAMESRV_ADDR is set. The variable " + command.ContextVariable + " selects another one for a shell.\n\n" +
+			"The flag --context selects a context for one command. That command ignores all variables on this page, and\n" +
+			"GODDARD_CLUSTER_KEY_FILE, because they may belong to another cluster. --context excludes -n.\n\n" +
 			"If the brokers have access control, requests are signed with the keys of the context, or with those in the variables\n" +
 			command.AccessKeyVariable + " and " + command.SecretKeyVariable + ".\n\n" +
 			"Commands use TLS if the context does, or if one of these variables is set. They override the flags of 'goddard context set'\n" +
 			"with the same names:\n  " + strings.Join(command.TLSVariables, "\n  "),
-		Example: "  goddard context set prod -n 'ns1:9876;ns2:9876'\n  goddard context use prod\n  " + command.ContextVariable + "=test goddard topic list",
+		Example: "  goddard context set prod -n 'ns1:9876;ns2:9876'\n  goddard context use prod\n  goddard topic list --context test",
 	}
 	cmd.AddCommand(newContextSet(), newContextUse(), newContextList(), newContextDelete())
 	return cmd

@@ -50,10 +50,10 @@ func (s *groupSettings) addTo(flags *pflag.FlagSet) {
 // apply copies the given flags into cfg.
 func (s *groupSettings) apply(flags *pflag.FlagSet, cfg *protocol.SubscriptionGroupConfig) error {
 	if s.retryMax < 0 || s.retryQueues < 0 {
-		return fmt.Errorf("--retry-max=%d --retry-queues=%d: neither can be below zero", s.retryMax, s.retryQueues)
+		return command.Usagef("--retry-max=%d --retry-queues=%d: neither can be below zero", s.retryMax, s.retryQueues)
 	}
 	if s.retryQueues > protocol.MaxQueues {
-		return fmt.Errorf("--retry-queues=%d: a retry topic can have at most %d queues", s.retryQueues, protocol.MaxQueues)
+		return command.Usagef("--retry-queues=%d: a retry topic can have at most %d queues", s.retryQueues, protocol.MaxQueues)
 	}
 	if flags.Changed("enable") {
 		cfg.ConsumeEnable = s.enable

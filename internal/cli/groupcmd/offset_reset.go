@@ -60,6 +60,9 @@ func ParsePosition(text string, now time.Time) (groupadmin.Position, error) {
 		return groupadmin.Position{Latest: true}, nil
 	}
 	if n, err := textvalue.Int(text, 64); err == nil {
+		if n < 0 {
+			return groupadmin.Position{}, fmt.Errorf("--to %s: an offset cannot be negative", text)
+		}
 		return groupadmin.Position{Offset: &n}, nil
 	}
 	at, err := command.ParseTime(text, now)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/inspect"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -40,6 +41,7 @@ func newMessageRestore() *cobra.Command {
 				return err
 			}
 			defer done()
+			command.BeginWork(cmd)
 			return f.Explain(f.restore(cmd, a, args))
 		},
 	}

@@ -50,7 +50,8 @@ type produceFlags struct {
 	quiet        bool
 	output       render.Format
 
-	places *messageadmin.KeyPlaces // set if the keys choose the queues of a compacted topic
+	places   *messageadmin.KeyPlaces // set if the keys choose the queues of a compacted topic
+	creation creationNotice
 }
 
 func NewProduce() *cobra.Command {
@@ -62,8 +63,9 @@ func NewProduce() *cobra.Command {
 			"Each MESSAGE is sent as one message. Without MESSAGE, each line of --file or of standard input is\n" +
 			"sent. Empty lines are skipped, because RocketMQ has no empty messages. Messages are sent one after\n" +
 			"another, so that the order in each queue is that of the input. If a message cannot be sent, the\n" +
-			"command continues with the next one, and the exit code is 1. It stops if no name server responds, or\n" +
-			"if the topic has no queue to write to.\n\n" +
+			"command continues with the next one, and the exit code is 1. It stops if no name server responds,\n" +
+			"if the topic has no queue to write to, if the user lacks the right, or if the delay is too long.\n\n" +
+			"If a broker creates the topic for the first message, the command says so on standard error.\n\n" +
 			"Lines in UTF-16 are sent as UTF-8, and a byte order mark is left out. Use --whole for binary data.",
 		Example: "  goddard produce orders hello\n" +
 			"  goddard produce orders --tag created --keys 4711 --property region=eu '{\"id\":4711}'\n" +
@@ -130,6 +132,11 @@ func (f *produceFlags) run(cmd *cobra.Command, topic string, args []string) erro
 		return err
 	}
 	defer func() { _ = p.Close() }()
+	command.BeginWork(cmd)
+	if !f.quiet {
+		f.creation = newCreationNotice(f.Connection, f.timeout, topic)
+		defer f.creation.close()
+	}
 	return f.send(cmd, p, template, queue, bodies)
 }
 
@@ -156,6 +163,9 @@ func (f *produceFlags) template(topic string) (client.Message, *client.Queue, er
 		Topic: topic, Tag: f.tag, Keys: f.keys, ShardingKey: f.shardingKey,
 		Delivery: client.Level(f.delayLevel), NoWait: f.noWait, Properties: map[string]string{},
 	}
+	if err := protocol.CheckTopic(topic); err != nil {
+		return m, nil, err
+	}
 	for _, p := range f.properties {
 		name, value, ok := strings.Cut(p, "=")
 		if !ok || name == "" {
@@ -174,8 +184,6 @@ func (f *produceFlags) template(topic string) (client.Message, *client.Queue, er
 		return m, nil, fmt.Errorf("--count=%d: want at least 1", f.count)
 	case f.delayLevel < 0:
 		return m, nil, fmt.Errorf("--delay-level=%d: want 1 to 18", f.delayLevel)
-	case f.delay < 0:
-		return m, nil, fmt.Errorf("--delay=%s: want a time in the future", f.delay)
 	case f.delay > 0 && f.delayLevel > 0:
 		return m, nil, errors.New("--delay and --delay-level cannot be used together")
 	case f.deliverAt != "" && (f.delay > 0 || f.delayLevel > 0):
@@ -212,24 +220,27 @@ func ParseQueue(topic, text string) (client.Queue, error) {
 func (f *produceFlags) send(cmd *cobra.Command, p *client.Producer, template client.Message, queue *client.Queue, bodies iter.Seq2[string, error]) error {
 	ctx := cmd.Context()
 	sent, failed := 0, 0
+	failures := failureReport{out: cmd.ErrOrStderr(), explain: f.Explain}
+	defer failures.flush()
 	var kept []string // for the next repetitions
 	one := func(text string) bool {
 		err := f.sendOne(ctx, cmd.OutOrStdout(), p, template, queue, text)
 		if err == nil {
 			sent++
+			failures.flush()
 			return true
 		}
 		if ctx.Err() != nil {
 			return false
 		}
 		failed++
-		cmd.PrintErrf("message %d: %v\n", sent+failed, f.Explain(err))
-		return !isPermanent(err)
+		failures.add(sent+failed, err)
+		return !f.isPermanent(err)
 	}
 	for text, err := range bodies {
 		if errors.Is(err, errLongLine) {
 			failed++
-			cmd.PrintErrf("message %d: %v\n", sent+failed, err)
+			failures.add(sent+failed, err)
 			continue
 		}
 		if err != nil {
@@ -250,15 +261,6 @@ func (f *produceFlags) send(cmd *cobra.Command, p *client.Producer, template cli
 		}
 	}
 	return f.outcome(ctx, sent, failed)
-}
-
-// isPermanent reports whether all further messages would fail, too.
-func isPermanent(err error) bool {
-	switch client.CodeOf(err) {
-	case client.CodeNoNameServer, client.CodeNoRoute:
-		return true
-	}
-	return false
 }
 
 func (f *produceFlags) outcome(ctx context.Context, sent, failed int) error {
@@ -311,6 +313,7 @@ func (f *produceFlags) sendOne(ctx context.Context, out io.Writer, p *client.Pro
 func (f *produceFlags) sendTo(ctx context.Context, out io.Writer, p *client.Producer, m client.Message, queue *client.Queue, due time.Time) error {
 	var r client.SendResult
 	var err error
+	f.creation.beforeSend(ctx)
 	if queue != nil {
 		r, err = p.SendTo(ctx, *queue, &m)
 	} else {
@@ -323,6 +326,7 @@ func (f *produceFlags) sendTo(ctx context.Context, out io.Writer, p *client.Prod
 	if err != nil || f.quiet {
 		return err
 	}
+	f.creation.afterStore(ctx, r, f.delayLevel > 0 || !due.IsZero())
 	return f.print(out, r, due, status)
 }
 

@@ -224,8 +224,6 @@ func (f *endFlags) query(cmd *cobra.Command, ids []string) (messageadmin.Transac
 		return q, errors.New("no transaction specified: use an ID or --group")
 	case len(ids) > 0 && (f.group != "" || f.topic != "" || cmd.Flags().Changed("older-than")):
 		return q, errors.New("an ID cannot be used together with --group, --topic or --older-than")
-	case f.olderThan < 0:
-		return q, fmt.Errorf("--older-than=%s: must be at least 0", f.olderThan)
 	case len(ids) == 0:
 		q.Before = time.Now().Add(-f.olderThan)
 	}

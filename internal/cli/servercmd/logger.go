@@ -4,10 +4,10 @@
 package servercmd
 
 import (
-	"fmt"
 	"io"
 	"log/slog"
 
+	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/text/redact"
 )
 
@@ -24,7 +24,7 @@ func NewLogger(w io.Writer, level, format string) (*slog.Logger, error) {
 	case "error":
 		options.Level = slog.LevelError
 	default:
-		return nil, fmt.Errorf("--log-level=%s: want debug, info, warn or error", level)
+		return nil, command.Usagef("--log-level=%s: want debug, info, warn or error", level)
 	}
 	switch format {
 	case "text":
@@ -32,5 +32,5 @@ func NewLogger(w io.Writer, level, format string) (*slog.Logger, error) {
 	case "json":
 		return slog.New(redact.Handler(slog.NewJSONHandler(w, &options))), nil
 	}
-	return nil, fmt.Errorf("--log-format=%s: want text or json", format)
+	return nil, command.Usagef("--log-format=%s: want text or json", format)
 }

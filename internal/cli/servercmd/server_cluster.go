@@ -5,13 +5,12 @@ package servercmd
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"net"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/node"
 )
@@ -24,11 +23,11 @@ func (f *serverFlags) checkJoin(r roles) error {
 	}
 	switch {
 	case f.replicas < 0 || f.replicas > node.MaxReplicas:
-		return fmt.Errorf("--replicas %d: want a number from 1 to %d", f.replicas, node.MaxReplicas)
+		return command.Usagef("--replicas %d: want a number from 1 to %d", f.replicas, node.MaxReplicas)
 	case f.groups < 0 || f.groups > mostGroups:
-		return fmt.Errorf("--groups %d: want a number up to %d", f.groups, mostGroups)
+		return command.Usagef("--groups %d: want a number up to %d", f.groups, mostGroups)
 	case len(f.rack) > node.MaxRack || !utf8.ValidString(f.rack) || strings.ContainsFunc(f.rack, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }):
-		return fmt.Errorf("--rack %.80q: want a name of up to %d bytes without spaces", f.rack, node.MaxRack)
+		return command.Usagef("--rack %.80q: want a name of up to %d bytes without spaces", f.rack, node.MaxRack)
 	}
 	for i, addr := range f.join {
 		if _, _, err := net.SplitHostPort(addr); err != nil {
@@ -40,7 +39,7 @@ func (f *serverFlags) checkJoin(r roles) error {
 			return err
 		}
 		if host == "" || strings.ContainsAny(host, " /") {
-			return fmt.Errorf("--join=%s: want HOST or HOST:PORT of each server", f.join[i])
+			return command.Usagef("--join=%s: want HOST or HOST:PORT of each server", f.join[i])
 		}
 		f.join[i] = addr
 	}
@@ -67,11 +66,11 @@ func (f *serverFlags) setCluster(s *settings, r roles) error {
 	if !f.inCluster(s, r) {
 		switch {
 		case f.groups > 1:
-			return fmt.Errorf("--groups %d needs --join: a single server has one broker group", f.groups)
+			return command.Usagef("--groups %d needs --join: a single server has one broker group", f.groups)
 		case f.replicas > 1:
-			return fmt.Errorf("--replicas %d needs --join: a single server has the only copy of its messages", f.replicas)
+			return command.Usagef("--replicas %d needs --join: a single server has the only copy of its messages", f.replicas)
 		case r.controller:
-			return errors.New("--join is missing: want the servers of the cluster, separated by commas, or a file (-c) with controllerDLegerPeers")
+			return command.Usagef("--join is missing: want the servers of the cluster, separated by commas, or a file (-c) with controllerDLegerPeers")
 		}
 		return nil
 	}
@@ -86,7 +85,7 @@ func (f *serverFlags) setCluster(s *settings, r roles) error {
 		source, _ := s.loaded.Source(config.Target{Config: b}, "brokerName")
 		c.Named = source != config.FromDefault && source != ""
 		if len(f.nameServers) > 0 {
-			return errors.New("--nameserver and --join exclude each other: with --join, the broker registers with all name servers of the cluster")
+			return command.Usagef("--nameserver and --join exclude each other: with --join, the broker registers with all name servers of the cluster")
 		}
 		for _, key := range []string{"namesrvAddr", "controllerAddr"} {
 			if source, where := s.loaded.Source(config.Target{Config: b}, key); source == config.FromFile {

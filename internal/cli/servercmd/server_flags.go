@@ -278,7 +278,7 @@ func (f *serverFlags) named(flags *pflag.FlagSet, r roles, byEnv bool) (config.L
 	if where, ok := given("advertise"); ok {
 		ip, err := netip.ParseAddr(f.advertise)
 		if f.advertise == "" || (err == nil && ip.IsUnspecified()) {
-			return layer, fmt.Errorf("%s=%s: want the address or name of one host", where, f.advertise)
+			return layer, command.Usagef("%s=%s: want the address or name of one host", where, f.advertise)
 		}
 		layer.Add(where, "brokerIP1", f.advertise)
 	}
@@ -307,7 +307,7 @@ func ParseSetFlags(values []string) (config.Layer, error) {
 	for _, text := range values {
 		key, value, ok := strings.Cut(text, "=")
 		if !ok || strings.TrimSpace(key) == "" || hasSecretValue(key) {
-			return layer, fmt.Errorf("--set %s: want KEY=VALUE", config.ShownText(text))
+			return layer, command.Usagef("--set %s: want KEY=VALUE", config.ShownText(text))
 		}
 		layer.Add("--set", strings.TrimSpace(key), value)
 	}
@@ -328,7 +328,7 @@ func (f *serverFlags) listenLayer(flags *pflag.FlagSet) (config.Layer, error) {
 	}
 	host := strings.TrimSuffix(strings.TrimPrefix(f.listen, "["), "]")
 	if _, err := netip.ParseAddr(host); err != nil && (host == "" || strings.ContainsAny(host, ":;,/ ")) {
-		return layer, fmt.Errorf("%s=%s: want one address or host name without a port, "+
+		return layer, command.Usagef("%s=%s: want one address or host name without a port, "+
 			"or 0.0.0.0 for all addresses of this machine", where, f.listen)
 	}
 	f.listen = host
@@ -371,10 +371,10 @@ func listenSettings(layer *config.Layer, where, addr string) error {
 func splitListen(where, addr string) (host, port string, err error) {
 	host, port, err = net.SplitHostPort(addr)
 	if err != nil {
-		return "", "", fmt.Errorf("%s=%s: want HOST:PORT", where, addr)
+		return "", "", command.Usagef("%s=%s: want HOST:PORT", where, addr)
 	}
 	if n, err := strconv.Atoi(port); err != nil || n < 0 || n > 65535 {
-		return "", "", fmt.Errorf("%s=%s: want HOST:PORT with a port from 0 to 65535", where, addr)
+		return "", "", command.Usagef("%s=%s: want HOST:PORT with a port from 0 to 65535", where, addr)
 	}
 	return host, port, nil
 }

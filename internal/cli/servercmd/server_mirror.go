@@ -50,13 +50,13 @@ func (m *mirrorFlags) config(cluster *node.ClusterConfig, environ []string) (*mi
 	secure := m.tls != tlsconfig.Client{}
 	if len(m.nameServers) == 0 {
 		if m.keyFile != "" || m.accessKey != "" || m.demote != "" || secure {
-			return nil, errors.New("the flags --mirror-... need --mirror with the name servers of the cluster to copy")
+			return nil, command.Usagef("the flags --mirror-... need --mirror with the name servers of the cluster to copy")
 		}
 		return nil, nil
 	}
 	addrs, err := route.ParseAddresses(m.nameServers...)
 	if err != nil {
-		return nil, fmt.Errorf("--mirror: %w", err)
+		return nil, command.Usagef("--mirror: %w", err)
 	}
 	c := &mirrorsite.Config{NameServers: addrs.Fixed, TLS: m.tls, KeyFile: m.keyFile, Demote: m.demote}
 	for _, variable := range environ {
@@ -66,15 +66,15 @@ func (m *mirrorFlags) config(cluster *node.ClusterConfig, environ []string) (*mi
 	}
 	switch {
 	case len(addrs.ListURLs) > 0:
-		return nil, errors.New("--mirror: want the addresses of the name servers, not a URL")
+		return nil, command.Usagef("--mirror: want the addresses of the name servers, not a URL")
 	case cluster.Named || cluster.Groups > 0 || cluster.Replicas > 0:
-		return nil, errors.New("--mirror excludes brokerName, --groups and --replicas: each server of a mirror has all groups of the source, under their names")
+		return nil, command.Usagef("--mirror excludes brokerName, --groups and --replicas: each server of a mirror has all groups of the source, under their names")
 	case slices.ContainsFunc(c.NameServers, func(addr string) bool { return slices.Contains(cluster.Join, addr) }):
-		return nil, errors.New("--mirror and --join name the same server: --mirror wants the name servers of the other cluster")
+		return nil, command.Usagef("--mirror and --join name the same server: --mirror wants the name servers of the other cluster")
 	case m.accessKey != "" && c.Credentials.SecretKey == "":
 		return nil, errors.New("--mirror-access-key needs the secret key in the environment variable " + mirrorSecretVariable)
 	case m.keyFile != "" && secure:
-		return nil, errors.New("--mirror-key-file excludes the flags --mirror-tls...: connections with a cluster key have their own TLS")
+		return nil, command.Usagef("--mirror-key-file excludes the flags --mirror-tls...: connections with a cluster key have their own TLS")
 	}
 	if _, err = m.tls.Config(); err != nil {
 		return nil, fmt.Errorf("TLS for --mirror: %s", strings.ReplaceAll(err.Error(), "--tls", "--mirror-tls"))

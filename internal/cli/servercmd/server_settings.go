@@ -5,7 +5,6 @@ package servercmd
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -89,7 +88,7 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 		return s, nil
 	}
 	if f.data == "" {
-		return nil, errors.New("--data is empty: want a directory")
+		return nil, command.Usagef("--data is empty: want a directory")
 	}
 	if s.data, err = filepath.Abs(f.data); err != nil {
 		return nil, fmt.Errorf("--data %s: %w", f.data, err)
@@ -320,7 +319,7 @@ func (f *serverFlags) loadConsole(s *settings, flags *pflag.FlagSet, environ []s
 		return err
 	}
 	if s.node.HTTP == "" {
-		return errors.New("--http-listen is empty: the console needs a port")
+		return command.Usagef("--http-listen is empty: the console needs a port")
 	}
 	return nil
 }

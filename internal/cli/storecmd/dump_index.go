@@ -4,11 +4,11 @@
 package storecmd
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/inspect"
 	"github.com/goddard-mq/goddard/internal/cli/render"
 )
@@ -27,7 +27,7 @@ func newDumpIndex() *cobra.Command {
 			"  goddard dump index store --topic orders --key A-1001",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if (f.key == "") != (f.topic == "") {
-				return errors.New("--key and --topic must be used together: the index contains the hash of both")
+				return command.Usagef("--key and --topic must be used together: the index contains the hash of both")
 			}
 			return runDump(cmd, &f, args[0], func(d *dump) error {
 				return (&indexDump{dump: d, summary: summary}).run(args[0], slots)

@@ -48,7 +48,7 @@ func (s *topicSettings) addTo(flags *pflag.FlagSet) {
 func (s *topicSettings) apply(flags *pflag.FlagSet, cfg *protocol.TopicConfig, all bool) error {
 	given := func(name string) bool { return all || flags.Changed(name) }
 	if n := max(s.queues, s.read, s.write); n > protocol.MaxQueues {
-		return fmt.Errorf("%d queues are too many: a topic can have %d per broker", n, protocol.MaxQueues)
+		return command.Usagef("%d queues are too many: a topic can have %d per broker", n, protocol.MaxQueues)
 	}
 	if given("queues") {
 		cfg.ReadQueueNums, cfg.WriteQueueNums = s.queues, s.queues
