@@ -30,13 +30,19 @@ type producerRow struct {
 	Version  string `json:"version" doc:"RocketMQ version that the client reports"`
 }
 
+// isSystemProducer reports whether a producer group belongs to brokers, tools or the internals of a client library.
+// The default group does not: it has the producers of all applications that name no group.
+func isSystemProducer(group string) bool {
+	return group != protocol.GroupDefaultProducer && isSystemGroup(group)
+}
+
 func listProducers(ctx context.Context, c *call, in *producersQuery) (*producerList, error) {
 	all, err := groupadmin.Producers(ctx, c.admin, c.target)
 	if err = c.partial(err); err != nil {
 		return nil, err
 	}
 	all = slices.DeleteFunc(all, func(x groupadmin.Client) bool {
-		return isSystemGroup(x.Group) || !contains(x.Group+" "+x.ClientID+" "+x.ClientAddr, in.Text)
+		return isSystemProducer(x.Group) || !contains(x.Group+" "+x.ClientID+" "+x.ClientAddr, in.Text)
 	})
 	list := &producerList{Query: *in, Producers: []producerRow{}}
 	all, list.pageInfo = pageOf(all, in.Page)

@@ -103,6 +103,30 @@ func TestToolsReachAConsumer(t *testing.T) {
 	}
 }
 
+// The SDKs do not require a producer to name its topics in advance.
+func TestProducerWithoutDeclaredTopicsIsListed(t *testing.T) {
+	t.Parallel()
+	r := start(t, options{})
+	r.topic("T", 1, "")
+	listed := func() (ids []string) {
+		var table protocol.ProducerTable
+		must(t, javajson.Unmarshal(r.ask(r.Broker, protocol.GetAllProducerInfo, struct{}{}, nil).Body, &table))
+		for _, p := range table.Data["T"] {
+			ids = append(ids, p.ClientID)
+		}
+		return ids
+	}
+	c := r.connect()
+	c.settings(producerOf())
+	c.send(newMessage("T", "a"))
+	eventually(t, "the producer is listed", func() bool {
+		ids := listed()
+		return len(ids) == 1 && ids[0] == c.id
+	})
+	must(t, c.conn.Close())
+	eventually(t, "the producer is gone", func() bool { return len(listed()) == 0 })
+}
+
 func TestPythonAndNodeClientsAreListedAsThemselves(t *testing.T) {
 	t.Parallel()
 	r := start(t, options{})

@@ -153,7 +153,7 @@ func (p *presence) wanted(ctx context.Context) map[string]*announcement {
 	return wanted
 }
 
-func (a *announcement) empty() bool { return len(a.topics)+len(a.consumers) == 0 }
+func (a *announcement) empty() bool { return len(a.topics)+len(a.consumers)+len(a.producers) == 0 }
 
 func (p *presence) announceAll(ctx context.Context) {
 	wanted := p.wanted(ctx)

@@ -37,6 +37,9 @@ func (s *service) SendMessage(ctx context.Context, req *pb.SendMessageRequest) (
 			entries[i] = &pb.SendResultEntry{Status: statusOf(err)}
 		}
 	}
+	if err == nil && s.sessions.noteSend(from.id, outgoing[0].topic) {
+		s.presence.changed()
+	}
 	return &pb.SendMessageResponse{Status: commonStatus(entries), Entries: entries}, nil
 }
 

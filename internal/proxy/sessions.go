@@ -6,6 +6,7 @@ package proxy
 import (
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -32,6 +33,8 @@ type session struct {
 	liteParent string            // topic of its last subscription to lite topics
 	renewing   []groupKey        // what it reads as a push consumer
 	detached   bool              // the telemetry stream has ended, and no call has followed
+	// sentTo holds the topics to which the client has sent messages. Its settings need not name them.
+	sentTo map[string]struct{}
 	// firstReceives holds when the client first received from each topic, for groups with deliver.to=all.
 	firstReceives map[groupKey]time.Time
 }
@@ -145,6 +148,28 @@ func (all *sessions) publishes(id, topic string) bool {
 	return true
 }
 
+// noteSend notes that a client has sent a message to a topic, so that the client is listed as a producer. It reports
+// whether that is new. Only then does it take the write lock.
+func (all *sessions) noteSend(id, topic string) bool {
+	all.mu.RLock()
+	s := all.byID[id]
+	known := s == nil || len(s.sentTo) >= maxEntries
+	if !known {
+		_, known = s.sentTo[topic]
+	}
+	all.mu.RUnlock()
+	if known {
+		return false
+	}
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if s.sentTo == nil {
+		s.sentTo = map[string]struct{}{}
+	}
+	s.sentTo[strings.Clone(topic)] = struct{}{}
+	return true
+}
+
 // publishedTopics returns the topics that have a producer with a telemetry stream.
 func (all *sessions) publishedTopics() []string {
 	all.mu.RLock()
@@ -159,14 +184,18 @@ type producer struct {
 	topics   []string
 }
 
-// publishers returns the producers that have a telemetry stream.
+// publishers returns the producers that seem to be running, with the topics that they have named or sent to.
 func (all *sessions) publishers() (list []producer) {
 	all.mu.RLock()
 	defer all.mu.RUnlock()
 	for _, s := range all.byID {
-		if s.consumer == nil && len(s.topics) > 0 {
-			list = append(list, producer{s.from, s.language, slices.Clone(s.topics)})
+		if s.consumer != nil || s.detached || len(s.topics)+len(s.sentTo) == 0 {
+			continue
 		}
+		topics := slices.AppendSeq(slices.Clone(s.topics), maps.Keys(s.sentTo))
+		slices.Sort(topics)
+		topics = slices.Compact(topics)
+		list = append(list, producer{s.from, s.language, topics[:min(len(topics), maxEntries)]})
 	}
 	return list
 }
