@@ -437,6 +437,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		SkipRemoved: b.tier.Compactor.SkipRemoved,
 		Slowest:     b.broadcasts.Slowest,
 	}
+	b.view.Light = newLightLag(b.view, b.state, b.role.Leads)
 	tables := &groupcheck.Tables{
 		Broker:      b.cfg.Load().Identity.Name,
 		Master:      b.role.IsMaster,
@@ -459,6 +460,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Limits:   func() groupcheck.Limits { return groupcheck.Limits(b.cfg.Load().Groups.Check) },
 		Heads:    b.pop.Heads,
 		InParent: b.view.InParent,
+		Totals:   b.view.Totals,
 		Lanes:    b.canary.Faults,
 		Hidden:   hidden.Faults,
 	})

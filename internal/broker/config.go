@@ -104,6 +104,8 @@ type CheckConfig struct {
 	Every      time.Duration `rmq:"consumerGroupCheckInterval,ms,min=0"` // between two checks of all groups; 0: never
 	Unconsumed time.Duration `rmq:"unconsumedQueueTimeout,ms,min=1"`     // time without progress in a queue that no member pulls; below 60 s a queue that a crashed member has locked is reported, too
 	Stuck      time.Duration `rmq:"stuckConsumerTimeout,ms,min=1"`       // time without progress in a queue that a member pulls; above the commit interval of clients (5 to 10 s). Longer message handlers are reported, too
+	// Behind is the time for which the lag of a group must grow to be a fault. 0 turns that check off.
+	Behind time.Duration `rmq:"fallingBehindTimeout,ms,min=0"`
 }
 
 // SendConfig holds the settings of sends.

@@ -11,7 +11,9 @@ import (
 	"math"
 	"slices"
 
+	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/groupview"
 	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
@@ -34,10 +36,11 @@ type groupHandler struct {
 	inUse   func(group string) bool           // it has members or offsets
 	check   func(list ...*group.Config) error // see Broker.checkGroups
 	lanes   *laneChanges
+	view    *groupview.View
 }
 
 func (b *Broker) newGroupHandler() *groupHandler {
-	inUse := func(name string) bool { return b.members.Consumers(name) != nil || len(b.offsets.TopicsOf(name)) > 0 }
+	inUse := func(name string) bool { return b.members.Consumers(name) != nil || b.offsets.HasGroup(name) }
 	return &groupHandler{
 		cfg:     b.cfg,
 		groups:  b.groups,
@@ -48,6 +51,7 @@ func (b *Broker) newGroupHandler() *groupHandler {
 		inUse:   inUse,
 		check:   b.checkGroups,
 		lanes:   b.newLaneChanges(),
+		view:    b.view,
 	}
 }
 
@@ -141,6 +145,9 @@ func (h *groupHandler) all(x *remoting.Exchange) (*remoting.Command, error) {
 	var req protocol.AllGroupConfigHeader
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
 		return nil, err
+	}
+	if req.Light {
+		return nil, router.ErrWouldBlock // see listLight
 	}
 	if req.Only != "" && (!protocol.IsLMQ(req.Only) || h.inUse(req.Only)) { // Get returns an LMQ group for any name
 		return h.listOne(req.Only), nil

@@ -4,7 +4,6 @@
 package broker
 
 import (
-	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -75,9 +74,10 @@ func (m *lagMetrics) read(out chan<- prometheus.Metric) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	pairs := atMost(m.limit, m.consumed(), func(c consumed) [2]string { return [2]string{c.topic, c.group} })
 	r := &lagReader{lagMetrics: m, now: time.Now(), seen: map[position]int64{},
 		estimator: m.b.view.Backlog, sides: estimateTime}
-	for _, c := range atMost(m.limit, m.consumed(), func(c consumed) [2]string { return [2]string{c.topic, c.group} }) {
+	for _, c := range pairs {
 		l, ok := r.lag(c)
 		if !ok {
 			continue
@@ -110,20 +110,23 @@ func age(now time.Time, ms int64) int64 {
 // consumed returns all pairs of topic and group for which this broker stores offsets.
 func (m *lagMetrics) consumed() []consumed {
 	var all []consumed
-	_, groups := m.b.groups.All()
-	for _, g := range groups {
-		members := m.b.members.Consumers(g.GroupName)
+	for _, group := range m.b.view.GroupNames(true) {
+		members := m.b.members.Consumers(group)
 		broadcasting := members != nil && members.Model == protocol.Broadcasting
-		if broadcasting || isBrokerGroup(g.GroupName) {
+		if broadcasting || isBrokerGroup(group) {
 			continue // broadcasting clients store their own offsets, and the broker's own group has no lag
 		}
-		topics := m.b.view.TopicsOf(g.GroupName, true)
+		topics := m.b.view.OverviewTopicsOf(group, m.limit.max())
 		if members != nil { // a subscribed topic gets a series even before its first commit
-			topics = slices.AppendSeq(topics, maps.Keys(members.Subscriptions))
+			for topic := range members.Subscriptions {
+				if !m.b.view.InLightSum(group, topic) {
+					topics = append(topics, topic)
+				}
+			}
 			slices.Sort(topics)
 		}
 		for _, topic := range slices.Compact(topics) {
-			all = append(all, consumed{topic, g.GroupName})
+			all = append(all, consumed{topic, group})
 		}
 	}
 	return all
@@ -159,6 +162,9 @@ func (r *lagReader) lag(c consumed) (l lag, ok bool) {
 	t := r.b.topics.Get(c.topic)
 	if t == nil {
 		return l, false
+	}
+	if c.topic == protocol.AllLightQueues {
+		return r.lightLag(c.group), true
 	}
 	if r.b.view.IsLite(c.group, c.topic) { // lite groups have no filters
 		began := time.Now()
@@ -200,6 +206,26 @@ func (r *lagReader) lag(c consumed) (l lag, ok bool) {
 	return l, true
 }
 
+// lightLag returns the lag of a group in all its light message queues. The store times are those of a sample.
+func (r *lagReader) lightLag(group string) lag {
+	sum := r.b.view.LightSum(group)
+	l := lag{messages: sum.Unread(), ready: sum.Ready(), matching: sum.Unread(), matchingKnown: true}
+	l.timesKnown = l.messages == 0 || r.hasTime()
+	if l.messages == 0 || !l.timesKnown {
+		return l
+	}
+	for _, q := range r.b.view.LightSample(group) {
+		r.oldest(&l, &l.consumedTo, position{topic: q.Topic, offset: q.Next}, q.End)
+		r.oldest(&l, &l.pulledTo, position{topic: q.Topic, offset: q.Delivered}, q.End)
+	}
+	return l
+}
+
+// hasTime reports whether the scrape may still read store times.
+func (r *lagReader) hasTime() bool {
+	return time.Since(r.now)-r.estimating-r.summing-(estimateTime-r.sides) < lagTime
+}
+
 // oldest lowers *ms to the store time of the message at a position, if that message exists and is older. If the scrape
 // has no time left to read the store time, oldest clears l.timesKnown.
 func (r *lagReader) oldest(l *lag, ms *int64, at position, end int64) {
@@ -210,7 +236,7 @@ func (r *lagReader) oldest(l *lag, ms *int64, at position, end int64) {
 	if !ok {
 		stored, ok = r.seen[at]
 	}
-	if !ok && time.Since(r.now)-r.estimating-r.summing-(estimateTime-r.sides) < lagTime {
+	if !ok && r.hasTime() {
 		stored = r.b.store.TimeOf(at.topic, at.queue, at.offset)
 		ok = true
 	}

@@ -94,7 +94,9 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Code:   protocol.GetAllSubscriptionGroupConfig,
 			Name:   "all groups",
 			Access: router.List.On(router.Group),
-			Handle: h.groups.all,
+			Inline: h.groups.all,
+			Handle: h.groups.listLight,
+			Lane:   b.lanes.stats,
 		},
 		{
 			Code:   protocol.GetSubscriptionGroupConfig,

@@ -93,6 +93,8 @@ func (h *statsHandler) consume(x *remoting.Exchange) (*remoting.Command, error) 
 	case strings.Trim(req.TopicList, ";") != "":
 	case req.Topic != "":
 		names = slices.Values([]string{req.Topic})
+	case req.MaxLight > 0:
+		names = slices.Values(h.progress.SummedTopicsOf(req.ConsumerGroup, int(req.MaxLight)))
 	default:
 		names = slices.Values(h.progress.TopicsOf(req.ConsumerGroup, req.Unstarted))
 	}
@@ -106,6 +108,9 @@ func (h *statsHandler) consume(x *remoting.Exchange) (*remoting.Command, error) 
 		if queues += int(t.ReadQueueNums); queues > maxQueuesShown {
 			return nil, tooManyQueues("ask for fewer topics")
 		}
+	}
+	if topics[protocol.AllLightQueues] != nil {
+		h.progress.Light.Refresh()
 	}
 	body := protocol.ConsumeStats{OffsetTable: map[protocol.MessageQueue]protocol.OffsetWrapper{}}
 	budget := estimateTime
@@ -143,6 +148,10 @@ func (h *statsHandler) addProgress(
 ) {
 	name := t.TopicName
 	s.ConsumeTps += h.stats.GetRate(group, name)
+	if name == protocol.AllLightQueues {
+		s.OffsetTable[h.queue(name, protocol.AllLiteTopics)] = h.progress.LightSum(group).Wire()
+		return
+	}
 	if h.progress.IsLite(group, name) {
 		s.OffsetTable[h.queue(name, protocol.AllLiteTopics)] = h.progress.LiteSum(group, name).Wire()
 		return
@@ -164,15 +173,14 @@ func (h *statsHandler) broker(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	body := protocol.ConsumeStatsList{BrokerAddr: h.cfg.Load().Identity.addr(), ConsumeStatsList: []map[string][]protocol.ConsumeStats{}}
-	_, groups := h.groups.All()
 	ctx, queues := x.Context(), 0
 	budget := estimateTime
-	for _, g := range groups {
+	for _, group := range h.progress.GroupNames(req.Committed) {
 		if ctx.Err() != nil {
 			return nil, errClientGone
 		}
 		list := []protocol.ConsumeStats{}
-		for _, name := range h.progress.TopicsOf(g.GroupName, req.Committed) {
+		for _, name := range h.topicsOf(group, req.Committed) {
 			t := h.topics.Get(name)
 			if t == nil || req.IsOrder && !t.Order {
 				continue
@@ -185,9 +193,9 @@ func (h *statsHandler) broker(x *remoting.Exchange) (*remoting.Command, error) {
 			if queues += int(shown); queues > maxQueuesShown {
 				return nil, tooManyQueues("ask for one group after another (GET_CONSUME_STATS)")
 			}
-			h.addProgress(ctx, &s, g.GroupName, t, shown, &budget)
+			h.addProgress(ctx, &s, group, t, shown, &budget)
 			if req.Committed {
-				s.CommittedTps = new(h.stats.CommitRate(g.GroupName, name))
+				s.CommittedTps = new(h.stats.CommitRate(group, name))
 			}
 			for _, w := range s.OffsetTable {
 				body.TotalDiff += w.Lag()
@@ -195,9 +203,17 @@ func (h *statsHandler) broker(x *remoting.Exchange) (*remoting.Command, error) {
 			}
 			list = append(list, s)
 		}
-		body.ConsumeStatsList = append(body.ConsumeStatsList, map[string][]protocol.ConsumeStats{g.GroupName: list})
+		body.ConsumeStatsList = append(body.ConsumeStatsList, map[string][]protocol.ConsumeStats{group: list})
 	}
 	return jsonAnswer(body), nil
+}
+
+// topicsOf returns the topics of a group for GET_BROKER_CONSUME_STATS. Only Goddard's tools understand sums.
+func (h *statsHandler) topicsOf(group string, forGoddard bool) []string {
+	if forGoddard {
+		return h.progress.OverviewTopicsOf(group, protocol.FewLightQueues)
+	}
+	return h.progress.TopicsOf(group, false)
 }
 
 func (h *statsHandler) timeSpan(x *remoting.Exchange) (*remoting.Command, error) {
@@ -210,7 +226,7 @@ func (h *statsHandler) timeSpan(x *remoting.Exchange) (*remoting.Command, error)
 		return nil, err
 	}
 	body := protocol.ConsumeTimeSpans{ConsumeTimeSpanSet: []protocol.QueueTimeSpan{}}
-	if h.progress.IsLite(req.Group, req.Topic) {
+	if h.progress.IsLite(req.Group, req.Topic) || req.Topic == protocol.AllLightQueues {
 		body.ConsumeTimeSpanSet = append(body.ConsumeTimeSpanSet, protocol.QueueTimeSpan{
 			MessageQueue: h.queue(req.Topic, protocol.AllLiteTopics), DelayTime: age(h.clock.Now(), h.progress.OldestUnread(req.Group, req.Topic)),
 		})

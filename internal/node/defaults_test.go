@@ -45,6 +45,7 @@ var ownKeys = map[string]string{
 
 	"consumerGroupCheckInterval": "looks at consumer groups",
 	"unconsumedQueueTimeout":     "when a queue that nobody pulls is a fault",
+	"fallingBehindTimeout":       "when a growing lag is a fault",
 	"stuckConsumerTimeout":       "when a member that does not commit is one",
 
 	"popOrderLookAhead":        "order by key",

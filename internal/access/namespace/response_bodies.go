@@ -52,7 +52,7 @@ func shortKeys[V any](t *translation, table map[string]V) map[string]V {
 func shortQueues[V any](t *translation, table map[protocol.MessageQueue]V) map[protocol.MessageQueue]V {
 	own := map[protocol.MessageQueue]V{}
 	for queue, value := range table {
-		if Contains(t.namespace, queue.Topic) {
+		if Contains(t.namespace, queue.Topic) || queue.Topic == protocol.AllLightQueues {
 			queue.Topic = t.short(queue.Topic)
 			own[queue] = value
 		}

@@ -351,7 +351,7 @@ func removable(ctx context.Context, a *admin.Conn, topic string, changes []topic
 		}
 	}
 	for _, g := range groups {
-		progress, err := groupadmin.Progress(ctx, a, cluster, g)
+		progress, err := groupadmin.SummedProgress(ctx, a, cluster, g, 1)
 		if err != nil {
 			return nil, err
 		}

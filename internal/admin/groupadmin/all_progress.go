@@ -46,7 +46,7 @@ func AllProgress(ctx context.Context, a *admin.Conn, t admin.Target) (map[string
 // TimeSpans returns when the messages of a topic were stored: for each queue the first and the last message, and the one that a
 // group consumed last. If some brokers failed, the result contains the responses of the others.
 func TimeSpans(ctx context.Context, a *admin.Conn, t admin.Target, group, topic string) (map[protocol.MessageQueue]protocol.QueueTimeSpan, error) {
-	brokers, err := a.MastersOfTopic(ctx, t, topic)
+	brokers, err := brokersOf(ctx, a, t, topic)
 	if err != nil {
 		return nil, err
 	}

@@ -34,7 +34,7 @@ func (g GroupName) String() string { return "group " + string(g) }
 // Clients returns the connected producers and consumers, sorted by group and client id. If some queries failed, the result contains
 // the responses to the others.
 func Clients(ctx context.Context, a *admin.Conn, t admin.Target) ([]Client, error) {
-	groups, groupsErr := Groups(ctx, a, t)
+	groups, groupsErr := GroupsWithLight(ctx, a, t)
 	if groups == nil {
 		return nil, groupsErr
 	}

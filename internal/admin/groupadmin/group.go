@@ -33,13 +33,21 @@ func Groups(ctx context.Context, a *admin.Conn, t admin.Target) (map[string]Grou
 
 // listGroups is Groups. For only, see protocol.AllGroupConfigHeader.
 func listGroups(ctx context.Context, a *admin.Conn, t admin.Target, only string) (map[string]GroupConfigs, error) {
+	return collectGroups(ctx, a, t, func(b admin.Broker) (groupTable, error) { return listGroupsAt(ctx, a, b.Addr, only) })
+}
+
+// groupTable holds the settings of the groups of one broker, by group name.
+type groupTable = map[string]*protocol.SubscriptionGroupConfig
+
+// collectGroups calls list for each broker of the target, and combines the results.
+func collectGroups(
+	ctx context.Context, a *admin.Conn, t admin.Target, list func(admin.Broker) (groupTable, error),
+) (map[string]GroupConfigs, error) {
 	masters, err := a.Readable(ctx, t)
 	if err != nil {
 		return nil, err
 	}
-	results, err := admin.Each("list the groups", masters, func(b admin.Broker) (map[string]*protocol.SubscriptionGroupConfig, error) {
-		return listGroupsAt(ctx, a, b.Addr, only)
-	})
+	results, err := admin.Each("list the groups", masters, list)
 	groups := map[string]GroupConfigs{}
 	for i, r := range results {
 		for name, cfg := range r {
@@ -176,6 +184,9 @@ func DeleteGroup(ctx context.Context, a *admin.Conn, t admin.Target, group strin
 		Code:   protocol.DeleteSubscriptionGroup,
 		Header: header.Of(&protocol.DeleteGroupHeader{GroupName: group, CleanOffset: offsets, RemoveOffset: offsets}),
 	})
+	if err == nil && protocol.IsLMQ(group) && !offsets {
+		a.Notice("a group of light message queues stays listed while it has offsets: delete the offsets, too")
+	}
 	if err == nil && d.Position != "" && len(done) < len(masters) {
 		return done, nil // each master removes the retry topic with the group. An empty dead-letter topic stays
 	}
@@ -205,11 +216,7 @@ func DeleteGroup(ctx context.Context, a *admin.Conn, t admin.Target, group strin
 // Progress returns the committed offsets of a group by queue. If some
 // brokers failed, the result contains the responses of the others.
 func Progress(ctx context.Context, a *admin.Conn, t admin.Target, group string) (map[protocol.MessageQueue]protocol.OffsetWrapper, error) {
-	stats, err := ConsumeStats(ctx, a, t, group, "")
-	if stats == nil {
-		return nil, err
-	}
-	return stats.OffsetTable, err
+	return SummedProgress(ctx, a, t, group, 0)
 }
 
 // ConsumeStats returns the offsets of a group and its rate, in one topic or, if topic is "", in all of them. If some
@@ -219,9 +226,10 @@ func ConsumeStats(ctx context.Context, a *admin.Conn, t admin.Target, group, top
 }
 
 // Backlog is ConsumeStats for all topics, with estimates of the unread messages that the filters of the group select. Only Goddard's
-// brokers estimate, and only while the group has members.
+// brokers estimate, and only while the group has members. Many light message queues are summed, see SummedProgress.
 func Backlog(ctx context.Context, a *admin.Conn, t admin.Target, group string) (*protocol.ConsumeStats, error) {
-	return consumeStats(ctx, a, t, &protocol.ConsumeStatsHeader{ConsumerGroup: group, Estimate: true})
+	h := protocol.ConsumeStatsHeader{ConsumerGroup: group, Estimate: true, MaxLight: protocol.FewLightQueues}
+	return consumeStats(ctx, a, t, &h)
 }
 
 func consumeStats(ctx context.Context, a *admin.Conn, t admin.Target, h *protocol.ConsumeStatsHeader) (*protocol.ConsumeStats, error) {

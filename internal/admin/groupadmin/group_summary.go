@@ -30,21 +30,40 @@ type GroupSummary struct {
 // GroupSummaries returns the state of all groups, sorted by name. If some queries failed, the result contains the responses to the
 // others.
 func GroupSummaries(ctx context.Context, a *admin.Conn, t admin.Target) ([]GroupSummary, error) {
+	all, err := summarize(ctx, a, t, func(string) bool { return true })
+	names := make([]GroupName, len(all))
+	for i := range all {
+		names[i] = GroupName(all[i].Name)
+	}
+	members, membersErr := admin.Each("ask for the members", names, func(g GroupName) (*Members, error) {
+		return ReadMembers(ctx, a, t, string(g))
+	})
+	for i, m := range members {
+		if m != nil {
+			all[i].Members, all[i].Model = len(m.Clients), m.Model
+		}
+	}
+	return all, errors.Join(err, membersErr)
+}
+
+// summarize is GroupSummaries for the groups that keep selects. It does not ask for the members.
+func summarize(ctx context.Context, a *admin.Conn, t admin.Target, keep func(string) bool) ([]GroupSummary, error) {
 	masters, err := a.Readable(ctx, t)
 	if err != nil {
 		return nil, err
 	}
-	groups, groupsErr := Groups(ctx, a, t)
+	groups, groupsErr := GroupsWithLight(ctx, a, t)
 	stats, statsErr := admin.Each("ask for the progress of the groups", masters, func(b admin.Broker) (*protocol.ConsumeStatsList, error) {
 		return ConsumeStatsAt(ctx, a, b.Addr, false)
 	})
 	all := make([]GroupSummary, 0, len(groups))
 	place := map[string]int{}
-	var names []GroupName
 	for _, name := range admin.SortedKeys(groups) {
+		if !keep(name) {
+			continue
+		}
 		place[name] = len(all)
 		all = append(all, GroupSummary{Name: name})
-		names = append(names, GroupName(name))
 	}
 	var behind []backlog
 	for i, s := range stats {
@@ -70,18 +89,12 @@ func GroupSummaries(ctx context.Context, a *admin.Conn, t admin.Target) ([]Group
 			}
 		}
 	}
-	members, membersErr := admin.Each("ask for the members", names, func(g GroupName) (*Members, error) { return ReadMembers(ctx, a, t, string(g)) })
-	for i, m := range members {
-		if m != nil {
-			all[i].Members, all[i].Model = len(m.Clients), m.Model
-		}
-	}
 	waits, waitsErr := admin.Each("ask how long messages wait", behind, func(b backlog) (time.Duration, error) { return waiting(ctx, a, b) })
 	for i, w := range waits {
 		at := place[behind[i].group]
 		all[at].Waiting = max(all[at].Waiting, w)
 	}
-	return all, errors.Join(groupsErr, statsErr, membersErr, waitsErr)
+	return all, errors.Join(groupsErr, statsErr, waitsErr)
 }
 
 // lagOf returns the number of messages to consume in a topic, and the topic.

@@ -19,8 +19,12 @@ func Unread(ctx context.Context, a *admin.Conn, t admin.Target, topic string) (m
 		return nil, err
 	}
 	unread := map[protocol.MessageQueue]int64{}
+	maxLight := int32(1) // the other topics of a group do not matter here
+	if protocol.IsLMQ(topic) {
+		maxLight = 0
+	}
 	for _, group := range groups {
-		progress, err := Progress(ctx, a, t.Around(topic), group)
+		progress, err := SummedProgress(ctx, a, t.Around(topic), group, maxLight)
 		if err != nil {
 			return nil, err
 		}

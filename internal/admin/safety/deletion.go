@@ -39,7 +39,7 @@ func GroupUse(ctx context.Context, a *admin.Conn, t admin.Target, group string) 
 	if err != nil {
 		return 0, 0, err
 	}
-	progress, err := groupadmin.Progress(ctx, a, t, group)
+	progress, err := groupadmin.SummedProgress(ctx, a, t, group, 1)
 	if err != nil {
 		return 0, 0, err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/groupview"
 	"github.com/goddard-mq/goddard/internal/broker/pop"
+	"github.com/goddard-mq/goddard/internal/observe/lagtrend"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -30,6 +31,8 @@ type Config struct {
 	// Heads and InParent are the methods of pop.Service and groupview.View. If Heads is nil, no blocking messages are found.
 	Heads    func(minAge time.Duration) []pop.Head
 	InParent func(groupview.Place) (groupview.Place, bool)
+	// Totals is groupview.View.Totals. It is called for the topics in Group.Consumes.
+	Totals func(group, topic string) (consumed, lag int64)
 	// Lanes, if set, returns the faults of consumer lanes, which need not have members.
 	Lanes func() []protocol.GroupFault
 	// Hidden, if set, is HiddenQueues.Faults.
@@ -41,11 +44,17 @@ type Limits struct {
 	Every      time.Duration // between checks; 0: never
 	Unconsumed time.Duration // without progress in a queue that no member pulls
 	Stuck      time.Duration // without progress in a queue that a member pulls
+	Behind     time.Duration // for which a lag must grow; 0: a growing lag is no fault
 }
 
 // DefaultLimits report a lack of progress within 45 s: up to one interval passes until a check finds the message, and the times are
 // compared at each check.
-var DefaultLimits = Limits{Every: 10 * time.Second, Unconsumed: 30 * time.Second, Stuck: 30 * time.Second}
+var DefaultLimits = Limits{
+	Every:      10 * time.Second,
+	Unconsumed: 30 * time.Second,
+	Stuck:      30 * time.Second,
+	Behind:     lagtrend.DefaultWindow,
+}
 
 // Checker checks consumer groups at regular intervals. It is safe for concurrent use.
 type Checker struct {
@@ -67,9 +76,10 @@ type key struct{ kind, group, topic, client string }
 
 // groupState is the state of a group between two checks.
 type groupState struct {
-	round      uint64                 // of the last check that saw the group
-	mismatched bool                   // the last check found different subscriptions
-	topics     map[string]*topicState // with waiting messages
+	round      uint64                     // of the last check that saw the group
+	mismatched bool                       // the last check found different subscriptions
+	topics     map[string]*topicState     // with waiting messages
+	trends     map[string]*lagtrend.Trend // by topic
 }
 
 type topicState struct {

@@ -6,6 +6,7 @@
 //   - Two processes use the same client id.
 //   - No member consumes a queue.
 //   - A member has stopped committing offsets.
+//   - A group consumes more slowly than messages arrive (see package lagtrend).
 //   - An ordered POP consumer does not get past one message, so the later messages cannot be delivered.
 //
 // A Checker periodically checks all consumer groups that have members. When it finds a fault, such as a stuck consumer,

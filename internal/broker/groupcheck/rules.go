@@ -28,6 +28,7 @@ func (p *pass) checkGroup(g *Group) {
 		p.groups[g.Name] = s
 	}
 	s.round = p.round
+	faultsBefore := len(p.found)
 	// While an application is redeployed its members differ for a moment. Report only what two checks in a row found.
 	if len(g.Mismatches) > 0 && s.mismatched {
 		for _, m := range g.Mismatches {
@@ -67,6 +68,7 @@ func (p *pass) checkGroup(g *Group) {
 			p.checkTopic(g, s, &g.Topics[i])
 		}
 	}
+	p.checkTrends(g, s, len(p.found) > faultsBefore)
 	for name, t := range s.topics {
 		if t.round != p.round {
 			delete(s.topics, name)

@@ -20,6 +20,9 @@ type Group struct {
 	// Topics are the topics that the group subscribes to and may read on this broker. Empty without CheckProgress.
 	Topics []Topic
 	Popped []string // those of Topics that the group pops
+	// Consumes are the sorted names of the topics in which the group can fall behind. Unlike Topics, the list also
+	// exists for lite groups and for groups with deliver.to=all.
+	Consumes []string
 	// RateLimited is set if a quota limits the deliveries to the group.
 	RateLimited bool
 

@@ -60,6 +60,7 @@ func (r *reader) each(f func(*Group)) {
 // read fills r.group.
 func (r *reader) read(c *group.Consumers) {
 	g := &r.group
+	consumes := g.Consumes[:0]
 	*g = Group{
 		Name: c.Group, Members: g.Members[:0], Topics: g.Topics[:0], PullMode: c.Type == protocol.ConsumeActively,
 		LockOwner: g.LockOwner, Undelivered: g.Undelivered, Popped: g.Popped[:0], RateLimited: r.RateLimited != nil && r.RateLimited(c.Group),
@@ -76,6 +77,7 @@ func (r *reader) read(c *group.Consumers) {
 		}
 		g.Members = append(g.Members, Member{Client: m.ID, Conn: m.Conn.ID()})
 	}
+	g.Consumes = r.appendConsumed(consumes, c, settings)
 	if len(c.Members) > 1 {
 		g.setMismatch(r.Members.SubscriptionMismatch(c.Group))
 	}
@@ -103,6 +105,24 @@ func (r *reader) read(c *group.Consumers) {
 		}
 		g.Topics = append(g.Topics, Topic{Name: name, Queues: r.readQueues(c.Group, t)})
 	}
+}
+
+// appendConsumed appends the value of Group.Consumes to an empty list. A slave appends nothing, so the observation of
+// a lag begins anew after a failover.
+func (r *reader) appendConsumed(topics []string, c *group.Consumers, settings *group.Config) []string {
+	if !r.Master() || settings == nil || !settings.ConsumeEnable || c.Model == protocol.Broadcasting {
+		return topics
+	}
+	if parent := settings.LiteParent(); parent != "" {
+		return append(topics, parent)
+	}
+	for name := range c.Subscriptions {
+		if !protocol.IsRetryTopic(name) && r.Topics.Exists(name) {
+			topics = append(topics, name)
+		}
+	}
+	slices.Sort(topics)
+	return topics
 }
 
 func (r *reader) undelivered(group, topic string, queue int32) bool {

@@ -30,7 +30,11 @@ func (v *View) LiteSum(group, parent string) Queue {
 }
 
 // OldestUnread returns the store time in ms of the oldest unread message of a lite group that it finds within maxTimeReading, or 0.
+// The parent may also be protocol.AllLightQueues, for any group.
 func (v *View) OldestUnread(group, parent string) (ms int64) {
+	if parent == protocol.AllLightQueues {
+		return v.oldestLight(group)
+	}
 	return v.Lite.Lag(group, parent, time.Now().Add(maxTimeReading)).OldestUnread
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/backlog"
 	"github.com/goddard-mq/goddard/internal/broker/canary/split"
 	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/lightlag"
 	"github.com/goddard-mq/goddard/internal/broker/lite"
 	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/pop"
@@ -41,6 +42,7 @@ type View struct {
 	Store   Store
 	Pop     *pop.Service
 	Lite    *lite.Service
+	Light   *lightlag.Tracker
 	Backlog backlog.Estimator
 	Locks   *group.Locks
 	Sides   *split.Sides
@@ -80,7 +82,7 @@ func (v *View) HasOrderlyGroup(topic string) bool {
 // Subscribes returns false if the group has members and none reads the topic. Old progress in the topic is not shown then.
 func (v *View) Subscribes(group, topic string) bool {
 	c := v.Members.Consumers(group)
-	if c == nil || len(c.Subscriptions) == 0 || c.Subscriptions[topic] != nil {
+	if c == nil || len(c.Subscriptions) == 0 || c.Subscriptions[topic] != nil || topic == protocol.AllLightQueues {
 		return true
 	}
 	original, _ := protocol.SplitPopRetryTopic(group, topic)
@@ -100,6 +102,11 @@ func (v *View) TopicsOf(group string, unstarted bool) []string {
 	if unstarted {
 		names = append(names, v.awaited(group)...)
 	}
+	return v.current(group, names)
+}
+
+// current sorts topics, and removes duplicates, deleted topics, and topics that the group no longer subscribes to.
+func (v *View) current(group string, names []string) []string {
 	slices.Sort(names)
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return v.Topics.Get(name) == nil || !v.Subscribes(group, name) })
 }

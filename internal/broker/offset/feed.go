@@ -75,6 +75,8 @@ func (t *Table) touchLocked(e *entry) {
 		if f := t.liteChanged.Load(); f != nil {
 			(*f)(e.topic, e.group)
 		}
+	} else if f := t.lightChanged.Load(); f != nil {
+		(*f)(e.topic)
 	}
 }
 

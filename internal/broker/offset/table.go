@@ -5,6 +5,7 @@ package offset
 
 import (
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -111,6 +112,7 @@ type Table struct {
 	unrecorded, unsaved, uncounted feed
 	changed                        chan struct{}
 	liteChanged                    atomic.Pointer[func(queue, group string)]
+	lightChanged                   atomic.Pointer[func(queue string)]
 	commits                        atomic.Int64 // the number of commits since the table was opened
 	// pending is the number of offset resets that an operator has made, but no consumer has received yet.
 	pending atomic.Int64
@@ -324,24 +326,13 @@ func (t *Table) TopicsOf(group string) []string { return t.TopicsWithout(group, 
 // The call stays fast even if the parent topic has very many lite topics. Their names share a prefix, so they are next
 // to each other in the sorted index, and TopicsWithout jumps over that whole range.
 func (t *Table) TopicsWithout(group, parent string) (names []string) {
-	collect := func(from, to string) {
-		for e := range t.walk(&t.byGroup, group, from) {
-			if e.group != group || (to != "" && e.topic >= to) {
-				return
-			}
-			if e.used() {
-				names = append(names, e.topic)
-			}
-		}
-	}
 	rest := ""
 	if parent != "" {
 		prefix := protocol.LiteQueue(parent, "")
-		collect("", prefix)
+		names = slices.Collect(t.topicsBetween(group, "", prefix))
 		rest = prefix + "\xff"
 	}
-	collect(rest, "")
-	return names
+	return slices.AppendSeq(names, t.topicsBetween(group, rest, ""))
 }
 
 // GroupsOf returns the consumer groups that have committed offsets in a topic, sorted by name.

@@ -484,6 +484,9 @@ func (s *Set) sampleMinute(now time.Time) {
 	if s.o.Commits != nil {
 		s.o.Commits(func(topic, group string, messages int64) {
 			s.counter(GroupCommitNums, CountedAs(topic)+"@"+group).add(messages)
+			if protocol.IsPlainLMQ(topic) {
+				s.counter(GroupCommitNums, protocol.AllLightQueues+"@"+group).add(messages)
+			}
 		})
 	}
 	s.sample(now, func(c *counter, at sample) { c.minute = c.minute.take(at, minuteStep, minuteSamples) })

@@ -9,9 +9,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
@@ -34,14 +36,15 @@ broker found:
   unconsumed_queue       a queue has messages, but no member pulls it (unconsumedQueueTimeout, 30 seconds)
   stuck_member           a member's queues have messages, but it commits no offsets (stuckConsumerTimeout, 30 seconds):
                          its handler hangs or runs for long, it is paused, or it does not commit
+  falling_behind         messages arrive faster than they are consumed (fallingBehindTimeout, 2 minutes)
   offset_beyond_end      a committed offset is beyond the end of its queue, so that messages are missed
   hidden_messages        unread messages are in queues that the topic no longer offers for reading, for example after
                          a client has created the topic again with fewer queues; also for groups without members
   not_orderly            POP or gRPC consumers receive the messages of a FIFO topic out of order
   blocked_lane           a consumer lane cannot fall back or take a change, or its messages wait for nobody
 
-Causes are listed before their symptoms. Groups that are throttled by their quota or have paused
-members are listed too, but that is not a fault.
+Causes are listed before their symptoms. Groups that are throttled by their quota, have paused
+members, or have unread messages and consume nothing are listed too, but that is not a fault.
 
 Brokers check every 10 seconds (consumerGroupCheckInterval). In broadcasting mode, clients store the
 offsets, and only the first three faults are detected. The exit code is 1 if there are faults.`,
@@ -64,6 +67,9 @@ offsets, and only the first three faults are detected. The exit code is 1 if the
 			for _, c := range checks {
 				keepNamespace(cmd, c)
 			}
+			if f.Output.Value != "json" && err == nil {
+				noteIdle(cmd, a, f.Target, group, checks)
+			}
 			all := checks
 			if group != "" && f.Output.Value == "json" && err == nil { // the result for one group does not list the others
 				if all, err = groupadmin.CheckGroups(cmd.Context(), a, f.Target, ""); errors.Is(err, protocol.ErrNoRight) {
@@ -79,6 +85,33 @@ offsets, and only the first three faults are detected. The exit code is 1 if the
 	}
 	f.AddTo(cmd)
 	return cmd
+}
+
+// maxIdleNoted is the number of idle groups that the command names.
+const maxIdleNoted = 20
+
+// noteIdle names the groups that consume nothing, unless a fault explains why. If only is not "", it selects one group.
+func noteIdle(cmd *cobra.Command, a *admin.Conn, t admin.Target, only string, checks map[string]*protocol.GroupCheck) {
+	faulty := map[string]bool{}
+	for _, c := range checks {
+		for _, f := range c.Faults {
+			faulty[f.Group] = true
+		}
+	}
+	if faulty[only] {
+		return
+	}
+	// The error is ignored, because the check does not require the right to list all groups.
+	idle, _ := groupadmin.IdleGroups(cmd.Context(), a, t, func(group string) bool {
+		return (only == "" || group == only) && !faulty[group] && command.InNamespace(cmd, group)
+	})
+	for _, g := range idle[:min(len(idle), maxIdleNoted)] {
+		a.Notice("group %s has %s, but consumes nothing; the oldest has waited for %s",
+			g.Name, render.Counted(g.Lag, "unread message"), g.Waiting.Round(time.Second))
+	}
+	if len(idle) > maxIdleNoted {
+		a.Notice("further groups that consume nothing: %d, see 'goddard group list --long'", len(idle)-maxIdleNoted)
+	}
 }
 
 // brokerCheck is the JSON form of one broker's result.

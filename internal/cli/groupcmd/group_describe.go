@@ -112,6 +112,10 @@ type progressLine struct {
 	InFlight *int64 `json:"inFlight,omitempty"` // popped and not acknowledged; nil if the group does not pop
 }
 
+// maxLightRows is the number of light message queues at a broker above which one row shows their sum. Many more rows
+// would not fit into a response.
+const maxLightRows = 100_000
+
 // describeGroup queries the cluster. If some queries failed, it returns an error and the rest of the description; nil
 // if the group does not exist.
 func describeGroup(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, group string) (*groupDescription, error) {
@@ -132,7 +136,7 @@ func describeGroup(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, g
 	if members != nil {
 		d.addMembers(members, configs.PausedMembers())
 	}
-	progress, progressErr := groupadmin.Progress(ctx, a, f.Target, group)
+	progress, progressErr := groupadmin.SummedProgress(ctx, a, f.Target, group, maxLightRows)
 	d.addProgress(progress)
 	retriesErr := d.addRetries(ctx, a, f.Target)
 	if members != nil {
@@ -248,7 +252,11 @@ func (d *groupDescription) print(cmd *cobra.Command) error {
 		if p.Client != "" {
 			waiting, consumed = strconv.Itoa(int(p.Waiting)), p.LastConsumed.Ago(now)
 		}
-		progress.Add(p.Topic, p.Broker, groupadmin.QueueText(p.Queue), strconv.FormatInt(p.Offset, 10), strconv.FormatInt(p.Next, 10),
+		queue := groupadmin.QueueText(p.Queue)
+		if p.Topic == protocol.AllLightQueues {
+			queue = "all"
+		}
+		progress.Add(p.Topic, p.Broker, queue, strconv.FormatInt(p.Offset, 10), strconv.FormatInt(p.Next, 10),
 			strconv.FormatInt(p.Lag, 10), p.LastAt.String(), cmp.Or(p.Client, "-"), waiting, consumed)
 	}
 	addInFlight(&progress, inFlight)

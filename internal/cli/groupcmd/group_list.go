@@ -50,7 +50,7 @@ func newGroupList() *cobra.Command {
 					groups = slices.DeleteFunc(groups, func(g groupadmin.GroupSummary) bool { return !shown(g.Name) })
 					return errors.Join(printSummaries(cmd, f.Output.Value, groups), f.Explain(err))
 				}
-				groups, err := groupadmin.Groups(cmd.Context(), a, f.Target)
+				groups, err := groupadmin.GroupsWithLight(cmd.Context(), a, f.Target)
 				errs := []error{f.Explain(err)}
 				for _, group := range slices.Sorted(maps.Keys(groups)) {
 					if shown(group) {

@@ -16,12 +16,16 @@ type AllGroupConfigHeader struct {
 	After       *string `header:"after"` // see AllTopicConfigHeader
 	// Only makes Goddard return this group alone, or none if it does not exist. Other brokers ignore the field.
 	Only string `header:"goddardOnly,omitempty"`
+	// Light makes Goddard return the LMQ groups that are in use, instead of the groups with stored settings. The
+	// response has only one part.
+	Light bool `header:"goddardLight,omitempty"`
 }
 
 // AllGroupConfigResponse is the header of the response to GET_ALL_SUBSCRIPTIONGROUP_CONFIG (201); the body is a SubscriptionGroupWrapper.
 type AllGroupConfigResponse struct {
 	TotalGroupNum int32   `header:"totalGroupNum"`
-	Next          *string `header:"next"` // see AllTopicConfigResponse
+	Omitted       int32   `header:"goddardOmitted,omitempty"` // number of LMQ groups beyond MaxLightGroups
+	Next          *string `header:"next"`                     // see AllTopicConfigResponse
 }
 
 // GroupHeader is the header of GET_SUBSCRIPTIONGROUP_CONFIG (352) and QUERY_TOPICS_BY_CONSUMER (343).

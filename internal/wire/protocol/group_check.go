@@ -31,6 +31,7 @@ const (
 	FaultSharedClientID       = "shared_client_id"
 	FaultUnconsumedQueue      = "unconsumed_queue"
 	FaultStuckMember          = "stuck_member"
+	FaultFallingBehind        = "falling_behind"
 	FaultOffsetBeyondEnd      = "offset_beyond_end"
 	FaultHiddenMessages       = "hidden_messages"
 	FaultNotOrderly           = "not_orderly"
@@ -44,6 +45,7 @@ var FaultKinds = [...]string{
 	FaultAllMembersPaused, FaultHiddenMessages,
 	FaultUnequalSubscriptions, FaultSharedClientID, FaultBlockingMessage, FaultOffsetBeyondEnd, FaultNotOrderly,
 	FaultBlockedLane, FaultUnconsumedQueue, FaultStuckMember,
+	FaultFallingBehind,
 }
 
 // Rank returns the position of the fault's kind in FaultKinds.
@@ -63,6 +65,15 @@ type GroupFault struct {
 	Text     string   `json:"text"`              // description
 
 	Blocking []BlockingMessage `json:"blocking,omitempty"` // with FaultBlockingMessage; those that hold up most messages first
+	Rates    *LagRates         `json:"rates,omitempty"`    // with FaultFallingBehind
+}
+
+// LagRates describes how a group falls behind in a topic at one broker.
+type LagRates struct {
+	In  float64 `json:"inPerSecond"`
+	Out float64 `json:"outPerSecond"`
+	// Hindered is true if the group has another fault or a quota, so that more members may not help.
+	Hindered bool `json:"hindered,omitempty"`
 }
 
 // BlockingMessage is a message that an ordered POP consumer does not get past. It has neither key nor id, which need the right to read the topic.

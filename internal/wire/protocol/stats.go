@@ -25,6 +25,9 @@ type ConsumeStatsHeader struct {
 	TopicList     string `header:"topicList"`
 	Estimate      bool   `header:"estimate,omitempty"`  // asks for OffsetWrapper.Matching. Goddard only
 	Unstarted     bool   `header:"unstarted,omitempty"` // also asks for topics in which messages wait, and the group has no offset yet. Goddard only
+	// MaxLight, if positive, is the number of light message queues above which Goddard returns only their sum, as
+	// AllLightQueues.
+	MaxLight int32 `header:"maxLight,omitempty"`
 }
 
 // ConsumeStats is the response to GET_CONSUME_STATS (208).
@@ -53,7 +56,7 @@ type OffsetWrapper struct {
 // BrokerConsumeStatsHeader is the header of GET_BROKER_CONSUME_STATS (317).
 type BrokerConsumeStatsHeader struct {
 	IsOrder   bool `header:"isOrder"`             // ordered topics only
-	Committed bool `header:"committed,omitempty"` // asks for ConsumeStats.CommittedTps, and for queues that are only readable. Goddard only
+	Committed bool `header:"committed,omitempty"` // asks for ConsumeStats.CommittedTps, for queues that are only readable, and for LMQ groups. Goddard only
 }
 
 // ConsumeStatsList is the response to GET_BROKER_CONSUME_STATS (317): each map has one group.
