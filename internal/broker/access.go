@@ -36,7 +36,7 @@ func requestRights() map[int32]router.Rights {
 	// The rights for the requests of producers. Send requests are not listed here. They get their access check,
 	// needSend, in the code that creates their routes.
 	set(router.Rights{Stored: true}, protocol.EndTransaction, protocol.ViewMessageByID, protocol.ResumeCheckHalfMessage)
-	set(router.Rights{Topic: topic}, protocol.RecallMessage, protocol.QueryMessage)
+	set(router.Rights{Topic: topic}, protocol.RecallMessage, protocol.QueryMessage, protocol.SearchMessages)
 	set(router.Rights{Stored: true, Note: "other topics are not searched"}, protocol.QueryAllTopics)
 
 	// Requests of consumers.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth/useradmin"
 	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/broker/search"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -236,7 +237,7 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 	both = slices.Concat(both, b.liteRoutes(), viewHandler{b.view}.routes(b.lanes), b.backupRoutes(d),
 		b.upgrade.Routes(l.rebalance), b.scrubber.Routes(l.admin), b.adminRoutes(h))
 	both = append(both, popControlHandler{b.view, b.modes, b.cfg, b.log}.routes(l)...)
-	both = append(both, b.pauseRoute())
+	both = append(both, b.pauseRoute(), search.Route(b.topics, b.store))
 	both = append(both, useradmin.Routes(d.Users, b.gate, b.storeHost().String())...)
 	main = append(both[:len(both):len(both)],
 		router.Route{

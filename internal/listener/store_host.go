@@ -56,7 +56,8 @@ func (l *link) editorFor(code int32) remoting.Editor {
 		protocol.SendReplyMessage, protocol.SendReplyMessageV2:
 		return idEditor{l}
 	case protocol.PullMessage, protocol.LitePullMessage, protocol.PopMessage, protocol.PopLiteMessage,
-		protocol.PeekMessage, protocol.QueryMessage, protocol.QueryAllTopics, protocol.ViewMessageByID:
+		protocol.PeekMessage, protocol.QueryMessage, protocol.QueryAllTopics, protocol.ViewMessageByID,
+		protocol.SearchMessages:
 		return recordEditor{l}
 	}
 	return nil

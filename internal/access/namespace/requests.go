@@ -93,6 +93,7 @@ var requests = map[int32]*entry{
 	protocol.PopLiteMessage:             returnsRecords,
 	protocol.PeekMessage:                returnsRecords,
 	protocol.QueryMessage:               returnsRecords,
+	protocol.SearchMessages:             returnsRecords,
 	protocol.ViewMessageByID:            returnsRecords,
 	protocol.Notification:               inHeader,
 	protocol.PollingInfo:                inHeader,

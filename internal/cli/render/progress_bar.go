@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -27,6 +28,8 @@ type progressBar struct {
 	Stop     func()    // erases the bar
 
 	mu sync.Mutex // held while something is written
+	// text, if it is set, returns the line that is shown instead of the bar of bytes.
+	text atomic.Pointer[func() string]
 }
 
 func StartProgress(cmd *cobra.Command, what string) *progressBar {
@@ -62,9 +65,12 @@ func startProgressAt(what string, out, terminal io.Writer, interval time.Duratio
 }
 
 func (p *progressBar) show() {
+	line := progressText(p.what, p.Done.Load(), p.Total.Load(), float64(p.Copied.Load())/time.Since(p.began).Seconds())
+	if text := p.text.Load(); text != nil {
+		line = (*text)() // without p.mu, because text may wait for a goroutine that calls Above
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	line := progressText(p.what, p.Done.Load(), p.Total.Load(), float64(p.Copied.Load())/time.Since(p.began).Seconds())
 	if p.terminal != nil {
 		_, _ = fmt.Fprintf(p.terminal, "\r%s\x1b[K", line)
 	} else {
@@ -84,6 +90,17 @@ func (p *progressBar) erase() {
 	if p.terminal != nil {
 		_, _ = io.WriteString(p.terminal, "\r\x1b[K")
 	}
+}
+
+// SetText makes the bar show the line that text returns. It is for progress that is not measured in bytes.
+func (p *progressBar) SetText(text func() string) { p.text.Store(&text) }
+
+// Above erases the bar, and calls write, whose output then appears above the bar.
+func (p *progressBar) Above(write func() error) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.erase()
+	return write()
 }
 
 // Notice prints a line above the bar.

@@ -241,6 +241,7 @@ var requestNames = map[int32]string{
 	RelayConsumers:                       "RELAY_CONSUMERS",
 	CancelTimer:                          "CANCEL_TIMER",
 	QueryAllTopics:                       "QUERY_ALL_TOPICS",
+	SearchMessages:                       "SEARCH_MESSAGES",
 	ControllerRaftMessage:                "CONTROLLER_RAFT_MESSAGE",
 	ControllerJoin:                       "CONTROLLER_JOIN",
 	ControllerChangeMetadata:             "CONTROLLER_CHANGE_METADATA",

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// Package search serves SEARCH_MESSAGES (900205), which scans a queue for the messages that meet conditions. RocketMQ
+// has no such request.
+//
+// One request is a step, which has limits on its time, on the bytes that it reads and on the bytes that it returns.
+// The response names the queue offset for the next step. The broker keeps no state between steps, so a client cancels
+// a search by sending no further step, and can continue at another replica after a failover.
+//
+// A gap is a range of offsets that cannot be searched. A step ends at the first gap and reports it, so that the client
+// can account for every offset. Package admin/messagesearch is that client.
+package search
