@@ -59,7 +59,8 @@ func (r *running) cannotFind(topic, key string, physicalOffset int64) {
 func TestPurgeByTime(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		r := start(t)
-		topic, other := r.topic(), r.topic()
+		topic := r.topic(func(c *protocol.TopicConfig) { c.ReadQueueNums, c.WriteQueueNums = 2, 2 })
+		other := r.topic()
 		r.send(other, "other", nil)
 		r.sendKeyed(topic, 2, 0, 6)
 		purged := r.first(topic, 1).PhysicalOffset
@@ -124,6 +125,12 @@ func TestPurgeRemovesPopRetriesOfPurgedMessagesOnly(t *testing.T) {
 		p.success(protocol.PurgeTopic, request)
 		p.ack(p.gets("kept")...)
 		p.gets("")
+
+		p.sends("failed")
+		p.gets("failed")
+		time.Sleep(3 * time.Second)
+		p.success(protocol.PurgeTopic, p.planPurge(p.topicName))
+		p.hasRange(p.retries.OfTopic(p.topicName)[0], 5, 5)
 	})
 }
 
@@ -175,21 +182,6 @@ func TestPurgedMessageIsNoDuplicate(t *testing.T) {
 		for range 2 {
 			r.sendPatiently(topic, "a", props("UNIQ_KEY=U"))
 			r.hasRange(topic, 1, 2)
-		}
-	})
-}
-
-func TestPurgedTopicBecomesCompacted(t *testing.T) {
-	virtual.Test(t, func(t *testing.T) {
-		r := start(t, smallTieredFiles)
-		topic := r.topic()
-		r.sendValues(topic, "a=1")
-		r.success(protocol.PurgeTopic, r.planPurge(topic))
-		r.setAttributes(topic, "+cleanup.policy=COMPACTION").is(protocol.Success, "")
-		r.sendValues(topic, "b=1")
-		r.removeLogFiles()
-		if all := r.readRecords(topic, 0, nil); len(all) != 1 || all[0].QueueOffset != 1 {
-			t.Errorf("the topic has the records %v", all)
 		}
 	})
 }

@@ -236,14 +236,16 @@ func (e *expirer) copyAll(list []expiry) []copying {
 }
 
 // prepare builds the copy for the retry or dead-letter topic in c.message. The argument record is the original message.
-// prepare returns false if the copy must not be appended, because the lease is gone or an earlier master has already
-// stored the copy.
+// prepare returns false if the copy must not be appended, because the lease is gone, the message is purged, or an
+// earlier master has already stored the copy.
 func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
 	var r message.Record
 	if _, err := message.DecodeRecord(record, &r, false); err != nil {
 		return false, unreadable(c.queue.key, c.offset, err)
 	}
-	if !e.isDue(&c.expiry) {
+	topic, mark := protocol.SplitPopRetryTopic(c.queue.base(), c.queue.topic)
+	purged := mark != protocol.NotRetried && e.RetriesPurged(topic, &r)
+	if purged || !e.isDue(&c.expiry) {
 		return false, nil
 	}
 	if c.message, err = e.copyOf(&r, &c.expiry); err != nil {

@@ -3,7 +3,64 @@
 
 package pop
 
-import "math"
+import (
+	"math"
+
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// maxRetryChain limits the number of earlier retries that RetriesPurged reads to find the original message.
+const maxRetryChain = 64
+
+// RetriesPurged reports whether a record is a retry of a purged message of a topic. Each retry names the record of
+// which it is a copy (see copyOf), and RetriesPurged follows that chain through the log. If the chain cannot be
+// followed, the result is false. RetriesPurged may read the disk.
+func (s *Service) RetriesPurged(topic string, r *message.Record) bool {
+	position := s.d.Store.Purges()[topic].Position
+	if position == 0 {
+		return false
+	}
+	var buffer []byte
+	var earlier message.Record
+	for range maxRetryChain {
+		source := r.PreparedOffset - 1
+		if source < 0 || message.Transaction(r.SysFlag) != 0 || !protocol.IsRetryTopic(string(r.Topic)) {
+			return false
+		}
+		if source < position {
+			return true
+		}
+		var err error
+		if buffer, err = s.d.Store.ReadProperties(buffer, source, &earlier); err != nil {
+			return false
+		}
+		r = &earlier
+	}
+	return false
+}
+
+// skipPurgedRetries removes the retries of purged messages from t.records.
+func (t *taking) skipPurgedRetries(from source) {
+	if from.mark == protocol.NotRetried || t.d.Store.Purges()[t.topic].Position == 0 {
+		return
+	}
+	kept, rest := t.records[:0], t.records
+	for len(rest) > 0 {
+		var r message.Record
+		size, err := message.DecodeRecord(rest, &r, false)
+		if err != nil {
+			break // taking.add reports the error
+		}
+		if t.RetriesPurged(t.topic, &r) {
+			t.unfinished = true // the pop has room for further messages
+		} else {
+			kept = append(kept, rest[:size]...)
+		}
+		rest = rest[size:]
+	}
+	t.records = append(kept, rest...)
+}
 
 // DropPurged ends the leases of the purged messages of a topic, and moves the cursors past these messages. Otherwise
 // such a lease would block an ordered queue or a key until its time is over. DropPurged blocks until the change is

@@ -309,6 +309,7 @@ func (t *taking) readFresh(from source, cursor int64, count int) (next int64, er
 		var waits bool
 		t.records, res, waits = t.d.Sides.Read(t.d.Store, t.records[:0], t.settings, &r)
 		t.waits = t.waits || waits
+		t.skipPurgedRetries(from)
 		switch {
 		case res.Status == store.Unreadable:
 			return r.Offset, unreadable(from.key, r.Offset, res.Err)

@@ -86,7 +86,7 @@ func (s *Service) Purge(h *protocol.PurgeHeader) error {
 		return err
 	}
 	for _, retryTopic := range s.d.Retries.OfTopic(h.Topic) {
-		if err := s.purgeRetries(retryTopic, position); err != nil {
+		if err := s.purgeRetries(h.Topic, retryTopic); err != nil {
 			return err
 		}
 	}

@@ -5,6 +5,7 @@ package cluster
 
 import (
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
@@ -34,6 +35,9 @@ func purge(w *world, rng *rand.Rand) {
 	w.do("purge topic "+t.name, func() error {
 		asked := time.Now()
 		planned, err := topicadmin.PlanPurge(w.ctx, w.admin(), everywhere, t.name, before)
+		if err != nil && w.has("upgrade") && strings.Contains(err.Error(), "cluster upgrade finish") {
+			return nil // The operator is told to finish the upgrade first.
+		}
 		if err != nil {
 			return err
 		}
