@@ -25,7 +25,7 @@ func NewDLQ() *cobra.Command {
 			"it in the topic %DLQ%GROUP. These commands never delete a dead letter. Retention deletes it, by\n" +
 			"default after 72 hours (fileReservedTime).",
 	}
-	cmd.AddCommand(newDLQList(), newDLQShow(), newDLQResend())
+	cmd.AddCommand(newDLQList(), newDLQReasons(), newDLQShow(), newDLQResend())
 	return cmd
 }
 
