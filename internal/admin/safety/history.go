@@ -40,7 +40,7 @@ func (c *Checker) history(ctx context.Context, topic string, before, changed Con
 	}
 	if !tiered {
 		if size, err := topicadmin.Size(ctx, c.a, c.target, topic); err != nil || size.TieredBytes == 0 { // Java brokers report no size
-			return nil
+			return unchecked(err)
 		}
 	}
 	stats, err := topicadmin.TopicStats(ctx, c.a, c.target, topic)

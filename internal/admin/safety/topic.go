@@ -6,6 +6,7 @@ package safety
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -24,8 +25,10 @@ type Configs = map[string]*protocol.TopicConfig
 type Checker struct {
 	a        *admin.Conn
 	target   admin.Target
-	order    func() map[string]string
+	order    func() (map[string]string, error)
 	settings func() []admin.Settings
+	// settingsErr is the error of the request that settings has sent. It is nil until a rule needs the settings.
+	settingsErr error
 
 	// Settings are broker settings that change together with the topics.
 	Settings map[string]string
@@ -33,16 +36,13 @@ type Checker struct {
 
 // NewChecker returns a Checker for one command, which ends with ctx.
 func NewChecker(ctx context.Context, a *admin.Conn, t admin.Target) *Checker {
-	return &Checker{a: a, target: t,
-		order: sync.OnceValue(func() map[string]string {
-			entries, _ := topicadmin.OrderEntries(ctx, a) // the user may lack the right
-			return entries
-		}),
-		settings: sync.OnceValue(func() []admin.Settings {
-			all, _ := a.BrokerSettings(ctx, t) // the user may lack the right
-			return all
-		}),
-	}
+	c := &Checker{a: a, target: t}
+	c.order = sync.OnceValues(func() (map[string]string, error) { return topicadmin.OrderEntries(ctx, a) })
+	c.settings = sync.OnceValue(func() (all []admin.Settings) {
+		all, c.settingsErr = a.BrokerSettings(ctx, t)
+		return all
+	})
+	return c
 }
 
 // Topic returns the warnings about a topic whose settings are replaced at the broker groups in changed.
@@ -50,8 +50,9 @@ func (c *Checker) Topic(ctx context.Context, topic string, before, changed Confi
 	after := Configs{}
 	maps.Copy(after, before)
 	maps.Copy(after, changed)
-	return slices.Concat(unreadable(changed), c.removedQueues(ctx, topic, before, changed), c.history(ctx, topic, before, changed), c.retention(before, changed),
+	warnings := slices.Concat(unreadable(changed), c.removedQueues(ctx, topic, before, changed), c.history(ctx, topic, before, changed), c.retention(before, changed),
 		duplicates(topic, before, after), c.reordered(ctx, before, after), c.tier(before, changed), c.lite(before, changed), compacted(topic, before, after))
+	return append(warnings, c.uncheckedSettings(changed)...)
 }
 
 // TopicUpdate returns the warnings about topicadmin.UpdateTopic with the same arguments.
@@ -61,13 +62,14 @@ func TopicUpdate(ctx context.Context, a *admin.Conn, t admin.Target, topic strin
 	}
 	before, err := topicadmin.TopicConfigsToChange(ctx, a, admin.Target{Cluster: t.Cluster}, topic)
 	if err != nil && len(before) == 0 && !t.IsWhole() {
-		before, _ = topicadmin.TopicConfigsToChange(ctx, a, t, topic) // the change itself reports brokers that fail
+		before, err = topicadmin.TopicConfigsToChange(ctx, a, t, topic)
 	}
 	changed := Configs{}
 	for broker, cfg := range updates {
 		changed[broker] = topicadmin.WithChanges(cfg, cmp.Or(before[broker], &protocol.TopicConfig{}).Attributes)
 	}
-	return NewChecker(ctx, a, t).Topic(ctx, topic, before, changed)
+	unknown := uncheckedAt(changed, err, func(broker string) bool { return before[broker] != nil })
+	return append(NewChecker(ctx, a, t).Topic(ctx, topic, before, changed), unknown...)
 }
 
 // TopicSet returns the warnings about topicadmin.SetTopic with the same arguments.
@@ -90,14 +92,15 @@ func TopicCreation(ctx context.Context, a *admin.Conn, t admin.Target, cfg *prot
 
 // QueueChanges returns the warnings about adding or removing queues in the steps that lose no message.
 func QueueChanges(ctx context.Context, a *admin.Conn, t admin.Target, topic string, changes []topicadmin.QueueChange) Warnings {
-	before, _ := topicadmin.TopicConfigs(ctx, a, admin.Target{Cluster: t.Cluster}, topic) // the change itself reports brokers that fail
+	before, err := topicadmin.TopicConfigs(ctx, a, admin.Target{Cluster: t.Cluster}, topic)
 	changed := Configs{}
 	for _, c := range changes {
 		next := c.Config.Clone()
 		next.WriteQueueNums, next.ReadQueueNums = c.To, max(next.ReadQueueNums, c.To)
 		changed[c.Broker.Name] = next
 	}
-	return NewChecker(ctx, a, t).Topic(ctx, topic, before, changed)
+	unknown := uncheckedAt(changed, err, func(broker string) bool { return before[broker] != nil })
+	return append(NewChecker(ctx, a, t).Topic(ctx, topic, before, changed), unknown...)
 }
 
 func unreadable(changed Configs) Warnings {
@@ -148,9 +151,16 @@ func (c *Checker) reordered(ctx context.Context, before, after Configs) Warnings
 	if maps.Equal(writableQueues(before), writableQueues(after)) {
 		return nil
 	}
+	var failed Warnings
 	for _, cfg := range before {
+		order, orderErr := c.order()
+		why, err := topicadmin.KeyDependence(ctx, c.a, admin.Target{Cluster: c.target.Cluster}, cfg, order)
+		if partial, ok := errors.AsType[*admin.PartialError](err); ok && len(partial.Done) > 0 {
+			err = nil // a group reads at all brokers of a topic, so one answer is enough
+		}
+		failed = append(unchecked(orderErr), unchecked(err)...)
 		var text Text
-		switch why, _ := topicadmin.KeyDependence(ctx, c.a, admin.Target{Cluster: c.target.Cluster}, cfg, c.order()); why { // the user may lack the right
+		switch why {
 		case attr.KeysOrdered:
 			text = say("topic %s is ordered, and with other queues for writing, its keys go to other queues", cfg.TopicName)
 		case attr.KeysReadInOrder:
@@ -160,7 +170,7 @@ func (c *Checker) reordered(ctx context.Context, before, after Configs) Warnings
 		}
 		return Warnings{{Order, text.and(say(". New messages can overtake those with the same key that are not consumed yet"))}}
 	}
-	return nil
+	return failed
 }
 
 // writableQueues returns the number of queues to which producers write, for the broker groups that have some.

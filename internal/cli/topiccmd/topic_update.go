@@ -43,7 +43,7 @@ func newTopicUpdate() *cobra.Command {
 	f.AddTo(cmd)
 	s.addTo(cmd.Flags())
 	command.DryRunFlag(cmd, &dryRun)
-	cmd.Flags().BoolVar(&force, "force", false, "remove queues even if they have unread messages")
+	cmd.Flags().BoolVar(&force, "force", false, "make the change even if it loses unread messages, or cannot be checked")
 	return cmd
 }
 
