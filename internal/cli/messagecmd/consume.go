@@ -37,6 +37,7 @@ type consumeFlags struct {
 	queues []string
 	max    int
 	output render.Format
+	bodies bodyDisplay
 }
 
 // Descriptions of flags that message browse also has.
@@ -76,6 +77,7 @@ func NewConsume() *cobra.Command {
 	flags.StringArrayVar(&f.queues, "queue", nil, queueUsage)
 	flags.IntVarP(&f.max, "max", "m", 0, "maximum number of messages (default: no limit)")
 	f.output.AddTo(cmd, "text", "json", "body")
+	f.bodies.addTo(cmd)
 	return cmd
 }
 
@@ -99,7 +101,7 @@ func (f *consumeFlags) run(cmd *cobra.Command, topic string) error {
 	}
 	out := bufio.NewWriter(cmd.OutOrStdout())
 	defer func() { _ = out.Flush() }()
-	p := &printer{out: out, format: f.output.Value, left: f.max, limited: f.max > 0}
+	p := &printer{out: out, format: f.output.Value, bodies: &f.bodies, left: f.max, limited: f.max > 0}
 	if f.group != "" {
 		err = f.member(cmd, topic, start, filter, p)
 	} else {

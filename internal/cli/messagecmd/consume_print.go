@@ -5,6 +5,7 @@ package messagecmd
 
 import (
 	"bufio"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,6 +20,7 @@ import (
 type printer struct {
 	out     *bufio.Writer
 	format  string
+	bodies  *bodyDisplay
 	left    int
 	limited bool
 	printed int
@@ -28,20 +30,20 @@ type printer struct {
 func (p *printer) print(m *client.Received) (more bool, err error) {
 	switch p.format {
 	case "json":
-		err = render.PrintJSON(p.out, MessageLine(m))
+		line := MessageLine(m)
+		p.bodies.addDecoded(&line)
+		err = render.PrintJSON(p.out, line)
 	case "body":
-		if _, err = p.out.Write(m.Body); err == nil {
-			err = p.out.WriteByte('\n')
-		}
+		err = p.bodies.printBody(p.out, m.ID, m.Body)
 	default:
-		_, err = p.out.WriteString(messageText(m))
+		err = p.bodies.printText(p.out, messageText(m), m.Body)
 	}
 	p.left--
 	p.printed++
 	return !p.limited || p.left > 0, err
 }
 
-// messageText formats a message as one line: position, store time, tag, keys, properties, body.
+// messageText returns what precedes the body in the line of a message: position, store time, tag, keys, properties.
 func messageText(m *client.Received) string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "%s:%d@%d  %s", m.Queue.Broker, m.Queue.ID, m.Offset, m.StoredAt.Format("2006-01-02 15:04:05.000"))
@@ -58,7 +60,7 @@ func messageText(m *client.Received) string {
 	if m.Attempt > 1 {
 		fmt.Fprintf(&text, "  attempt=%d", m.Attempt)
 	}
-	fmt.Fprintf(&text, "  | %s\n", render.Readable(string(m.Body)))
+	text.WriteString("  | ")
 	return text.String()
 }
 
@@ -79,6 +81,10 @@ type ReceivedLine struct {
 	BornHost   string            `json:"bornHost,omitempty"`
 	Body       *string           `json:"body,omitempty"`
 	BodyBase64 []byte            `json:"bodyBase64,omitempty"`
+
+	// With --proto-descriptors, a line has one of these fields.
+	Decoded     json.RawMessage `json:"decoded,omitempty"`
+	DecodeError string          `json:"decodeError,omitempty"`
 }
 
 func MessageLine(m *client.Received) ReceivedLine {

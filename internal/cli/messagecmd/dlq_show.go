@@ -21,6 +21,7 @@ func newDLQShow() *cobra.Command {
 	var f command.ClusterFlags
 	var choice ChoiceFlags
 	var limit int
+	var bodies bodyDisplay
 	cmd := &cobra.Command{
 		Use:   "show GROUP",
 		Short: "Show the dead letters of a group",
@@ -43,16 +44,20 @@ func newDLQShow() *cobra.Command {
 				return err
 			}
 			defer done()
-			return f.Explain(showDeadLetters(cmd, a, &f, args[0], &sel, limit))
+			return f.Explain(showDeadLetters(cmd, a, &f, &bodies, args[0], &sel, limit))
 		},
 	}
 	f.AddWith(cmd, "text", "json", "body")
+	bodies.addTo(cmd)
 	choice.addTo(cmd)
 	cmd.Flags().IntVarP(&limit, "limit", "m", 0, "maximum number of dead letters (default: no limit)")
 	return cmd
 }
 
-func showDeadLetters(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, group string, sel *messageadmin.Selection, limit int) error {
+func showDeadLetters(
+	cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, bodies *bodyDisplay,
+	group string, sel *messageadmin.Selection, limit int,
+) error {
 	ctx := cmd.Context()
 	d, err := groupadmin.ReadDeadLetters(ctx, a, f.Target, group)
 	if err != nil {
@@ -70,7 +75,7 @@ func showDeadLetters(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags,
 				return out.Flush()
 			}
 			if err == nil {
-				err = printStored(out, f.Output.Value, m)
+				err = bodies.printStored(out, f.Output.Value, m)
 			}
 			if err != nil {
 				_ = out.Flush()

@@ -35,5 +35,6 @@ func newMessageBrowse() *cobra.Command {
 	flags.StringVar(&f.sql, "sql", "", sqlUsage)
 	flags.IntVarP(&f.max, "limit", "m", 0, "maximum number of messages (default: no limit)")
 	f.output.AddTo(cmd, "text", "json", "body")
+	f.bodies.addTo(cmd)
 	return cmd
 }

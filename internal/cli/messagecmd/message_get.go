@@ -23,6 +23,7 @@ import (
 // getFlags holds the flags of the command message get.
 type getFlags struct {
 	command.ClusterFlags
+	bodies                bodyDisplay
 	topic, key, uniqueKey string
 	since, until          string
 	limit                 int
@@ -57,7 +58,7 @@ func newMessageGet() *cobra.Command {
 			defer done()
 			found, err := f.find(cmd, a, id, q)
 			for _, m := range found {
-				if err := printStored(cmd.OutOrStdout(), f.Output.Value, m); err != nil {
+				if err := f.bodies.printStored(cmd.OutOrStdout(), f.Output.Value, m); err != nil {
 					return err
 				}
 				if f.groups {
@@ -71,6 +72,7 @@ func newMessageGet() *cobra.Command {
 		},
 	}
 	f.AddWith(cmd, "text", "json", "body")
+	f.bodies.addTo(cmd)
 	flags := cmd.Flags()
 	flags.StringVarP(&f.topic, "topic", "t", "", "topic to search")
 	flags.StringVarP(&f.key, "key", "k", "", "messages with this key")

@@ -63,25 +63,36 @@ func StoredLineOf(m *messageadmin.Stored) StoredLine {
 	return line
 }
 
-// printStored prints a message: all fields as text, one line of json, or only the body.
+// storedLine is like StoredLineOf, but adds the decoded body.
+func (d *bodyDisplay) storedLine(m *messageadmin.Stored) StoredLine {
+	line := StoredLineOf(m)
+	d.addDecoded(&line.ReceivedLine)
+	return line
+}
+
+// printStored prints a message with its body unchanged.
 func printStored(w io.Writer, format string, m *messageadmin.Stored) error {
+	return new(bodyDisplay).printStored(w, format, m)
+}
+
+// printStored prints a message: all fields as text, one line of json, or only the body.
+func (d *bodyDisplay) printStored(w io.Writer, format string, m *messageadmin.Stored) error {
 	switch format {
 	case "json":
-		return render.PrintJSON(w, StoredLineOf(m))
+		return render.PrintJSON(w, d.storedLine(m))
 	case "body":
 		body, err := m.Content()
 		if err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(w, "%s\n", body)
-		return err
+		return d.printBody(w, m.ID(), body)
 	}
-	_, err := io.WriteString(w, storedText(m))
-	return err
+	description, body := storedText(m)
+	return d.printText(w, description, body)
 }
 
-// storedText formats a message with one field per line, followed by its body.
-func storedText(m *messageadmin.Stored) string {
+// storedText returns the description of a message, with one field per line, and its body.
+func storedText(m *messageadmin.Stored) (description string, body []byte) {
 	var text strings.Builder
 	field := func(name, format string, args ...any) {
 		fmt.Fprintf(&text, "  %-9s %s\n", name, fmt.Sprintf(format, args...))
@@ -123,6 +134,5 @@ func storedText(m *messageadmin.Stored) string {
 		field("fault", "%v", err)
 	}
 	field("body", "%d bytes", len(body))
-	fmt.Fprintf(&text, "%s\n", render.Readable(string(body)))
-	return text.String()
+	return text.String(), body
 }
