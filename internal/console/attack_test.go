@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/access/audit"
+	"github.com/goddard-mq/goddard/internal/text/bodyview"
 )
 
 // A login of one user does not allow more guesses of the password of another.
@@ -46,7 +47,7 @@ func TestIndentedJSON(t *testing.T) {
 		`]]]]{}`:             "",
 		deep:                 "",
 	} {
-		if got := indented([]byte(body)); got != want {
+		if got := bodyview.Indent([]byte(body), maxIndented); got != want {
 			t.Errorf("%.40s: got %.200q, want %q", body, got, want)
 		}
 	}

@@ -21,6 +21,26 @@ type chart struct {
 	Start  time.Time `json:"start" doc:"time of the first value"`
 	Step   int64     `json:"stepSeconds" doc:"time between two values, in seconds"`
 	Series []series  `json:"series" doc:"lines of the chart"`
+
+	Omitted int `json:"omittedSeries,omitempty" doc:"number of lines that are left out, because only the 12 highest are shown; absent if the chart is complete"`
+}
+
+const (
+	colours  = 6           // of lines, in the style sheet
+	maxLines = 2 * colours // each colour is used for a solid line and for a dashed line
+)
+
+// style returns the CSS classes of the series with an index.
+func (ch *chart) style(i int) string {
+	switch name := ch.Series[i].Name; {
+	case name == "Refused":
+		return "refused"
+	case name == "Out": // the second colour is too close to the red of refused messages
+		return "s3"
+	case i >= colours:
+		return fmt.Sprintf("s%d dashed", i%colours)
+	}
+	return fmt.Sprintf("s%d", i)
 }
 
 // series is one line of a chart.
@@ -177,6 +197,11 @@ func (p *printer) svg(ch chart) template.HTML {
 	data, _ := json.Marshal(ch)
 	fmt.Fprintf(&b, `<figure class="chart" data-chart="%s"><figcaption><span class="title">%s</span><span class="legend">`, text(string(data)), text(p.t(ch.Title)))
 	var spoken []string
+	if ch.Omitted > 0 {
+		note := p.t("The highest %d of %d", len(ch.Series), len(ch.Series)+ch.Omitted)
+		fmt.Fprintf(&b, `<b>%s</b>`, text(note))
+		spoken = append(spoken, note)
+	}
 	for i := range ch.Series {
 		s := &ch.Series[i]
 		now := "–"
@@ -188,7 +213,7 @@ func (p *printer) svg(ch chart) template.HTML {
 			name = p.t(s.Name)
 		}
 		if len(ch.Series) > 1 {
-			fmt.Fprintf(&b, `<span><i class="key s%d"></i>%s <b>%s</b></span>`, i%6, text(name), text(now))
+			fmt.Fprintf(&b, `<span><i class="key %s"></i>%s <b>%s</b></span>`, ch.style(i), text(name), text(now))
 		} else {
 			fmt.Fprintf(&b, `<b>%s</b>`, text(now))
 		}
@@ -206,9 +231,9 @@ func (p *printer) svg(ch chart) template.HTML {
 	for i := range ch.Series {
 		line, area := ch.Series[i].path(top)
 		if len(ch.Series) < 3 {
-			fmt.Fprintf(&b, `<path class="area s%d" d="%s"/>`, i%6, area)
+			fmt.Fprintf(&b, `<path class="area %s" d="%s"/>`, ch.style(i), area)
 		}
-		fmt.Fprintf(&b, `<path class="line s%d" d="%s"/>`, i%6, line)
+		fmt.Fprintf(&b, `<path class="line %s" d="%s"/>`, ch.style(i), line)
 	}
 	b.WriteString(`</svg>`)
 	for i := range 2 {

@@ -19,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/text/errorpattern"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -63,7 +64,7 @@ func listDeadLetters(ctx context.Context, c *call, in *deadLetterQuery) (*deadLe
 
 // letterFilter selects dead letters. What a page shows, exports and resends is selected by the same filter.
 type letterFilter struct {
-	Reason string `json:"reason" doc:"select only dead letters whose failure reason contains this text"`
+	Reason string `json:"reason" doc:"select only dead letters whose failure reason contains this text, or has this pattern"`
 	Text   string `json:"text" doc:"select only dead letters whose body contains this text"`
 }
 
@@ -71,7 +72,7 @@ type letterFilter struct {
 func (f letterFilter) Active() bool { return f != letterFilter{} }
 
 func (f letterFilter) matches(m *messageadmin.Stored) bool {
-	return strings.Contains(m.FailureReason(), f.Reason) && (f.Text == "" || bodyContains(m, f.Text))
+	return errorpattern.Matches(m.FailureReason(), f.Reason) && (f.Text == "" || bodyContains(m, f.Text))
 }
 
 func bodyContains(m *messageadmin.Stored, text string) bool {
@@ -108,15 +109,16 @@ func (q *deadLettersQuery) Filtered() bool { return q.Active() || q.State != "" 
 
 type deadLetterPage struct {
 	pageInfo
-	Query    deadLettersQuery `json:"-"`
-	Group    string           `json:"group" doc:"name of the consumer group"`
-	Count    int64            `json:"count" doc:"number of all dead letters of the group"`
-	Resent   int64            `json:"resent" doc:"number of the group's dead letters that have been resent"`
-	Lite     bool             `json:"-"` // copies reach the group only through its topic
-	Examined int              `json:"examined" doc:"number of dead letters that were compared with the filters; only about the newest 2,000 are compared"`
-	Reasons  []reasonCount    `json:"reasons" doc:"the ten most frequent failure reasons among the examined dead letters in the selected state"`
-	Messages []deadLetter     `json:"messages" doc:"dead letters that match the filters, the newest first"`
-	Jobs     []jobState       `json:"jobs" doc:"running and finished jobs of this console that resend the group's dead letters, the newest first"`
+	Query    deadLettersQuery     `json:"-"`
+	Group    string               `json:"group" doc:"name of the consumer group"`
+	Count    int64                `json:"count" doc:"number of all dead letters of the group"`
+	Resent   int64                `json:"resent" doc:"number of the group's dead letters that have been resent"`
+	Lite     bool                 `json:"-"` // copies reach the group only through its topic
+	Examined int                  `json:"examined" doc:"number of dead letters that were compared with the filters; only about the newest 2,000 are compared"`
+	Reasons  []reasonCount        `json:"reasons" doc:"the ten most frequent failure reasons among the examined dead letters in the selected state"`
+	Patterns []errorpattern.Group `json:"patterns" doc:"like reasons, but reasons that differ only in ids count together"`
+	Messages []deadLetter         `json:"messages" doc:"dead letters that match the filters, the newest first"`
+	Jobs     []jobState           `json:"jobs" doc:"running and finished jobs of this console that resend the group's dead letters, the newest first"`
 
 	ToResend int64 `json:"-"` // number of those that the button resends
 	Partly   bool  `json:"-"` // ToResend is unknown: not all dead letters were compared with the query
@@ -137,6 +139,15 @@ func sortedReasons(counts map[string]int64) []reasonCount {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Reason, b.Reason))
 	})
 	return list[:min(len(list), 10)]
+}
+
+// sortedPatterns returns the ten most frequent patterns of the reasons.
+func sortedPatterns(counts map[string]int64) []errorpattern.Group {
+	groups := errorpattern.Groups{}
+	for reason, n := range counts {
+		groups.Add(reason, n)
+	}
+	return groups.Sorted()[:min(len(groups), 10)]
 }
 
 type deadLetter struct {
@@ -205,6 +216,7 @@ func showDeadLetters(ctx context.Context, c *call, in *deadLettersQuery) (*deadL
 		p.ToResend = p.Open()
 	}
 	p.Reasons = sortedReasons(counts)
+	p.Patterns = sortedPatterns(counts)
 	rows, p.pageInfo = pageOf(rows, in.Page)
 	p.Messages = append(p.Messages, rows...)
 	return p, nil

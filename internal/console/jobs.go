@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/parallel"
+	"github.com/goddard-mq/goddard/internal/text/errorpattern"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -59,10 +60,11 @@ type jobState struct {
 }
 
 type outcome struct {
-	Consumed int64         `json:"consumed" doc:"number of resent messages that the group has consumed"`
-	Waiting  int64         `json:"waiting" doc:"number of resent messages that wait for delivery to the group or for a retry"`
-	Failed   int64         `json:"failedAgain" doc:"number of resent messages that have become dead letters again"`
-	Reasons  []reasonCount `json:"reasons" doc:"the ten most frequent reasons why messages failed again, the most frequent first"`
+	Consumed int64                `json:"consumed" doc:"number of resent messages that the group has consumed"`
+	Waiting  int64                `json:"waiting" doc:"number of resent messages that wait for delivery to the group or for a retry"`
+	Failed   int64                `json:"failedAgain" doc:"number of resent messages that have become dead letters again"`
+	Reasons  []reasonCount        `json:"reasons" doc:"the ten most frequent reasons why messages failed again, the most frequent first"`
+	Patterns []errorpattern.Group `json:"patterns" doc:"like reasons, but reasons that differ only in ids count together"`
 }
 
 // Count returns the number of messages.
@@ -275,7 +277,13 @@ func (j *jobs) follow(ctx context.Context, group string) {
 		}
 		j.mu.Lock()
 		defer j.mu.Unlock()
-		q.Outcome = &outcome{result.Consumed, result.Waiting, result.Failed, sortedReasons(result.Reasons)}
+		q.Outcome = &outcome{
+			Consumed: result.Consumed,
+			Waiting:  result.Waiting,
+			Failed:   result.Failed,
+			Reasons:  sortedReasons(result.Reasons),
+			Patterns: sortedPatterns(result.Reasons),
+		}
 		if q.ended && result.Waiting == 0 {
 			q.job.followed = nil
 		}

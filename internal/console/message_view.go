@@ -4,11 +4,9 @@
 package console
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"mime"
 	"net/http"
@@ -21,6 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/parallel"
+	"github.com/goddard-mq/goddard/internal/text/bodyview"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 	"github.com/goddard-mq/goddard/internal/wire/trace"
@@ -218,40 +217,9 @@ func (p *messagePage) setBody(m *messageadmin.Stored) {
 	}
 	p.Cut = len(body) > maxShownText
 	p.Text = strings.ToValidUTF8(string(body[:min(len(body), maxShownText)]), "")
-	if !p.Cut && len(body) > 0 && (body[0] == '{' || body[0] == '[') {
-		p.JSON = indented(body)
+	if !p.Cut {
+		p.JSON = bodyview.Indent(body, maxIndented)
 	}
-}
-
-// indented returns JSON with line breaks and indentation. It returns "" if b is not JSON, or if the result would have more than
-// maxIndented bytes: the indentation of deeply nested JSON can be thousands of times as long as the JSON.
-func indented(b []byte) string {
-	size, depth, quoted := len(b), 0, false
-	for i := 0; i < len(b); i++ {
-		switch c := b[i]; {
-		case quoted && c == '\\':
-			i++
-		case c == '"':
-			quoted = !quoted
-		case quoted:
-		case c == '{', c == '[':
-			depth++
-			size += 1 + 2*depth
-		case c == '}', c == ']':
-			depth--
-			size += 1 + 2*depth
-		case c == ',':
-			size += 1 + 2*depth
-		}
-		if size > maxIndented {
-			return ""
-		}
-	}
-	var out bytes.Buffer
-	if json.Indent(&out, b, "", "  ") != nil {
-		return ""
-	}
-	return out.String()
 }
 
 // setGroups sets what each group has done with the message.

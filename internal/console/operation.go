@@ -33,6 +33,7 @@ type operation struct {
 	page         string   // template in web/ that shows the result; "": no page
 	partly       bool     // the result lacks the data of brokers that do not respond
 	frequent     bool     // programs use it all the time, so the audit log has only one entry a minute for each of them
+	readOnly     bool     // it changes nothing, although its method is not GET
 	maxBody      int64    // largest body of a request, bytes
 	memory       int      // bytes that are reserved for messages before it runs
 	media        []string // media types of the result if it is a file
@@ -93,7 +94,7 @@ func (o *operation) often() *operation {
 }
 
 // changes reports whether the operation changes something.
-func (o *operation) changes() bool { return o.method != http.MethodGet }
+func (o *operation) changes() bool { return o.method != http.MethodGet && !o.readOnly }
 
 // none is the type of parameters of operations that have none.
 type none struct{}

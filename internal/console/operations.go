@@ -34,6 +34,8 @@ func operations() []*operation {
 			reads().shownBy("message").fromBrokers(),
 		operate("GET /messages/{topic}/{place}/body", viewer, "download the body of a message", downloadBody).
 			reads().file(anyContent),
+		operate("POST /messages/{topic}/{place}/decode", viewer, "decode a protobuf body", decodeProtobuf).
+			reads().withDescriptorSet(),
 		operate("POST /messages/{topic}/{place}/resend", operator, "send a message again", resendMessage).reads(),
 
 		operate("GET /groups", viewer, "list consumer groups", listGroups).shownBy("groups").fromBrokers(),

@@ -90,21 +90,32 @@ func overview(_ context.Context, c *call, in *chartQuery) (*overviewPage, error)
 	for _, name := range s.busiest(6) {
 		p.Busiest = append(p.Busiest, topicRow{Name: name, Kind: kindNormal, Rate: s.TopicRate[name], Rated: true, Groups: s.TopicGroups[name]})
 	}
-	disks := []string{}
-	for i := range s.Nodes {
-		if len(disks) < 12 {
-			disks = append(disks, nodeTitle(&s.Nodes[i].Node), seriesDisk+nodeTitle(&s.Nodes[i].Node))
-		}
-	}
 	p.Charts = []chart{
 		c.newChart("Messages", perSecond, part, "In", seriesIn, "Out", seriesOut, "Refused", seriesFailed),
 		c.newChart("Lag", messages, part, "", seriesLag),
 		c.newChart("Time to store a message", millis, part, "Median", seriesHalf, "99 %", seriesSlow),
 	}
-	if len(disks) > 0 {
-		p.Charts = append(p.Charts, c.newChart("Disk usage", percent, part, disks...))
+	if len(s.Nodes) > 0 {
+		p.Charts = append(p.Charts, c.diskChart(part))
 	}
 	return p, nil
+}
+
+// diskChart returns the disk usage of the brokers. If a chart cannot show all brokers, it shows the fullest ones.
+func (c *call) diskChart(part span) chart {
+	brokers := slices.DeleteFunc(c.brokerRows(), func(b brokerRow) bool { return b.Missing })
+	total := len(brokers)
+	if total > maxLines {
+		slices.SortStableFunc(brokers, func(a, b brokerRow) int { return cmp.Compare(b.Disk, a.Disk) })
+		brokers = brokers[:maxLines]
+	}
+	var lines []string
+	for _, b := range brokers {
+		lines = append(lines, b.Title(), seriesDisk+b.Title())
+	}
+	ch := c.newChart("Disk usage", percent, part, lines...)
+	ch.Omitted = total - len(brokers)
+	return ch
 }
 
 // diskLevels returns the used parts of its disk from which a broker is reported with a warning, and with an error. A broker that does not

@@ -56,7 +56,8 @@ func (o *operation) require(k *auth.Check, n names) {
 	}
 	group := func(actions auth.Actions, name string) { k.Need(actions, auth.Group, []byte(name)) }
 	switch o.method + " " + o.path {
-	case "GET /topics/{topic}/tail", "GET /messages/{topic}/{place}", "GET /messages/{topic}/{place}/body":
+	case "GET /topics/{topic}/tail", "GET /messages/{topic}/{place}", "GET /messages/{topic}/{place}/body",
+		"POST /messages/{topic}/{place}/decode":
 		topic(auth.Sub, n.Topic)
 	case "GET /messages":
 		if _, _, err := message.ParseOffsetID(strings.TrimSpace(n.Key)); err == nil {

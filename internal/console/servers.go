@@ -14,10 +14,12 @@ import (
 
 // serversPage shows the servers of a cluster with controllers, and where the brokers of each group are.
 type serversPage struct {
-	Known   bool           `json:"known" doc:"false if the cluster has no controllers or no controller responds; the lists are then empty"`
+	Known   bool           `json:"known" doc:"false if the cluster has no controllers or no controller responds; servers and brokerGroups are then empty"`
 	Outage  *problem       `json:"outage,omitempty" doc:"cause and remedy of an outage of the cluster; absent if there is no outage"`
 	Servers []serverRow    `json:"servers" doc:"servers of the cluster"`
 	Groups  []placementRow `json:"brokerGroups" doc:"broker groups, each with its master and replicas"`
+
+	Resources []serverResources `json:"resources" doc:"CPU, memory and disk of each server, also without controllers"`
 }
 
 type serverRow struct {
@@ -62,6 +64,7 @@ func (p *serversPage) HasRacks() bool {
 func listServers(_ context.Context, c *call, _ *none) (*serversPage, error) {
 	s := c.snap.State
 	p := &serversPage{Known: s != nil, Outage: c.outage(), Servers: []serverRow{}, Groups: []placementRow{}}
+	p.Resources = c.resources()
 	if s == nil {
 		return p, nil
 	}

@@ -6,6 +6,7 @@ package console
 import (
 	"cmp"
 	"context"
+	"net/http"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
@@ -19,7 +20,7 @@ type warned struct {
 }
 
 type warning struct {
-	Kind string `json:"kind" enum:"unreadable|unread|retention|in-use|order|duplicates|no-tier|no-lite|last-values|history" doc:"kind of the warning, for use by programs"`
+	Kind string `json:"kind" enum:"unreadable|unread|retention|in-use|order|duplicates|no-tier|no-lite|last-values|history|unchecked" doc:"kind of the warning, for use by programs"`
 	Text string `json:"text" doc:"description of the consequence for people"`
 }
 
@@ -72,5 +73,9 @@ func (in *topicChange) plan(ctx context.Context, c *call, configs safety.Configs
 		}
 		changed[broker] = topicadmin.WithChanges(next, old.Attributes)
 	}
-	return new(c.warn(safety.NewChecker(ctx, c.admin, c.target).Topic(ctx, in.Topic, configs, changed))), nil
+	warnings := safety.NewChecker(ctx, c.admin, c.target).Topic(ctx, in.Topic, configs, changed)
+	if w := warnings.First(safety.Unchecked); w != nil {
+		return nil, refused(http.StatusBadGateway, "%s", w.In(c.say))
+	}
+	return new(c.warn(warnings)), nil
 }

@@ -66,6 +66,7 @@ type snapshot struct {
 	DeadSpans   map[string][]topicadmin.QueueSpan
 	Faults      []protocol.GroupFault
 	Refused     map[string]refusals        // by address of the broker
+	CPU         map[string]cpuReading      // by address of the broker
 	Drained     map[string]bool            // whether a broker group can be stopped for good
 	State       *clusteradmin.ClusterState // nil: there are no controllers, or none responds
 	Outage      *clusteradmin.Outage       // nil: none, or no State
@@ -306,6 +307,7 @@ func (w *clusterWatch) ask(ctx context.Context, a *admin.Conn, name string, inte
 		return &last
 	}
 	w.setRefused(s)
+	w.setCPU(s)
 	s.Replicas, _ = clusteradmin.Replications(ctx, a, target) // RocketMQ 4 does not know the request; a broken node is reported above
 	s.Mirror, s.Conflicts = askMirror(ctx, a, s.Nodes)
 	s.Backups, _ = clusteradmin.BackupArchives(ctx, a, target)

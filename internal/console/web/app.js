@@ -39,6 +39,7 @@ function toast(text, path, name) {
 }
 const warningsOf = result => (result.warnings ?? []).map(w => `${w.text[0].toUpperCase()}${w.text.slice(1)}.`);
 const offline = () => document.getElementById("toast").dataset.offline;
+const lateAfter = 5000, giveUpAfter = 60000; // milliseconds without a response
 const clock = { hour: "2-digit", minute: "2-digit", hourCycle: "h23" };
 const notice = store.take("notice");
 if (notice) toast(notice);
@@ -146,7 +147,8 @@ document.addEventListener("submit", async event => {
     if (form.dataset.changes !== undefined) // what the user has not touched may differ between brokers, and stays as it is
       for (const e of form.elements) if (e.name && (e.selectedOptions ? e.selectedOptions[0]?.defaultSelected : e.value === e.defaultValue)) fields.delete(e.name);
     if (form.dataset.plan !== undefined && form.dataset.warned !== String(fields)) { // submitting the same values again confirms them
-      const plan = await (await fetch(here(`${form.getAttribute("action")}/plan?${fields}`))).json();
+      const plan = await planOf(form, fields);
+      if (plan.error) { fail(`${document.getElementById("toast").dataset.unchecked} ${plan.error}`); return; }
       form.dataset.warned = fields;
       if (plan.warnings) { fail([...warningsOf(plan), form.dataset.plan].join(" ")); return; }
     }
@@ -168,7 +170,7 @@ document.addEventListener("submit", async event => {
       form.closest("dialog").close();
       for (const e of all("[data-once]", form)) e.value = "";
       toast(result.message, result.location, form.dataset.stay);
-      refresh().catch(() => { /* the page is older for a moment */ });
+      refresh(() => true);
       return;
     }
     if (result.message) store.set("notice", [result.message, ...plain ? [] : warningsOf(result)].join(" "));
@@ -182,6 +184,17 @@ document.addEventListener("submit", async event => {
 for (const form of all("form[data-auto]")) {
   form.querySelector("button[type=submit]").hidden = !form.querySelector("input");
   form.addEventListener("change", event => { if (event.target.tagName === "SELECT") form.requestSubmit(); });
+}
+
+// planOf returns the warnings about the change in a form. If the server has not checked the change, the result has an error.
+async function planOf(form, fields) {
+  try {
+    const response = await fetch(here(`${form.getAttribute("action")}/plan?${fields}`), { signal: AbortSignal.timeout(giveUpAfter) });
+    const plan = await response.json();
+    return response.ok ? plan : { error: plan.error || offline() };
+  } catch {
+    return { error: offline() };
+  }
 }
 
 // showKey shows a new secret key until its dialog is closed. The key is stored nowhere, also not in the history of the browser.
@@ -241,11 +254,8 @@ function chooseSelected(form, only) {
 // Parts with data-live are replaced by their newest version, but only while somebody can see them.
 const idle = () => !document.hidden && !document.querySelector("dialog[open]") && !selected().length && getSelection().isCollapsed
   && !document.activeElement?.closest("[data-live] form");
-async function refresh() {
-  const response = await fetch(here(location.href));
-  if (response.redirected) { location.reload(); return; } // to the login
-  if (!response.ok) return;
-  const next = new DOMParser().parseFromString(await response.text(), "text/html");
+function replaceLiveParts(html) {
+  const next = new DOMParser().parseFromString(html, "text/html");
   for (const old of all("[data-live]")) {
     const part = next.getElementById(old.id);
     if (!part || part.innerHTML === old.innerHTML) continue;
@@ -256,13 +266,45 @@ async function refresh() {
     if (focused) part.querySelector(`[href="${CSS.escape(focused)}"]`)?.focus();
   }
 }
-if (document.querySelector("[data-live]")) {
-  let last = Date.now();
-  setInterval(() => {
+
+// showStale says since when the page has had no answer. cause is "silent", "failed", or "" to remove the notice.
+const staleNotice = document.getElementById("stale");
+let answered = new Date();
+function showStale(cause) {
+  const since = answered.toLocaleString(document.documentElement.lang, { month: "short", day: "numeric", ...clock, second: "2-digit" });
+  const text = cause && staleNotice.dataset[cause].replace("%s", since);
+  if (staleNotice.textContent !== text) staleNotice.textContent = text; // a screen reader announces each change
+  document.body.classList.toggle("stale", cause !== "");
+}
+
+// refresh asks for the page again. A page without live parts asks for the icon, only to learn whether the server answers.
+async function refresh(mayReplace) {
+  const live = document.querySelector("[data-live]");
+  const address = live ? here(location.href) : document.querySelector("link[rel=icon]").href;
+  const late = setTimeout(showStale, lateAfter, "silent");
+  try {
+    const response = await fetch(address, { cache: "no-store", signal: AbortSignal.timeout(giveUpAfter) });
+    const html = await response.text();
+    if (response.redirected && mayReplace()) { location.reload(); return; } // to the login
+    if (!response.ok || response.redirected) { showStale("failed"); return; }
+    if (live && mayReplace()) replaceLiveParts(html);
+    answered = new Date();
+    showStale("");
+  } catch {
+    showStale("silent");
+  } finally {
+    clearTimeout(late);
+  }
+}
+if (staleNotice) {
+  let last = Date.now(), waiting = false;
+  setInterval(async () => {
     const wait = document.querySelector("[data-fast]") ? 1000 : 10000;
-    if (!idle() || Date.now() - last < wait) return;
+    if (waiting || document.hidden || Date.now() - last < wait) return;
     last = Date.now();
-    refresh().catch(() => { /* the server restarts; the next attempt follows */ });
+    waiting = true;
+    await refresh(idle);
+    waiting = false;
   }, 1000);
 }
 
