@@ -72,7 +72,8 @@ func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 	if len(changes) == 0 {
 		return nil, nil, admin.Invalid("topic %s already has %d queues or more at each broker", topic, queues)
 	}
-	return changes, safety.QueueChanges(ctx, a, t, topic, changes), nil
+	warnings := safety.QueueChanges(ctx, a, t, topic, changes)
+	return changes, warnings, warnings.Incomplete()
 }
 
 // Expand adds queues to a topic so that no consumer group misses a message in them: the queues can first only be read, then every
@@ -225,7 +226,8 @@ func PlanShrink(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 	if slices.ContainsFunc(changes, func(c topicadmin.QueueChange) bool { return protocol.IsCompacted(c.Config.Attributes) }) {
 		return nil, nil, admin.Invalid("topic %s is compacted, so its queues never run empty: copy it to a new topic with 'goddard topic export --latest' and 'goddard topic import'", topic)
 	}
-	return changes, safety.QueueRemoval(ctx, a, t, topic, changes), nil
+	warnings := safety.QueueRemoval(ctx, a, t, topic, changes)
+	return changes, warnings, warnings.Incomplete()
 }
 
 // StopWrites is the first phase of removing queues: producers no longer write to them, and consumers still read them.

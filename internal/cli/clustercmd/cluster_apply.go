@@ -119,14 +119,14 @@ func (f *applyFlags) run(cmd *cobra.Command, path string) error {
 // check returns the warnings about a plan and, unless --force is given, the changes that would lose messages.
 func (f *applyFlags) check(ctx context.Context, a *admin.Conn, old *clusteradmin.Defined, plan *definitions.Plan) (all safety.Warnings, losses definitions.Faults) {
 	add := func(kind, name string, warnings ...safety.Warning) {
-		lossy := []safety.Kind{safety.Unreadable, safety.Unread, safety.Retention, safety.LastValues}
+		lossy := []safety.Kind{safety.Unreadable, safety.Unread, safety.Retention, safety.LastValues, safety.Unchecked}
 		all = append(all, safety.Warnings(warnings).Without(lossy...)...)
 		w := safety.Warnings(warnings).First(lossy...)
 		if w == nil || f.force {
 			return
 		}
 		text := w.String() + ": this needs --force"
-		if w.Kind == safety.Unread {
+		if w.Kind == safety.Unread || w.Kind == safety.Unchecked {
 			text = command.RefuseLoss(warnings).Error()
 		}
 		losses = append(losses, definitions.Fault{Line: plan.Line(kind, name), Text: text})

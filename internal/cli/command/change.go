@@ -17,7 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cli/render"
 )
 
-// RefuseLoss returns an error if a change of a topic would make messages unreadable.
+// RefuseLoss returns an error if a change of a topic would make messages unreadable, or could not be checked.
 func RefuseLoss(warnings safety.Warnings) error {
 	if w := warnings.First(safety.Unreadable); w != nil {
 		return Usagef("%s: --read-queues must be at least --write-queues", w)
@@ -27,6 +27,9 @@ func RefuseLoss(warnings safety.Warnings) error {
 	}
 	if w := warnings.First(safety.Unread); w != nil {
 		return fmt.Errorf("%s: use 'goddard topic shrink', which waits until they are consumed, or --force", w)
+	}
+	if err := warnings.Incomplete(); err != nil {
+		return fmt.Errorf("%w, or use --force", err)
 	}
 	return nil
 }
