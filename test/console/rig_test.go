@@ -36,6 +36,7 @@ const timeout = 60 * time.Second
 type server struct {
 	url, nameServer string
 	password        string // of the user admin
+	process         *os.Process
 }
 
 // binary returns the path of the program: E2E_BINARY, by default bin/goddard.
@@ -75,7 +76,7 @@ func startServer(t testing.TB, prepare func(data string), args ...string) *serve
 			t.Logf("the server logged:\n%s", log.String())
 		}
 	})
-	s := &server{}
+	s := &server{process: cmd.Process}
 	password := regexp.MustCompile(`password (\S+)`)
 	for lines := bufio.NewScanner(out); lines.Scan(); {
 		name, value, _ := strings.Cut(strings.TrimSpace(lines.Text()), "  ")

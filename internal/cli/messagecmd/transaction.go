@@ -109,6 +109,7 @@ func printTransactions(cmd *cobra.Command, format string, found []messageadmin.T
 func ageText(d time.Duration) string { return max(d, 0).Truncate(time.Second).String() }
 
 func newTransactionShow() *cobra.Command {
+	var bodies bodyDisplay
 	var f command.ClusterFlags
 	cmd := &cobra.Command{
 		Use:     "show ID",
@@ -127,16 +128,19 @@ func newTransactionShow() *cobra.Command {
 				err = fmt.Errorf("%s: %w", args[0], messageadmin.ErrNoTransaction)
 			}
 			for i := range found {
-				err = errors.Join(err, showTransaction(cmd, a, f.Output.Value, &found[i]))
+				err = errors.Join(err, showTransaction(cmd, a, &bodies, f.Output.Value, &found[i]))
 			}
 			return f.Explain(err)
 		},
 	}
 	f.AddWith(cmd, "text", "json", "body")
+	bodies.addTo(cmd)
 	return cmd
 }
 
-func showTransaction(cmd *cobra.Command, a *admin.Conn, format string, t *messageadmin.Transaction) error {
+func showTransaction(
+	cmd *cobra.Command, a *admin.Conn, bodies *bodyDisplay, format string, t *messageadmin.Transaction,
+) error {
 	m, err := messageadmin.HalfMessage(cmd.Context(), a, t)
 	if err != nil {
 		return err
@@ -147,7 +151,7 @@ func showTransaction(cmd *cobra.Command, a *admin.Conn, format string, t *messag
 		return render.PrintJSON(out, struct {
 			transactionLine
 			Message StoredLine `json:"message"`
-		}{transactionLineOf(t), StoredLineOf(m)})
+		}{transactionLineOf(t), bodies.storedLine(m)})
 	case "text":
 		_, err = fmt.Fprintf(out, "transaction %s\n  topic     %s\n  group     %s\n  age       %s\n  checks    %d, last answer: %s\n",
 			render.Readable(t.ID), render.Readable(t.Topic), render.Readable(t.Group), ageText(t.Age()), t.Checks, lastAnswer(t))
@@ -155,7 +159,7 @@ func showTransaction(cmd *cobra.Command, a *admin.Conn, format string, t *messag
 	if err != nil {
 		return err
 	}
-	return printStored(out, format, m)
+	return bodies.printStored(out, format, m)
 }
 
 // endFlags holds the flags of the commands transaction commit and transaction rollback.
