@@ -20,7 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Admin creates and deletes topics, finds messages, and returns the progress of consumer groups. Its methods may be called
+// Admin manages topics, consumer groups, offsets and users, and finds messages. Its methods may be called
 // concurrently (RocketMQ: DefaultMQAdminExt).
 type Admin struct {
 	cfg    adminConfig
@@ -44,7 +44,7 @@ type adminOption func(*adminConfig)
 func (o adminOption) applyAdmin(c *adminConfig) { o(c) }
 
 // Cluster selects the cluster, by name, on which an [Admin] works. If several clusters share the name servers, this
-// option is required for creating and deleting topics.
+// option is required for all changes, and for reading settings and users.
 func Cluster(name string) AdminOption {
 	return adminOption(func(c *adminConfig) { c.target = name })
 }

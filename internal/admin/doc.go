@@ -5,9 +5,9 @@
 // Target selects a whole cluster or one broker (RocketMQ: DefaultMQAdminExt, on which mqadmin is built).
 //
 // The operations are functions that take a Conn. They are in one subpackage for each subject, in this order:
-// topicadmin, groupadmin, messageadmin, safety, clusteradmin, accessadmin. Each of these packages imports only packages
-// that come before it. The Go SDK imports the first three. So these three must not import server code, which would
-// otherwise become part of every application that uses the SDK.
+// topicadmin, groupadmin, messageadmin, userrequest, safety, clusteradmin, accessadmin. Each of these packages imports
+// only packages that come before it. The Go SDK imports the first four. So these four must not import server code,
+// which would otherwise become part of every application that uses the SDK.
 //
 // A change is sent to every master that it concerns. If some masters fail, the error lists which masters have applied
 // the change and which have not. If no broker answers a query, the result is an error. An empty result would wrongly

@@ -33,6 +33,13 @@ func TestProduceSaysWhenItCreatesATopic(t *testing.T) {
 	}
 }
 
+func TestProduceStopsWithoutTheRight(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, "--auth")
+	g.do("topic create orders")
+	g.expect(g.keys("user create shop"), "produce orders a b c", false, "1 of 1 messages were not sent")
+}
+
 func TestProduceReportsARefusalOnce(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/audit"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/userrequest"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -41,7 +42,7 @@ func AuditLog(ctx context.Context, a *admin.Conn, t admin.Target, q audit.Query)
 		return nil, false, err
 	}
 	pages, err := admin.Each("read the audit log", servers, func(b admin.Broker) (audit.Page, error) {
-		page, err := askAuth[audit.Page](ctx, a, b, &remoting.Command{Code: protocol.ReadAuditLog}, q)
+		page, err := userrequest.Ask[audit.Page](ctx, a, b, &remoting.Command{Code: protocol.ReadAuditLog}, q)
 		if admin.IsCode(err, protocol.RequestCodeNotSupported) {
 			err = errNoAuditLog
 		}

@@ -9,6 +9,7 @@ import (
 	"net"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/userrequest"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -50,7 +51,7 @@ func ChangeJavaAuth(ctx context.Context, a *admin.Conn, t admin.Target, q JavaAu
 	}
 	failure := &admin.PartialError{Op: protocol.CodeName(q.Code)}
 	for _, b := range brokers {
-		if _, err := askAuth[any](ctx, a, b, q.command(), q.Body); err != nil {
+		if _, err := userrequest.Ask[any](ctx, a, b, q.command(), q.Body); err != nil {
 			failure.Failed, failure.Errs = append(failure.Failed, b.String()), append(failure.Errs, err)
 			continue
 		}
@@ -69,7 +70,7 @@ func ReadJavaAuth[T any](ctx context.Context, a *admin.Conn, t admin.Target, q J
 		return err
 	}
 	for _, b := range brokers {
-		result, err := askAuth[T](ctx, a, b, q.command(), nil)
+		result, err := userrequest.Ask[T](ctx, a, b, q.command(), nil)
 		if err != nil {
 			return fmt.Errorf("%s: %w", b, err)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/userrequest"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -53,7 +54,7 @@ func explainQuotas(err error) error {
 
 // Quotas returns the quotas of a broker of the target.
 func Quotas(ctx context.Context, a *admin.Conn, t admin.Target) (quota.Listing, error) {
-	listing, err := askAnyAuth[quota.Listing](ctx, a, t, protocol.ListQuotas, nil)
+	listing, err := userrequest.AskAny[quota.Listing](ctx, a, t, protocol.ListQuotas, nil)
 	return listing, explainQuotas(err)
 }
 
@@ -73,14 +74,14 @@ func ChangeQuota(ctx context.Context, a *admin.Conn, t admin.Target, c quota.Cha
 	}
 	if c.Kind == quota.Group && !c.Delete {
 		for _, b := range masters { // one that does not answer gets the quota later, or fails below
-			if listing, err := askAuth[quota.Listing](ctx, a, b, &remoting.Command{Code: protocol.ListQuotas}, nil); err == nil && !listing.Groups {
+			if listing, err := userrequest.Ask[quota.Listing](ctx, a, b, &remoting.Command{Code: protocol.ListQuotas}, nil); err == nil && !listing.Groups {
 				return result, admin.Invalid("%s would ignore the rate of a consumer group: upgrade it first", b)
 			}
 		}
 	}
 	failure := &admin.PartialError{Op: "change the quota of " + c.String()}
 	for _, b := range brokers {
-		one, err := askAuth[quota.Listing](ctx, a, b, &remoting.Command{Code: protocol.ChangeQuota}, c)
+		one, err := userrequest.Ask[quota.Listing](ctx, a, b, &remoting.Command{Code: protocol.ChangeQuota}, c)
 		switch {
 		case err == nil && one.Shared:
 			return one, nil
@@ -88,7 +89,7 @@ func ChangeQuota(ctx context.Context, a *admin.Conn, t admin.Target, c quota.Cha
 			if failure.Done = append(failure.Done, b.String()); len(result.Quotas) == 0 {
 				result = one
 			}
-		case len(failure.Done) == 0 && (isRefusal(err) || admin.IsCode(err, protocol.ServiceNotAvailable)):
+		case len(failure.Done) == 0 && (userrequest.IsRefusal(err) || admin.IsCode(err, protocol.ServiceNotAvailable)):
 			return result, fmt.Errorf("%s: %w", b, err)
 		default:
 			failure.Failed, failure.Errs = append(failure.Failed, b.String()), append(failure.Errs, explainQuotas(err))

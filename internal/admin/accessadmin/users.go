@@ -5,88 +5,31 @@ package accessadmin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/userrequest"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// askAuth sends a request about users to a broker. body may be nil. An empty response leaves the result at its zero value.
-func askAuth[T any](ctx context.Context, a *admin.Conn, b admin.Broker, req *remoting.Command, body any) (result T, err error) {
-	if body != nil {
-		if req.Body, err = json.Marshal(body); err != nil {
-			return result, err
-		}
-	}
-	resp, err := a.Ask(ctx, b.Addr, req)
-	if err == nil && len(resp.Body) > 0 {
-		err = json.Unmarshal(resp.Body, &result)
-	}
-	return result, err
-}
-
-// askAnyAuth asks the brokers of a target until one of them answers.
-func askAnyAuth[T any](ctx context.Context, a *admin.Conn, t admin.Target, code int32, body any) (result T, err error) {
-	brokers, err := a.Readable(ctx, t)
-	for _, b := range brokers {
-		if result, err = askAuth[T](ctx, a, b, &remoting.Command{Code: code}, body); err == nil {
-			return result, nil
-		}
-		if err = fmt.Errorf("%s: %w", b, err); isRefusal(err) {
-			break
-		}
-	}
-	return result, err
-}
-
-// isRefusal reports whether a broker has answered with an error that other brokers would repeat.
-func isRefusal(err error) bool {
-	return admin.IsCode(err, protocol.NoPermission) || admin.IsCode(err, protocol.InvalidParameter)
-}
-
 // Users returns the users of a broker of the target, without their secret keys.
 func Users(ctx context.Context, a *admin.Conn, t admin.Target) (auth.Listing, error) {
-	return askAnyAuth[auth.Listing](ctx, a, t, protocol.ListUsers, nil)
+	return userrequest.AskAny[auth.Listing](ctx, a, t, protocol.ListUsers, nil)
 }
 
 // ExplainAccess asks a broker of the target whether a user may do something.
 func ExplainAccess(ctx context.Context, a *admin.Conn, t admin.Target, q auth.Question) (auth.Decision, error) {
-	return askAnyAuth[auth.Decision](ctx, a, t, protocol.ExplainAccess, q)
+	return userrequest.AskAny[auth.Decision](ctx, a, t, protocol.ExplainAccess, q)
 }
 
 // ChangeUser makes a change at one broker if the cluster shares its users, otherwise at all masters of the target.
-func ChangeUser(ctx context.Context, a *admin.Conn, t admin.Target, c auth.Command) (out auth.Outcome, err error) {
-	brokers, err := a.Readable(ctx, t)
-	if err != nil {
-		return out, err
-	}
-	var faults []error
-	var done []string
-	for _, b := range brokers {
-		one, err := askAuth[auth.Outcome](ctx, a, b, &remoting.Command{Code: protocol.ChangeUser}, c)
-		switch {
-		case err == nil && one.Shared:
-			return one, nil
-		case err == nil:
-			one.SecretSet = one.SecretSet || out.SecretSet
-			out, done = one, append(done, b.String())
-		case len(done) == 0 && (isRefusal(err) || admin.IsCode(err, protocol.ServiceNotAvailable)):
-			return out, err
-		case c.Op == auth.OpDelete && admin.IsCode(err, protocol.InvalidParameter): // the brokers of a server have the same users
-		default:
-			faults = append(faults, fmt.Errorf("%s: %w", b, err))
-		}
-	}
-	if len(faults) > 0 && len(done) > 0 {
-		faults = append(faults, fmt.Errorf("the change was made at %s only", strings.Join(done, ", ")))
-	}
-	return out, errors.Join(faults...)
+func ChangeUser(ctx context.Context, a *admin.Conn, t admin.Target, c auth.Command) (auth.Outcome, error) {
+	out, err := userrequest.Change[auth.User](ctx, a, t, c, c.Op == auth.OpDelete)
+	return auth.Outcome(out), err
 }
 
 // Refusals returns the latest refusals of all servers with a broker of the target, the newest first.
@@ -107,7 +50,7 @@ func Refusals(ctx context.Context, a *admin.Conn, t admin.Target) ([]auth.Refusa
 		return nil, errors.New("no such broker is registered")
 	}
 	lists, err := admin.Each("list the refusals", brokers, func(b admin.Broker) ([]auth.RefusalCount, error) {
-		return askAuth[[]auth.RefusalCount](ctx, a, b, &remoting.Command{Code: protocol.ListRefusals}, nil)
+		return userrequest.Ask[[]auth.RefusalCount](ctx, a, b, &remoting.Command{Code: protocol.ListRefusals}, nil)
 	})
 	all := slices.Concat(lists...)
 	slices.SortFunc(all, func(a, b auth.RefusalCount) int { return b.Last.Compare(a.Last) })
@@ -129,15 +72,15 @@ func Refusals(ctx context.Context, a *admin.Conn, t admin.Target) ([]auth.Refusa
 func UsersWithSecrets(ctx context.Context, a *admin.Conn, b admin.Broker) (users []auth.User, skipped, err error) {
 	req := &remoting.Command{Code: protocol.ListUsers}
 	req.Fields.Add("secrets", "true")
-	listing, err := askAuth[auth.Listing](ctx, a, b, req, nil)
+	listing, err := userrequest.Ask[auth.Listing](ctx, a, b, req, nil)
 	if !admin.IsCode(err, protocol.RequestCodeNotSupported) {
 		return listing.Users, nil, err
 	}
-	javaUsers, err := askAuth[[]auth.JavaUser](ctx, a, b, &remoting.Command{Code: protocol.AuthListUser}, nil)
+	javaUsers, err := userrequest.Ask[[]auth.JavaUser](ctx, a, b, &remoting.Command{Code: protocol.AuthListUser}, nil)
 	if err != nil {
 		return nil, nil, err
 	}
-	acls, err := askAuth[[]auth.JavaACL](ctx, a, b, &remoting.Command{Code: protocol.AuthListACL}, nil)
+	acls, err := userrequest.Ask[[]auth.JavaACL](ctx, a, b, &remoting.Command{Code: protocol.AuthListACL}, nil)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package client
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math"
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// GroupInfo describes the settings of a consumer group.
+type GroupInfo struct {
+	// MaxRetries is the number of retries before a failed message becomes a dead letter.
+	MaxRetries int
+	// Orderly reports whether gRPC clients receive the messages in order.
+	Orderly bool
+	// Disabled reports whether the brokers refuse to deliver messages to the group.
+	Disabled bool
+	// Attributes holds the attributes that are set.
+	Attributes Attributes
+}
+
+// GroupSettings holds new values for the fields of [GroupInfo]. If a field is nil, a new group gets the default, and an
+// existing group keeps its value.
+type GroupSettings struct {
+	MaxRetries *int
+	Orderly    *bool
+	Disabled   *bool
+	Attributes Attributes
+}
+
+// renameAttributes returns a copy of a group's attributes, with rename applied to the names of topics and groups.
+func renameAttributes(attributes Attributes, rename func(string) string) Attributes {
+	renamed := maps.Clone(attributes)
+	for _, key := range []string{"lite.bind.topic", protocol.AttrLaneOf} {
+		if name := renamed[key]; name != "" {
+			renamed[key] = rename(name)
+		}
+	}
+	return renamed
+}
+
+// groupRequest returns the request that applies the settings s to a group that has the settings old.
+func (a *Admin) groupRequest(
+	old *protocol.SubscriptionGroupConfig, s GroupSettings,
+) (*protocol.SubscriptionGroupConfig, error) {
+	cfg := old.Clone()
+	if s.MaxRetries != nil {
+		if err := between("MaxRetries", *s.MaxRetries, 0, math.MaxInt32); err != nil {
+			return nil, err
+		}
+		cfg.RetryMaxTimes = int32(*s.MaxRetries)
+	}
+	if s.Orderly != nil {
+		cfg.ConsumeMessageOrderly = *s.Orderly
+	}
+	if s.Disabled != nil {
+		cfg.ConsumeEnable = !*s.Disabled
+	}
+	cfg.Attributes = renameAttributes(s.Attributes, a.cfg.cluster.fullName).changes(old.Attributes)
+	return cfg, nil
+}
+
+// CreateGroup creates a consumer group on all brokers. If the group already exists, the error wraps [ErrExists].
+//
+// With the attribute "lane.of", the group is a lane, and its defaults are the retries and the order of its base group.
+func (a *Admin) CreateGroup(ctx context.Context, group string, settings GroupSettings) (err error) {
+	op := "create group " + group
+	group = a.cfg.cluster.fullName(group)
+	defaults := protocol.NewSubscriptionGroupConfig(group)
+	if base := settings.Attributes[protocol.AttrLaneOf]; base != "" {
+		if defaults, err = groupadmin.NewLane(ctx, a.a, a.some(), group, a.cfg.cluster.fullName(base)); err != nil {
+			return a.failure(op, err)
+		}
+	}
+	cfg, err := a.groupRequest(defaults, settings)
+	if err != nil {
+		return invalid(op, err)
+	}
+	for change, inherited := range defaults.Attributes {
+		cfg.Attributes[change] = cmp.Or(cfg.Attributes[change], inherited)
+	}
+	_, err = groupadmin.CreateGroup(ctx, a.a, a.some(), cfg)
+	return a.creationFailure(op, err)
+}
+
+// UpdateGroup changes a consumer group at all brokers that have the group. If the group does not exist, the error has
+// the code [CodeGroupNotExist].
+func (a *Admin) UpdateGroup(ctx context.Context, group string, settings GroupSettings) error {
+	op := "update group " + group
+	configs, err := groupadmin.Group(ctx, a.a, a.some(), a.cfg.cluster.fullName(group))
+	if err != nil {
+		return a.failure(op, err)
+	}
+	for broker, old := range configs {
+		if configs[broker], err = a.groupRequest(old, settings); err != nil {
+			return invalid(op, err)
+		}
+	}
+	_, err = groupadmin.UpdateGroup(ctx, a.a, a.some(), configs)
+	return a.failure(op, err)
+}
+
+// DeleteGroup deletes a consumer group with its offsets and its retries. Its dead letters remain. If the group does not
+// exist, the error has the code [CodeGroupNotExist].
+func (a *Admin) DeleteGroup(ctx context.Context, group string) error {
+	_, err := groupadmin.DeleteGroup(ctx, a.a, a.some(), a.cfg.cluster.fullName(group), true)
+	return a.failure("delete group "+group, err)
+}
+
+// Group returns the settings of a consumer group. If the brokers differ, it returns the settings at the broker whose
+// name sorts first. If the group does not exist, the error has the code [CodeGroupNotExist].
+func (a *Admin) Group(ctx context.Context, group string) (GroupInfo, error) {
+	configs, err := groupadmin.Group(ctx, a.a, a.some(), a.cfg.cluster.fullName(group))
+	if err != nil {
+		return GroupInfo{}, a.failure("settings of group "+group, err)
+	}
+	cfg := configs[admin.SortedKeys(configs)[0]]
+	return GroupInfo{
+		MaxRetries: int(cfg.RetryMaxTimes),
+		Orderly:    cfg.ConsumeMessageOrderly,
+		Disabled:   !cfg.ConsumeEnable,
+		Attributes: renameAttributes(cfg.Attributes, a.cfg.cluster.shortName),
+	}, nil
+}
+
+// Groups returns the names of all consumer groups except those of the system, in sorted order. With the option
+// [Namespace], it returns only the groups of that namespace. If some brokers fail, it returns the groups of the other
+// brokers together with an error.
+func (a *Admin) Groups(ctx context.Context) ([]string, error) {
+	all, err := groupadmin.Groups(ctx, a.a, a.any())
+	var groups []string
+	for _, group := range admin.SortedKeys(all) {
+		ofSystem := protocol.IsPredefinedGroup(group) || strings.HasPrefix(group, protocol.SystemGroupPrefix)
+		inNamespace := a.cfg.cluster.namespace == "" || protocol.NamespaceOf(group) == a.cfg.cluster.namespace
+		if inNamespace && !ofSystem {
+			groups = append(groups, a.cfg.cluster.shortName(group))
+		}
+	}
+	return groups, a.failure("list groups", err)
+}

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package client
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+)
+
+// OffsetChange describes how the offset of a consumer group has changed in one queue.
+type OffsetChange struct {
+	// Queue is the queue. The ID -1 stands for all lite topics of a topic at one broker.
+	Queue Queue
+	// From and To are the offsets before and after the change.
+	From, To int64
+	// Again is the number of messages that the group consumes again.
+	Again int64
+	// Skipped is the number of messages that the group will not consume.
+	Skipped int64
+}
+
+// ResetOffsets moves a consumer group to [Beginning], [Latest] or [AtTime] in all queues of a topic. Running members
+// continue at the new offsets. If some brokers fail, ResetOffsets returns the changes at the other brokers together
+// with an error.
+func (a *Admin) ResetOffsets(ctx context.Context, group, topic string, to Start) ([]OffsetChange, error) {
+	return a.resetOffsets(ctx, group, topic, nil, to)
+}
+
+// ResetQueueOffset is [Admin.ResetOffsets] for one queue. It also accepts [AtOffset], with an offset from the first
+// message of the queue to its end.
+func (a *Admin) ResetQueueOffset(ctx context.Context, group string, queue Queue, to Start) (OffsetChange, error) {
+	if err := between("Queue.ID", queue.ID, 0, math.MaxInt32); err != nil {
+		return OffsetChange{}, invalid("reset offsets of group "+group, err)
+	}
+	ref := &groupadmin.QueueRef{Broker: queue.Broker, ID: int32(queue.ID)}
+	changes, err := a.resetOffsets(ctx, group, queue.Topic, ref, to)
+	if err != nil {
+		return OffsetChange{}, err
+	}
+	return changes[0], nil
+}
+
+// resetOffsets moves a group in one queue of a topic, or in all queues if queue is nil.
+func (a *Admin) resetOffsets(
+	ctx context.Context, group, topic string, queue *groupadmin.QueueRef, to Start,
+) ([]OffsetChange, error) {
+	op := "reset offsets of group " + group
+	var position groupadmin.Position
+	switch {
+	case to.kind == startCommitted:
+		return nil, invalid(op, errors.New("the position Committed changes nothing: use Beginning, Latest or AtTime"))
+	case to.kind == startOffset && queue == nil:
+		return nil, invalid(op, errors.New("each queue has its own offsets: use ResetQueueOffset for AtOffset"))
+	case to.kind == startOffset:
+		position.Offset = &to.offset
+	case to.kind == startLatest:
+		position.Latest = true
+	case to.kind == startTime && to.at.UnixMilli() > 0: // Brokers would read the time -1 as the end.
+		position.At = to.at
+	}
+	full := a.cfg.cluster.fullName
+	plan, err := groupadmin.PlanReset(ctx, a.a, a.some(), full(group), full(topic), queue, position)
+	if err != nil {
+		return nil, a.failure(op, err)
+	}
+	return a.setOffsets(ctx, op, plan)
+}
+
+// CopyOffsets gives the consumer group target the offsets that the group source has in a topic. Both groups must exist.
+// The results are those of [Admin.ResetOffsets].
+func (a *Admin) CopyOffsets(ctx context.Context, source, target, topic string) ([]OffsetChange, error) {
+	op := "copy offsets of group " + source + " to group " + target
+	full := a.cfg.cluster.fullName
+	plan, err := groupadmin.PlanClone(ctx, a.a, a.some(), full(source), full(target), full(topic))
+	if err != nil {
+		return nil, a.failure(op, err)
+	}
+	return a.setOffsets(ctx, op, plan)
+}
+
+// setOffsets applies a plan, and returns the changes that the brokers have confirmed.
+func (a *Admin) setOffsets(ctx context.Context, op string, plan *groupadmin.OffsetPlan) ([]OffsetChange, error) {
+	done, err := groupadmin.SetOffsets(ctx, a.a, plan)
+	var changes []OffsetChange
+	for _, c := range plan.Changes {
+		if slices.Contains(done, c.Broker) {
+			changes = append(changes, OffsetChange{
+				Queue:   Queue{Topic: a.cfg.cluster.shortName(c.Topic), Broker: c.Broker.Name, ID: int(c.QueueID)},
+				From:    c.From,
+				To:      c.To,
+				Again:   c.Again(),
+				Skipped: c.Skipped(),
+			})
+		}
+	}
+	return changes, a.failure(op, err)
+}

@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package client
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/admin/userrequest"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Role is a predefined set of rights. A role applies to the whole cluster, even with the option [Namespace].
+type Role string
+
+// Each role includes the roles before it.
+const (
+	RoleNone     Role = ""         // has only the rights from [Admin.Grant]
+	RoleViewer   Role = "viewer"   // sees state, settings and messages
+	RoleOperator Role = "operator" // sends and consumes; creates and changes topics and groups
+	RoleAdmin    Role = "admin"    // may do everything
+)
+
+// User describes a user of a cluster with access control.
+type User struct {
+	Name     string // also the user's access key
+	Role     Role
+	Disabled bool
+	Rights   []Right // in addition to the role; the names include their namespaces
+}
+
+// Users returns all users, without their secret keys.
+//
+// All methods for users and rights need Goddard servers with access control, and the keys of a user with [RoleAdmin].
+func (a *Admin) Users(ctx context.Context) ([]User, error) {
+	listing, err := userrequest.AskAny[userrequest.Listing](ctx, a.a, a.some(), protocol.ListUsers, nil)
+	if err != nil {
+		return nil, a.failure("list users", err)
+	}
+	var users []User
+	for _, u := range listing.Users {
+		users = append(users, User{Name: u.Name, Role: Role(u.Role), Disabled: u.Disabled, Rights: rightsOf(u.Entries)})
+	}
+	return users, nil
+}
+
+// CreateUser creates a user with a random secret key, and returns the user's credentials. If the user already has a
+// key, the error has the code [CodeInvalidParameter]. If only some brokers have made the change, CreateUser returns the
+// credentials together with an error.
+func (a *Admin) CreateUser(ctx context.Context, name string, role Role) (Credentials, error) {
+	return a.changeUser(ctx, userrequest.Command{Op: "create", Name: name, Role: new(string(role)), Secret: rand.Text()})
+}
+
+// RotateKey gives a user a new random secret key. The old key works for the time grace, so that clients can change one
+// after the other. The results are those of [Admin.CreateUser].
+func (a *Admin) RotateKey(ctx context.Context, user string, grace time.Duration) (Credentials, error) {
+	return a.changeUser(ctx, userrequest.Command{Op: "rotate", Name: user, Secret: rand.Text(), Grace: grace})
+}
+
+// SetUserRole replaces the role of a user.
+func (a *Admin) SetUserRole(ctx context.Context, user string, role Role) error {
+	_, err := a.changeUser(ctx, userrequest.Command{Op: "update", Name: user, Role: new(string(role))})
+	return err
+}
+
+// SetUserDisabled sets whether the servers refuse all requests and logins of a user.
+func (a *Admin) SetUserDisabled(ctx context.Context, user string, disabled bool) error {
+	_, err := a.changeUser(ctx, userrequest.Command{Op: "update", Name: user, Disabled: &disabled})
+	return err
+}
+
+// DeleteUser deletes a user with its keys, passwords and rights.
+func (a *Admin) DeleteUser(ctx context.Context, user string) error {
+	_, err := a.changeUser(ctx, userrequest.Command{Op: "delete", Name: user})
+	return err
+}
+
+// changeUser sends a command. It returns credentials if a broker has stored the command's secret key.
+func (a *Admin) changeUser(ctx context.Context, c userrequest.Command) (keys Credentials, err error) {
+	op := fmt.Sprintf("change user %s (%s)", c.Name, c.Op)
+	if c.Role != nil && !slices.Contains([]Role{RoleNone, RoleViewer, RoleOperator, RoleAdmin}, Role(*c.Role)) {
+		return keys, invalid(op, fmt.Errorf("unknown role %.40q: use a constant such as RoleViewer", *c.Role))
+	}
+	out, err := userrequest.Change[userrequest.User](ctx, a.a, a.some(), c, c.Op == "delete")
+	if out.SecretSet {
+		keys = Credentials{AccessKey: c.Name, SecretKey: c.Secret}
+	}
+	return keys, a.failure(op, err)
+}
