@@ -102,6 +102,8 @@ func TestProductionPage(t *testing.T) {
 	want(false, "not signed", "export "+anonymous+"; goddard produce orders paid")
 	want(false, "TLS", "export "+plain+shop+"; goddard produce orders paid")
 	want(true, "encrypted", "goddard backup list file:///mnt/backup/goddard")
+	want(true, "encrypted", "NAMESRV_ADDR=unused:port goddard --context prod backup list")
+	want(false, "goddard topic create", "goddard produce ordrs paid")
 
 	// A context keeps its keys and its TLS when it gets other addresses.
 	want(true, "created backup", "cd /; goddard context set prod -n "+addrs[1]+"; goddard produce orders sent; goddard backup create file:///mnt/backup/goddard")

@@ -59,6 +59,10 @@ func (s *topicSettings) apply(flags *pflag.FlagSet, cfg *protocol.TopicConfig, a
 	if flags.Changed("write-queues") {
 		cfg.WriteQueueNums = s.write
 	}
+	if min(cfg.ReadQueueNums, cfg.WriteQueueNums) < 1 {
+		return command.Usagef("%d queues for reading and %d for writing: there must be at least one of each",
+			cfg.ReadQueueNums, cfg.WriteQueueNums)
+	}
 	if given("perm") {
 		cfg.Perm = int32(s.perm)
 	}
