@@ -45,14 +45,14 @@ var errEndedInstance = &protocol.Error{
 	Remark: "the registration is outdated: the broker has restarted since it sent this request",
 }
 
-// recording returns a handler that records the earlier starts that a registration names, and then calls handle. Every
+// recordingEnded returns a handler that records the earlier starts that a registration names, and then calls handle. Every
 // controller records them, so that a new leader knows them too.
-func (e *endedInstances) recording(handle router.HandlerFunc) router.HandlerFunc {
+func (reg *registry) recordingEnded(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		var q protocol.RegisterReplicaRequest
 		if x.Request.Size() <= maxRequest && header.Decode(x.Request.Fields, &q) == nil { // otherwise handle refuses
 			for instance := range strings.SplitSeq(q.PreviousInstances, ",") {
-				e.add(q.BrokerAddr, instance)
+				reg.ended.add(q.BrokerAddr, instance)
 			}
 		}
 		return handle(x)

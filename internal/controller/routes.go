@@ -38,7 +38,7 @@ func (c *Controller) Routes() []router.Route {
 			Code:   protocol.ControllerRegisterBroker,
 			Name:   "CONTROLLER_REGISTER_BROKER",
 			Access: internal,
-			Handle: c.registry.ended.recording(atLeader(c.registry.registerBroker)),
+			Handle: c.registry.recordingEnded(atLeader(c.registry.registerBroker)),
 		},
 		{
 			Code:   protocol.ControllerGetReplicaInfo,
