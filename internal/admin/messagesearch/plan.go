@@ -8,8 +8,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/routing/route"
@@ -150,18 +152,38 @@ func (q *Query) narrow(ctx context.Context, a *admin.Conn, span *topicadmin.Queu
 		span.End = min(span.End, *q.UntilOffset)
 	}
 	if span.Count() > 0 && !q.Since.IsZero() {
-		first, err := topicadmin.OffsetAt(ctx, a, span, q.Since)
+		first, err := offsetAt(ctx, a, *span, q.Since)
 		if err != nil {
 			return err
 		}
 		span.First = max(span.First, first)
 	}
 	if span.Count() > 0 && !q.Until.IsZero() {
-		end, err := topicadmin.OffsetAt(ctx, a, span, q.Until)
+		end, err := offsetAt(ctx, a, *span, q.Until)
 		if err != nil {
 			return err
 		}
 		span.End = min(span.End, end)
 	}
 	return nil
+}
+
+// offsetAt returns the offset of the first message that was stored at a time or later.
+func offsetAt(ctx context.Context, a *admin.Conn, span topicadmin.QueueSpan, at time.Time) (int64, error) {
+	offset, err := topicadmin.OffsetAt(ctx, a, &span, at)
+	if err != nil || !at.After(span.Newest) {
+		return offset, err
+	}
+	// For a time after its last message, a batch queue returns the offset of its last batch, and not its end. The time
+	// span.Newest can be too early for tiered messages, so the messages themselves decide.
+	span.First = max(span.First, offset)
+	for m, err := range messageadmin.Messages(ctx, a, span) {
+		if err != nil {
+			return 0, err
+		}
+		if m.StoreTimestamp >= at.UnixMilli() {
+			return m.QueueOffset, nil
+		}
+	}
+	return span.End, nil
 }
