@@ -38,6 +38,9 @@ type consumeFlags struct {
 	max    int
 	output render.Format
 	bodies bodyDisplay
+
+	tail    int
+	hasTail bool // --tail was given, perhaps as 0
 }
 
 // Descriptions of flags that message browse also has.
@@ -60,6 +63,7 @@ func NewConsume() *cobra.Command {
 			"Without --group, restart the command if the topic is deleted and created again. Otherwise it misses\n" +
 			"the first new messages.",
 		Example: "  goddard consume orders\n" +
+			"  goddard consume orders --tail 10\n" +
 			"  goddard consume orders --follow --filter 'created || paid' --output json\n" +
 			"  goddard consume orders --from 2026-01-31T08:00:00 --max 10\n" +
 			"  goddard consume orders --group billing",
@@ -70,6 +74,7 @@ func NewConsume() *cobra.Command {
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.StringVar(&f.from, "from", "", fromUsage+" (default: beginning; with --follow latest)")
+	flags.IntVar(&f.tail, "tail", 0, "start with the newest `N` messages of the topic")
 	flags.BoolVarP(&f.follow, "follow", "f", false, "wait for new messages at the end")
 	flags.StringVarP(&f.group, "group", "g", "", "join this consumer group")
 	flags.StringVar(&f.filter, "filter", "", filterUsage)
@@ -83,6 +88,7 @@ func NewConsume() *cobra.Command {
 
 // run reads the topic, or consumes it as a member of a group, and prints the messages.
 func (f *consumeFlags) run(cmd *cobra.Command, topic string) error {
+	f.hasTail = cmd.Flags().Changed("tail")
 	start, err := f.start(time.Now())
 	if err != nil {
 		return err
@@ -94,6 +100,10 @@ func (f *consumeFlags) run(cmd *cobra.Command, topic string) error {
 	switch {
 	case f.max < 0:
 		return fmt.Errorf("--max=%d: want 0 or more", f.max)
+	case f.tail < 0 || f.tail > maxTail:
+		return fmt.Errorf("--tail=%d: want 0 to %d", f.tail, maxTail)
+	case f.hasTail && (f.from != "" || f.group != ""):
+		return errors.New("--tail cannot be used together with --from or --group, which also decide where to start")
 	case f.sql != "" && f.filter != "":
 		return errors.New("--filter and --sql cannot be used together")
 	case f.group != "" && len(f.queues) > 0:
@@ -154,7 +164,7 @@ func (f *consumeFlags) checkTopic(cmd *cobra.Command, topic string) error {
 func (f *consumeFlags) start(now time.Time) (client.Start, error) {
 	switch text := strings.ToLower(strings.TrimSpace(f.from)); text {
 	case "":
-		if f.follow {
+		if f.follow || f.hasTail {
 			return client.Latest(), nil
 		}
 		return client.Beginning(), nil
@@ -200,6 +210,26 @@ func (f *consumeFlags) read(cmd *cobra.Command, topic string, start client.Start
 	if err := f.checkTopic(cmd, topic); err != nil { // now that all flags are known to be valid
 		return err
 	}
+	more := true
+	if f.hasTail {
+		more, err = f.printTail(cmd, topic, r, options, p)
+	}
+	if more && err == nil {
+		err = f.poll(cmd, r, p, p.print)
+	}
+	if err == nil && cmd.Context().Err() == nil && p.printed == 0 && f.filter+f.sql != "" {
+		cmd.PrintErrf("no message matches the filter %s\n", f.filter+f.sql)
+	}
+	return err
+}
+
+// errSkipped is wrapped by the error about messages whose bodies cannot be decompressed.
+var errSkipped = errors.New("skipped")
+
+// poll passes the messages of r to handle, until r ends, handle returns false, or the command is interrupted.
+func (f *consumeFlags) poll(
+	cmd *cobra.Command, r *client.Reader, p *printer, handle func(*client.Received) (more bool, err error),
+) error {
 	ctx := cmd.Context()
 	reached := false // the cluster answered
 	unreadable := int64(0)
@@ -208,10 +238,7 @@ func (f *consumeFlags) read(cmd *cobra.Command, topic string, start client.Start
 		messages, err := r.Poll(ctx)
 		switch {
 		case (errors.Is(err, io.EOF) || ctx.Err() != nil) && unreadable > 0:
-			return fmt.Errorf("%s skipped", render.Counted(unreadable, "message"))
-		case errors.Is(err, io.EOF) && p.printed == 0 && f.filter+f.sql != "":
-			cmd.PrintErrf("no message matches the filter %s\n", f.filter+f.sql)
-			return nil
+			return fmt.Errorf("%s %w", render.Counted(unreadable, "message"), errSkipped)
 		case errors.Is(err, io.EOF), ctx.Err() != nil:
 			return nil
 		case errors.Is(err, client.ErrUnreadable):
@@ -228,7 +255,7 @@ func (f *consumeFlags) read(cmd *cobra.Command, topic string, start client.Start
 		}
 		reached = true
 		for _, m := range messages {
-			if more, err := p.print(m); err != nil || !more {
+			if more, err := handle(m); err != nil || !more {
 				return err
 			}
 		}

@@ -7,6 +7,7 @@ import "github.com/spf13/cobra"
 
 func NewMessage() *cobra.Command {
 	cmd := &cobra.Command{Use: "message", Short: "Find, browse, trace and resend messages"}
-	cmd.AddCommand(newMessageGet(), newMessageBrowse(), newMessageTrace(), newMessageResend(), newMessageRestore(), newMessageConsume())
+	cmd.AddCommand(newMessageGet(), newMessageSearch(), newMessageBrowse(), newMessageTrace(),
+		newMessageResend(), newMessageRestore(), newMessageConsume())
 	return cmd
 }

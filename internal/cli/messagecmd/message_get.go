@@ -35,13 +35,13 @@ func newMessageGet() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "get (ID | --key KEY | --unique-key ID) [--topic TOPIC]",
 		Short: "Show messages by id or key",
-		Long: "Show a message by its id, or the messages of a topic with a key.\n\n" +
+		Long: "Show a message by its id, or the messages with a key. Without --topic, all topics are searched.\n\n" +
 			"There are two kinds of ids. The unique id is created by the client of the sender, and printed by\n" +
-			"'goddard produce'; searching by it requires --topic. The offset id contains the address of the\n" +
+			"'goddard produce'. The offset id contains the address of the\n" +
 			"broker and the position in its log. Retried messages and dead letters have the unique id of the\n" +
 			"original, and are in the topics %RETRY%GROUP and %DLQ%GROUP.",
 		Example: "  goddard message get 7F0000010EBB18B4AAC216E8B7B10000 --topic orders\n" +
-			"  goddard message get --key 4711 --topic orders --groups",
+			"  goddard message get --key 4711 --groups",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id := ""
 			if len(args) > 0 {
@@ -56,7 +56,7 @@ func newMessageGet() *cobra.Command {
 				return err
 			}
 			defer done()
-			found, err := f.find(cmd, a, id, q)
+			found, err := f.findAnywhere(cmd, a, id, q)
 			for _, m := range found {
 				if err := f.bodies.printStored(cmd.OutOrStdout(), f.Output.Value, m); err != nil {
 					return err
@@ -74,7 +74,7 @@ func newMessageGet() *cobra.Command {
 	f.AddWith(cmd, "text", "json", "body")
 	f.bodies.addTo(cmd)
 	flags := cmd.Flags()
-	flags.StringVarP(&f.topic, "topic", "t", "", "topic to search")
+	flags.StringVarP(&f.topic, "topic", "t", "", "topic to search (default: all topics except system topics)")
 	flags.StringVarP(&f.key, "key", "k", "", "messages with this key")
 	flags.StringVar(&f.uniqueKey, "unique-key", "", "message with this unique id, even if it looks like an offset id")
 	flags.StringVar(&f.since, "from", "", "only messages stored since a time (2026-01-31T08:00:00, @SECONDS, @MILLISECONDS) or duration before now (10m)")
@@ -156,8 +156,6 @@ func (f *getFlags) query(id string, now time.Time) (messageadmin.KeyQuery, error
 		return q, fmt.Errorf("a message id (%s) cannot be used together with --key or --unique-key; to specify a topic, use --topic", id)
 	case given != 1:
 		return q, errors.New("no message specified: use an ID, --key or --unique-key")
-	case id == "" && f.topic == "":
-		return q, errors.New("searching by key requires --topic")
 	case f.limit < 0:
 		return q, fmt.Errorf("--limit=%d: want 0 or more", f.limit)
 	case f.key == "":
@@ -167,6 +165,8 @@ func (f *getFlags) query(id string, now time.Time) (messageadmin.KeyQuery, error
 	q.Since, q.Until, err = command.ParseBounds(f.since, f.until, textvalue.Clock{Now: now})
 	return q, err
 }
+
+var errNoOffsetID = errors.New("message id not found; add --topic to search by unique id")
 
 var errOtherNamespace = errors.New("the message is not in the namespace: --namespace '' allows all namespaces")
 
@@ -183,7 +183,7 @@ func (f *getFlags) find(cmd *cobra.Command, a *admin.Conn, id string, q messagea
 		}
 	}
 	if err == nil && len(found) == 0 && q.Topic == "" {
-		return nil, fmt.Errorf("%s: message id not found; add --topic to search by unique id", id)
+		return nil, fmt.Errorf("%s: %w", id, errNoOffsetID)
 	}
 	if err == nil && len(found) == 0 {
 		err = fmt.Errorf("%s in topic %s: %w", q.Key, q.Topic, messageadmin.ErrNoMessage)

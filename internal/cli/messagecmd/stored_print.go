@@ -70,11 +70,6 @@ func (d *bodyDisplay) storedLine(m *messageadmin.Stored) StoredLine {
 	return line
 }
 
-// printStored prints a message with its body unchanged.
-func printStored(w io.Writer, format string, m *messageadmin.Stored) error {
-	return new(bodyDisplay).printStored(w, format, m)
-}
-
 // printStored prints a message: all fields as text, one line of json, or only the body.
 func (d *bodyDisplay) printStored(w io.Writer, format string, m *messageadmin.Stored) error {
 	switch format {

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package messagecmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/parallel"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// findAnywhere is like find, but looks for a key or unique id in all topics if the query has no topic. If that search
+// is incomplete, it returns the messages found together with an error.
+func (f *getFlags) findAnywhere(
+	cmd *cobra.Command, a *admin.Conn, id string, q messageadmin.KeyQuery,
+) ([]*messageadmin.Stored, error) {
+	if q.Topic != "" || id != "" {
+		if found, err := f.find(cmd, a, id, q); !errors.Is(err, errNoOffsetID) {
+			return found, err
+		}
+	}
+	found, err := f.inAllTopics(cmd, a, q)
+	if err == nil && len(found) == 0 {
+		err = fmt.Errorf("%s in all topics that you may read: %w", q.Key, messageadmin.ErrNoMessage)
+	}
+	slices.SortStableFunc(found, func(m, o *messageadmin.Stored) int {
+		return cmp.Compare(m.StoreTimestamp, o.StoreTimestamp)
+	})
+	return found, err
+}
+
+func (f *getFlags) inAllTopics(
+	cmd *cobra.Command, a *admin.Conn, q messageadmin.KeyQuery,
+) ([]*messageadmin.Stored, error) {
+	if command.NamespaceOf(cmd) != "" { // the messages of other namespaces would count against the limit
+		return f.inEachTopic(cmd, a, q)
+	}
+	all, err := messageadmin.SearchKey(cmd.Context(), a, f.Target, q)
+	switch {
+	case errors.Is(err, messageadmin.ErrNoSearch):
+		return f.inEachTopic(cmd, a, q)
+	case all == nil:
+		return nil, err
+	case err == nil && all.Searched < all.Topics:
+		err = fmt.Errorf("only %d of %d topics were searched: name the topic with --topic", all.Searched, all.Topics)
+	}
+	return all.Messages, err
+}
+
+// parallelTopics is the number of topics that inEachTopic searches at the same time.
+const parallelTopics = 8
+
+// inEachTopic sends one query for each topic of the command's namespace, except for system topics.
+func (f *getFlags) inEachTopic(
+	cmd *cobra.Command, a *admin.Conn, q messageadmin.KeyQuery,
+) ([]*messageadmin.Stored, error) {
+	topics, err := topicadmin.Topics(cmd.Context(), a)
+	if err != nil {
+		return nil, fmt.Errorf("%w; name the topic with --topic", err)
+	}
+	topics = slices.DeleteFunc(topics, func(topic string) bool {
+		return protocol.IsSystemTopic(topic) || !command.InNamespace(cmd, topic)
+	})
+	found := make([][]*messageadmin.Stored, len(topics))
+	errs := make([]error, len(topics))
+	parallel.Each(parallelTopics, topics, func(i int, topic string) {
+		inTopic := q
+		inTopic.Topic = topic
+		found[i], errs[i] = messageadmin.ByKey(cmd.Context(), a, f.Target, inTopic)
+		if errors.Is(errs[i], admin.ErrNoTopic) || admin.IsCode(errs[i], protocol.NoPermission) {
+			errs[i] = nil
+		}
+	})
+	return slices.Concat(found...), cmp.Or(errs...)
+}
