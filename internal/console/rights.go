@@ -59,6 +59,10 @@ func (o *operation) require(k *auth.Check, n names) {
 	case "GET /topics/{topic}/tail", "GET /messages/{topic}/{place}", "GET /messages/{topic}/{place}/body",
 		"POST /messages/{topic}/{place}/decode":
 		topic(auth.Sub, n.Topic)
+	case "GET /messages/search":
+		if n.Topic != "" { // without a topic, there is only the empty form
+			topic(auth.Sub, n.Topic)
+		}
 	case "GET /messages":
 		if _, _, err := message.ParseOffsetID(strings.TrimSpace(n.Key)); err == nil {
 			topic(auth.Sub, "")

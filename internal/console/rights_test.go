@@ -133,7 +133,8 @@ func TestNoOperationShowsADeniedTopic(t *testing.T) {
 		}
 	}
 	want := []string{
-		"/messages", "/messages/{topic}/{place}", "/messages/{topic}/{place}/body", "/groups/{group}", "/dead-letters/{group}", "/dead-letters/{group}/export",
+		"/messages", "/messages/search",
+		"/messages/{topic}/{place}", "/messages/{topic}/{place}/body", "/groups/{group}", "/dead-letters/{group}", "/dead-letters/{group}/export",
 		"/transactions/{transaction}",
 	}
 	if !slices.Equal(showing, want) {

@@ -128,6 +128,9 @@ func TestOpenAPI(t *testing.T) {
 		if strings.HasSuffix(path, "/offsets") {
 			path += "?topic=orders&to=end"
 		}
+		if path == "/messages/search" {
+			path += "?topic=orders"
+		}
 		if path == "/history" {
 			path += "?series=in"
 		}

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package console
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+)
+
+func TestSearchByContent(t *testing.T) {
+	t.Parallel()
+	r := start(t)
+	r.must("POST", "/topics", map[string]any{"name": "orders", "queues": 1}, nil)
+	for _, body := range []string{`{"id":1}`, `{"id":2}`, `{"id":1.0}`} {
+		r.must("POST", "/topics/orders/messages", map[string]any{"body": body}, nil)
+	}
+	const path = "/messages/search?topic=orders&field=id%3D1"
+	var first, rest scanResult
+	r.must("GET", path+"&limit=1", nil, &first)
+	r.must("GET", path+"&cursor="+first.Cursor, nil, &rest)
+	if len(first.Messages) != 1 || first.Searched != 1 || first.Remaining != 2 {
+		t.Errorf("the first part: %+v", first)
+	}
+	if len(rest.Messages) != 1 || rest.Messages[0].Place != "broker-a:0@2" || rest.Searched != 2 || rest.Cursor != "" {
+		t.Errorf("the rest: %+v", rest)
+	}
+	if page := r.page(path); !strings.Contains(page, `value="id=1"`) {
+		t.Errorf("the form lacks the field:\n%s", page)
+	}
+	for path, want := range map[string]int{
+		"/messages/search":            http.StatusBadRequest,
+		"/messages/search?topic=none": http.StatusNotFound,
+		path + "&cursor=x":            http.StatusBadRequest,
+		path + "&limit=1001":          http.StatusBadRequest,
+		path + "&queue=other:0":       http.StatusNotFound,
+	} {
+		if status, text := r.call("GET", path, nil, nil); status != want {
+			t.Errorf("%s: status %d, want %d: %s", path, status, want, text)
+		}
+	}
+}

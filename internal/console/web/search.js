@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// This script fills the tables whose messages are fetched after the page has loaded: the results of a search, and the
+// newest messages of a topic. It runs after app.js, and uses its functions.
+/* global all, clock, here, offline, own */
+"use strict";
+
+const storeTime = time => new Date(time).toLocaleString([], {
+  year: "numeric", month: "2-digit", day: "2-digit", ...clock, second: "2-digit",
+});
+
+// fillFormat replaces each %s of a translated text by the next value.
+const fillFormat = (format, ...values) => format.replace(/%s/g, () => values.shift().toLocaleString());
+
+// fetchMessages returns the result of an API request. The text of a thrown error is meant for the user.
+async function fetchMessages(path, query, signal) {
+  let response, result;
+  try {
+    response = await fetch(here(own(`/api/v1${path}?${query}`)), { signal });
+    result = await response.json();
+  } catch (cause) {
+    throw new Error(offline(), { cause });
+  }
+  if (!response.ok) throw new Error(result.error);
+  return result;
+}
+
+// appendMessages adds rows to the table in a card.
+function appendMessages(card, messages) {
+  const list = card.querySelector("table");
+  for (const m of messages) {
+    const row = card.querySelector("template").content.cloneNode(true);
+    const link = row.querySelector("a");
+    link.href = own(`/messages/${encodeURIComponent(m.topic)}/${encodeURIComponent(m.place)}`);
+    link.textContent = storeTime(m.stored);
+    row.querySelector(".topic").textContent = m.place;
+    row.querySelector(".keys").textContent = [...(m.keys ?? []), m.tag ?? ""].join(" ");
+    const binary = fillFormat(list.dataset.binary, `${m.size} B`);
+    row.querySelector(".body").textContent = m.preview || m.previewGbk || binary;
+    list.tBodies[0].append(row);
+  }
+  list.hidden = list.tBodies[0].rows.length === 0;
+}
+
+// MessageSearch runs the search that the address of the page describes, as a series of short requests.
+class MessageSearch {
+  static pageSize = 50; // the search pauses after this number of matches
+
+  query = new URLSearchParams(location.search);
+  found = 0;
+  searched = 0;
+  unread = 0; // the number of messages in gaps
+  hasGaps = false;
+  oldest = Infinity;
+  newest = 0;
+
+  constructor(card) {
+    this.card = card;
+    card.querySelector("button[data-state=running]").addEventListener("click", () => this.request.abort());
+    card.querySelector("button[data-state=stopped]").addEventListener("click", () => this.run());
+  }
+
+  async run() {
+    const fault = this.card.querySelector(".error");
+    fault.hidden = true;
+    this.request = new AbortController();
+    this.showState("running");
+    try {
+      for (const wanted = this.found + MessageSearch.pageSize; this.found < wanted;) {
+        this.query.set("limit", wanted - this.found);
+        const part = await fetchMessages("/messages/search", this.query, this.request.signal);
+        this.add(part);
+        if (!part.cursor) {
+          this.showState(this.hasGaps ? "incomplete" : "complete");
+          return;
+        }
+        this.query.set("cursor", part.cursor);
+      }
+    } catch (error) {
+      fault.textContent = error.message;
+      fault.hidden = this.request.signal.aborted;
+    }
+    this.showState("stopped");
+  }
+
+  showState(state) {
+    for (const element of all("[data-state]", this.card)) element.hidden = element.dataset.state !== state;
+    this.card.querySelector("progress").hidden = state !== "running";
+  }
+
+  // add shows the result of one request.
+  add(part) {
+    appendMessages(this.card, part.messages);
+    this.found += part.messages.length;
+    this.searched += part.searched;
+    for (const text of part.notes ?? []) this.showNote(text, "notice");
+    for (const gap of part.gaps ?? []) {
+      this.hasGaps = true;
+      this.unread += gap.count ?? 0;
+      this.showNote(gap.text, "notice warn");
+    }
+    const total = this.searched + this.unread + part.remaining;
+    this.card.querySelector("progress").value = 1 - part.remaining / Math.max(total, 1);
+    const counts = this.card.querySelector("[data-counts]");
+    counts.textContent = fillFormat(counts.dataset.counts, this.found, this.searched, total);
+    if (part.searched === 0) return;
+    this.oldest = Math.min(this.oldest, Date.parse(part.oldest));
+    this.newest = Math.max(this.newest, Date.parse(part.newest));
+    const times = this.card.querySelector("[data-times]");
+    times.textContent = fillFormat(times.dataset.times, storeTime(this.oldest), storeTime(this.newest));
+  }
+
+  showNote(text, className) {
+    const notes = this.card.querySelector("[data-notes]");
+    if ([...notes.children].some(note => note.textContent === text)) return;
+    notes.append(Object.assign(document.createElement("p"), { textContent: text, className }));
+  }
+}
+for (const card of all("#scan")) new MessageSearch(card).run();
+
+// showNewest shows the ten newest messages of a topic.
+async function showNewest(card) {
+  const state = card.querySelector("[data-empty]");
+  try {
+    const { messages } = await fetchMessages("/messages", new URLSearchParams({ topic: card.dataset.topic }));
+    card.querySelector("tbody").replaceChildren();
+    appendMessages(card, messages.slice(0, 10));
+    state.textContent = messages.length ? "" : state.dataset.empty;
+  } catch (error) {
+    state.textContent = error.message;
+  }
+  state.hidden = !state.textContent;
+}
+for (const card of all("#newest")) {
+  showNewest(card);
+  document.getElementById("send").addEventListener("close", () => showNewest(card));
+}

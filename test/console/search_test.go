@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package console
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// TestFindAMessageByAField goes from the page of a topic to the message whose JSON body has a field.
+func TestFindAMessageByAField(t *testing.T) {
+	s := startServer(t, nil)
+	var lines strings.Builder
+	for i := range 120 {
+		fmt.Fprintf(&lines, `{"order":{"id":%d},"note":"<b>text</b>"}`+"\n", 4700+i)
+	}
+	produce := goddard("produce", "orders", "-n", s.nameServer)
+	produce.Stdin = strings.NewReader(lines.String())
+	if out, err := produce.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+
+	b := openBrowser(t, s)
+	b.login()
+	b.open("/topics/orders")
+	b.find("#newest td", `{"id":4819},"note":"<b>text</b>"`)
+	b.screenshot("topic-newest", false)
+	b.follow("#newest a", "Search by content")
+	b.find("#scan", "Found: 50. Searched: 50 of 120 messages.")
+
+	// Hold the next request back, so that the search still runs when it is stopped.
+	b.until(`(() => {
+		const send = window.fetch;
+		window.fetch = (url, options) => new Promise(resolve => {
+			window.fetch = send;
+			options.signal.onabort = () => resolve(send(url, options));
+		});
+		return true;
+	})()`)
+	b.press("#scan button", "Continue")
+	b.press("#scan button", "Stop")
+	b.find("#scan h2", "has not reached the end")
+	b.press("#scan button", "Continue")
+	b.find("#scan", "Found: 100. Searched: 100 of 120 messages.")
+
+	b.do(enter("#scan-form [name=field]", "order.id=4711"))
+	b.follow("#scan-form button", "Search")
+	b.find("#scan h2", "The search is complete.")
+	b.find("#scan", "Found: 1. Searched: 120 of 120 messages.")
+	b.screenshot("search", false)
+	b.follow("#scan td a", "")
+	b.find("[data-tabs]", "4711")
+}
