@@ -29,7 +29,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/budget"
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/console/sso"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -61,6 +63,7 @@ type options struct {
 	nameServers []string      // in addition to that of the cluster
 	broker      func(*broker.Config)
 	users       *auth.Directory // nil: the console's own
+	sso         *sso.Config     // nil: single sign-on is off
 	memory      *budget.Budget  // of the console's jobs; nil: no limit
 }
 
@@ -73,6 +76,8 @@ func startWith(t *testing.T, o options) *rig {
 		NameServers: append(o.nameServers, r.cluster.NameServerText()), Dir: r.dir, Interval: cmp.Or(o.interval, 50*time.Millisecond), Settings: config.Reference(&defaults),
 		Patience: cmp.Or(o.patience, deadline), passwordRounds: generatedRounds, maxRead: o.maxRead, Users: o.users, Memory: o.memory,
 		roundWait: max(cmp.Or(o.patience, deadline), defaultRoundWait),
+		SSO:       o.sso,
+		Metadata:  metadata.InMemory(),
 	})
 	if err != nil {
 		t.Fatal(err)
