@@ -134,11 +134,18 @@ func chartSecrets(t *testing.T) map[string]map[string]string {
 // installChart starts a process for each pod. Mounts become temporary directories, and the names of pods become ports on loopback. inPod
 // waits until a script, run with the environment of a pod, prints a text.
 func installChart(t *testing.T, values string, flags ...string) (pods []*process, inPod func(script, text string)) {
+	return installChartWith(t, chartSecrets(t), values, flags...)
+}
+
+// installChartWith is like installChart, but takes the entries of each Secret.
+func installChartWith(
+	t *testing.T, entries map[string]map[string]string, values string, flags ...string,
+) (pods []*process, inPod func(script, text string)) {
 	objects, err := renderChart(t, values, flags...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	set, entries := objects["StatefulSet"].Spec, chartSecrets(t)
+	set := objects["StatefulSet"].Spec
 	pod, container := set.Template.Spec, set.Template.Spec.Containers[0]
 	if got := objects["ServiceAccount"].Metadata.Name; got != pod.ServiceAccountName {
 		t.Errorf("account %q is created, and %q used", got, pod.ServiceAccountName)

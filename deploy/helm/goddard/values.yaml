@@ -60,6 +60,22 @@ firstKey:
   secretName: ""
   secretKey: key
 
+# Single sign-on to the console with OpenID Connect, see docs/operate/single-sign-on.md. It is off while all values are empty.
+oidc:
+  issuer: "" # the URL of the provider
+  clientID: ""
+  consoleURL: "" # at which browsers open the console
+  secretName: "" # a Secret that you create, with the entries client-secret and session-key
+  caSecretName: "" # a Secret with ca.crt. Default: the public authorities
+  rolesClaim: "" # default: groups
+  admins: [] # the values of the roles claim that give this role
+  operators: []
+  viewers: []
+  nameClaim: "" # default: preferred_username
+  scopes: [] # in addition to openid. Default: profile and email
+  audience: "" # of bearer tokens. Default: clientID
+  sessionTime: "" # default: 8h
+
 # Scheduled backups, see docs/operate/backup.md.
 backup:
   url: "" # s3://BUCKET/PREFIX?endpoint=https://HOST, or file:///DIRECTORY on one of extraVolumes that all pods share. Default: no backups

@@ -134,6 +134,12 @@ GODDARD_MIRROR_TLS_SERVER_NAME: {{ quote . }}
 {{- with (.Values.firstKey).secretName }}
 first-key: {{ quote . }}
 {{- end }}
+{{- with (.Values.oidc).secretName }}
+oidc: {{ quote . }}
+{{- end }}
+{{- with (.Values.oidc).caSecretName }}
+oidc-ca: {{ quote . }}
+{{- end }}
 {{- with ((.Values.backup).key).secretName }}
 backup-key: {{ quote . }}
 {{- end }}

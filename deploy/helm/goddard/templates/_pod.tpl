@@ -92,7 +92,7 @@ spec:
         {{- end }}
         - name: GODDARD_CONFIG
           value: /etc/goddard/goddard.conf
-        {{- range $name, $value := print (include "goddard.security" .) (include "goddard.operations" .) (include "goddard.mirror" .) | fromYaml }}
+        {{- range $name, $value := print (include "goddard.security" .) (include "goddard.operations" .) (include "goddard.mirror" .) (include "goddard.oidc" .) | fromYaml }}
         - name: {{ $name }}
           value: {{ $value | quote }}
         {{- end }}

@@ -68,6 +68,7 @@ listener:
 clusterKey: {secretName, secretKey, optional}
 auth:
 firstKey: {secretName, secretKey}
+oidc:
 backup: {url, interval, keep, key: {secretName, secretKey}}
 mirror:
   nameServers:
