@@ -63,7 +63,8 @@ func TestLightGroupWithUnreadMessagesIsListedAmongMany(t *testing.T) {
 func TestLiteTopicWithoutSubscriberDoesNotFallBehind(t *testing.T) {
 	t.Parallel()
 	r := start(t, lightQueues)
-	topic := r.topic(func(c *protocol.TopicConfig) { c.Attributes = map[string]string{"+message.type": "LITE"} })
+	const topic = "P"
+	r.success(protocol.UpdateAndCreateTopic, topicExt(topic, ext{"attributes": "+message.type=LITE"}))
 	group := r.group(func(c *protocol.SubscriptionGroupConfig) { c.Attributes = map[string]string{"+lite.bind.topic": topic} })
 	subscription := protocol.LiteSubscription{
 		Action: protocol.LiteAdd, ClientID: "c", Group: group, Topic: topic, LiteTopics: []string{"online"},

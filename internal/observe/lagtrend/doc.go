@@ -5,7 +5,8 @@
 //
 // The observed period, called the window, is divided into four steps. A group begins to fall behind if all of the
 // following is true:
-//   - The lag has grown in every step. So a burst that lasts for less than half of the window does not count.
+//   - The lag has grown in every step, by more than a tenth of the whole growth. So a burst that lasts for less than
+//     half of the window does not count.
 //   - The growth is at least 10 messages, and at least 5 % of the messages that have arrived.
 //   - The lag exceeds what has arrived in the last step. So the delay of offset commits does not count.
 //   - The group has consumed something in the second half of the window. Otherwise the group is stuck, not slow.

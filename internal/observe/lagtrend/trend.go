@@ -15,6 +15,7 @@ const (
 	steps            = 4
 	minGrowth        = 10 // messages
 	minGrowthPercent = 5  // of the messages that have arrived
+	minStepPercent   = 10 // of the growth in the window
 )
 
 // Reading is the progress of a group at one time.
@@ -79,14 +80,15 @@ func (t *Trend) grows() bool {
 
 // growsSteadily reports whether the growth in a complete window is neither a burst nor noise.
 func (t *Trend) growsSteadily() bool {
+	first, previous, last := t.readings[0], t.readings[steps-1], t.readings[steps]
+	growth := last.Lag - first.Lag
 	for i := range steps {
-		if t.readings[i+1].Lag <= t.readings[i].Lag {
+		if t.readings[i+1].Lag-t.readings[i].Lag <= growth*minStepPercent/100 {
 			return false
 		}
 	}
-	first, previous, last := t.readings[0], t.readings[steps-1], t.readings[steps]
 	needed := max(minGrowth, (last.arrived()-first.arrived())*minGrowthPercent/100)
-	return last.Lag-first.Lag >= needed && last.Lag > last.arrived()-previous.arrived()
+	return growth >= needed && last.Lag > last.arrived()-previous.arrived()
 }
 
 // FallsBehind reports whether the group falls behind. The rates are those of the second half of the window.
