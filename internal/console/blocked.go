@@ -74,22 +74,28 @@ func (p *groupPage) addBlocked(ctx context.Context, c *call, topic, place string
 
 // currentFaults returns the faults of the group, causes first. The snapshot may be older than a skip, so faults of progress are taken from
 // checks. After a skip, a stuck member is left out until its broker has checked again.
-func (p *groupPage) currentFaults(s *snapshot, checks map[string]*protocol.GroupCheck) (faults []protocol.GroupFault) {
+func (p *groupPage) currentFaults(s *snapshot, checks map[string]*protocol.GroupCheck) (faults []groupFault) {
 	for _, f := range s.Faults {
-		if f.Group == p.Name && f.Kind != protocol.FaultBlockingMessage && f.Kind != protocol.FaultStuckMember {
+		unchecked := f.Rates != nil && checks[f.Broker] == nil // see javaTrends
+		if f.Group == p.Name && (unchecked || !isProgressFault(f.Kind)) {
 			faults = append(faults, f)
 		}
 	}
 	for _, broker := range admin.SortedKeys(checks) {
 		for _, f := range checks[broker].Faults {
 			outdated := slices.ContainsFunc(p.Resets, func(r *reset) bool { return r.Topic == f.Topic && r.At.UnixMilli() > checks[broker].CheckedAt })
-			if f.Kind == protocol.FaultBlockingMessage || f.Kind == protocol.FaultStuckMember && !outdated {
-				faults = append(faults, f)
+			if f.Kind == protocol.FaultBlockingMessage || (isProgressFault(f.Kind) && !outdated) {
+				faults = append(faults, groupFault{f, broker})
 			}
 		}
 	}
-	slices.SortStableFunc(faults, func(a, b protocol.GroupFault) int { return cmp.Compare(a.Rank(), b.Rank()) })
+	slices.SortStableFunc(faults, func(a, b groupFault) int { return cmp.Compare(a.Rank(), b.Rank()) })
 	return faults
+}
+
+// isProgressFault reports whether a skip or an offset reset can end a kind of fault.
+func isProgressFault(kind string) bool {
+	return kind == protocol.FaultBlockingMessage || kind == protocol.FaultStuckMember || kind == protocol.FaultFallingBehind
 }
 
 // HasMember reports whether a client is connected as a member of the group.
@@ -99,7 +105,7 @@ func (p *groupPage) HasMember(client string) bool {
 
 // stuck reports whether brokers have found a queue in which a member of a group makes no progress.
 func (s *snapshot) stuck(group string) bool {
-	return slices.ContainsFunc(s.Faults, func(f protocol.GroupFault) bool { return f.Group == group && f.Kind == protocol.FaultStuckMember })
+	return slices.ContainsFunc(s.Faults, func(f groupFault) bool { return f.Group == group && f.Kind == protocol.FaultStuckMember })
 }
 
 type skipInput struct {

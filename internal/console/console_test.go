@@ -659,24 +659,6 @@ func TestSearchOfInternalTopics(t *testing.T) {
 	}
 }
 
-// The overview must not call a cluster healthy in which the messages of a group become more and more.
-func TestSlowGroups(t *testing.T) {
-	t.Parallel()
-	topics := []string{"orders", "payments"}
-	s := &snapshot{
-		TopicRate: map[string]float64{"orders": 30, "payments": 4},
-		Groups: map[string]*groupState{
-			"slow":        {Lag: 5000, Behind: time.Hour, Rate: 3, Topics: topics},
-			"catching-up": {Lag: 5000, Behind: time.Hour, Rate: 40, Topics: topics},
-			"peak":        {Lag: 5000, Behind: time.Minute, Rate: 3, Topics: topics},
-			"idle":        {Lag: 5000, Behind: time.Hour, Topics: topics},
-		},
-	}
-	if got := s.groupsThat(s.slow); !slices.Equal(got, []string{"slow"}) {
-		t.Errorf("slow groups: %v", got)
-	}
-}
-
 // The overview must not call a cluster healthy in which nobody consumes the messages of a group.
 func TestIdleGroups(t *testing.T) {
 	t.Parallel()
@@ -689,7 +671,7 @@ func TestIdleGroups(t *testing.T) {
 			"reported":   {Lag: 5, Behind: time.Hour},
 			"stopped":    {Lag: 5, Behind: time.Hour, Stopped: true},
 		},
-		Faults: []protocol.GroupFault{{Group: "reported", Text: "Its members are stuck."}},
+		Faults: []groupFault{{GroupFault: protocol.GroupFault{Group: "reported", Text: "Its members are stuck."}}},
 	}
 	if got := s.groupsThat(s.idle); !slices.Equal(got, []string{"no-members"}) {
 		t.Errorf("idle groups: %v", got)

@@ -43,6 +43,8 @@ type groupPage struct {
 
 	Paused []string `json:"pausedMembers" doc:"client ids and hosts that are paused, also if no such member is connected"`
 	ToAll  bool     `json:"deliversToAll" doc:"true if the group has the attribute deliver.to=all, so that each member gets every message"`
+
+	checked bool // the brokers check the group, which Java brokers do not
 }
 
 // MatchingCount returns the value of Matching, which must be set.
@@ -51,7 +53,7 @@ func (p *groupPage) MatchingCount() int64 { return *p.Matching }
 type groupQueue struct {
 	Topic    string    `json:"topic" doc:"name of the topic"`
 	Broker   string    `json:"broker" doc:"name of the broker"`
-	Queue    int32     `json:"queue" doc:"id of the queue at its broker; -1 for the row that adds up all lite topics"`
+	Queue    int32     `json:"queue" doc:"id of the queue at its broker; -1 for the row that adds up all lite topics or light message queues"`
 	Member   string    `json:"member,omitempty" doc:"client id of the member that the queue is assigned to; absent if no member reports the queue"`
 	Offset   int64     `json:"offset" doc:"offset of the next message that the group will consume; -1 if the group has consumed nothing"`
 	End      int64     `json:"endOffset" doc:"offset that the next message in the queue will get"`
@@ -66,6 +68,9 @@ type groupQueue struct {
 
 // InFlightCount returns the value of InFlight, which must be set.
 func (q groupQueue) InFlightCount() int64 { return *q.InFlight }
+
+// SumsLight reports whether the row adds up light message queues.
+func (q groupQueue) SumsLight() bool { return q.Topic == protocol.AllLightQueues }
 
 type memberRow struct {
 	Client        string    `json:"client" doc:"client id of the member"`
@@ -129,7 +134,8 @@ func showGroup(ctx context.Context, c *call, in *groupQuery) (*groupPage, error)
 	checks, _ := groupadmin.CheckGroups(ctx, c.admin, c.target, p.Name) // Java brokers do not know the request
 	p.LaneOf = configs.LaneOf()
 	p.setLanes(checks)
-	if p.Lag == 0 && c.snap.foundFault(p.Name) == "" {
+	p.checked = len(checks) > 0
+	if p.Lag == 0 && c.snap.foundFault(p.Name) == nil {
 		checks = nil
 	}
 	for _, check := range checks {
@@ -208,7 +214,7 @@ func (p *groupPage) setQueues(ctx context.Context, c *call, consumers []groupadm
 			matching += row.Lag
 		}
 		p.Lag, p.Behind = p.Lag+row.Lag, max(p.Behind, row.Behind)
-		if !slices.Contains(p.Topics, q.Topic) && !protocol.IsRetryTopic(q.Topic) {
+		if !slices.Contains(p.Topics, q.Topic) && !protocol.IsRetryTopic(q.Topic) && q.Topic != protocol.AllLightQueues {
 			p.Topics = append(p.Topics, q.Topic)
 		}
 		p.Queues = append(p.Queues, row)
@@ -276,7 +282,7 @@ func (p *groupPage) olderThanReset() bool {
 }
 
 // explain sets the reasons why the group may be behind, the most likely first. Members of a group that pops own no queues.
-func (p *groupPage) explain(c *call, faults []protocol.GroupFault, pops bool) {
+func (p *groupPage) explain(c *call, faults []groupFault, pops bool) {
 	add := func(level, format string, args ...any) {
 		p.Reasons = append(p.Reasons, problem{Level: level, Text: c.say(format, args...)})
 	}
@@ -302,12 +308,10 @@ func (p *groupPage) explain(c *call, faults []protocol.GroupFault, pops bool) {
 	}
 	for _, f := range faults {
 		if !older || f.Kind != protocol.FaultStuckMember {
-			add(levelError, "%s", f.Text)
+			add(levelError, "%s", c.faultText(f))
 		}
 	}
-	if p.Differ && !slices.ContainsFunc(c.snap.Faults, func(f protocol.GroupFault) bool {
-		return f.Group == p.Name && f.Kind == protocol.FaultUnequalSubscriptions
-	}) {
+	if p.Differ && !p.checked {
 		add(levelError, "The members have different subscriptions, so messages get lost. All members must subscribe to the same topics with the same filters.")
 	}
 	for _, m := range p.Consumers {
@@ -325,10 +329,7 @@ func (p *groupPage) explain(c *call, faults []protocol.GroupFault, pops bool) {
 	if p.Lag == 0 || p.Members == 0 || len(p.Blocked) > 0 || p.Throttled > 0 || c.snap.stuck(p.Name) {
 		return // more members do not help a queue that makes no progress
 	}
-	if p.Rate > 0 && c.snap.fallsBehind(p.Topics, p.Rate) {
-		p.Reasons = append(p.Reasons, problem{Level: levelWarning, Text: c.slowText(p.Topics, p.Rate)})
-	}
-	if worst := p.Queues[0]; !pops && len(p.Queues) > 1 && 2*worst.Lag > p.Lag && worst.Lag > 100 {
+	if worst := p.Queues[0]; !pops && worst.Queue >= 0 && len(p.Queues) > 1 && 2*worst.Lag > p.Lag && worst.Lag > 100 {
 		holder := cmp.Or(worst.Member, "nobody")
 		add(levelWarning, "Most unread messages are in one queue: %s of topic %s, which %s has.", queueText(worst.Broker, worst.Queue), worst.Topic, holder)
 	}

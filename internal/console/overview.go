@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -130,9 +131,6 @@ const refusedFor = 10 * time.Minute
 // shownFaults is the number of faults of groups, and of idle groups, in the list of problems.
 const shownFaults = 5
 
-// idleAfter is the age of the first unread message from which a group that consumes nothing is reported.
-const idleAfter = time.Minute
-
 // groupsThat returns the names of the groups for which a method of snapshot returns true, sorted.
 func (s *snapshot) groupsThat(are func(name string) bool) []string {
 	return slices.DeleteFunc(s.groupNames(), func(name string) bool { return !are(name) })
@@ -145,15 +143,16 @@ func (s *snapshot) stopped(name string) bool { return s.Groups[name].Stopped }
 // known: the settings, a mirror, or a fault that the brokers found.
 func (s *snapshot) idle(name string) bool {
 	g := s.Groups[name]
-	return s.Mirror == nil && g.Lag > 0 && g.Rate == 0 && g.Behind >= idleAfter && !g.Stopped && s.foundFault(name) == ""
+	summary := groupadmin.GroupSummary{Lag: g.Lag, Rate: g.Rate, Waiting: g.Behind}
+	return s.Mirror == nil && summary.Idle() && !g.Stopped && s.foundFault(name) == nil
 }
 
-// foundFault returns what the brokers found wrong with a group.
-func (s *snapshot) foundFault(name string) string {
-	if i := slices.IndexFunc(s.Faults, func(f protocol.GroupFault) bool { return f.Group == name }); i >= 0 {
-		return s.Faults[i].Text
+// foundFault returns the first fault that the brokers found in a group, or nil.
+func (s *snapshot) foundFault(name string) *groupFault {
+	if i := slices.IndexFunc(s.Faults, func(f groupFault) bool { return f.Group == name }); i >= 0 {
+		return &s.Faults[i]
 	}
-	return ""
+	return nil
 }
 
 // single returns the masters without a slave.
@@ -172,47 +171,18 @@ func (s *snapshot) single() []string {
 	return names
 }
 
-// slowAfter is the age of the first unread message from which a group that falls further behind is reported. Peaks are normal.
-const slowAfter = 5 * time.Minute
-
-// slow reports whether a group has old unread messages and consumes less than arrives, although all its queues make progress.
-func (s *snapshot) slow(name string) bool {
-	g := s.Groups[name]
-	return g.Lag > 0 && g.Rate > 0 && g.Behind >= slowAfter && !g.Stopped && !s.stuck(name) && s.fallsBehind(g.Topics, g.Rate)
-}
-
 // faultOf returns what is wrong with a group, "" if nothing is. The list of problems has the same groups.
 func (c *call) faultOf(name string) string {
 	s := c.snap
 	switch {
 	case s.stopped(name):
 		return c.say("Consumption is disabled in the settings of the group.")
-	case s.foundFault(name) != "":
-		return s.foundFault(name)
+	case s.foundFault(name) != nil:
+		return c.faultText(*s.foundFault(name))
 	case s.idle(name):
 		return c.say("The group has unread messages, but consumes nothing.")
-	case s.slow(name):
-		return c.slowText(s.Groups[name].Topics, s.Groups[name].Rate)
 	}
 	return ""
-}
-
-// fallsBehind reports whether more messages arrive in topics than a group consumes.
-func (s *snapshot) fallsBehind(topics []string, consumed float64) bool {
-	return s.rateOf(topics) > 1.1*consumed
-}
-
-// rateOf returns how many messages arrive in topics each second.
-func (s *snapshot) rateOf(topics []string) (sum float64) {
-	for _, topic := range topics {
-		sum += s.TopicRate[topic]
-	}
-	return sum
-}
-
-// slowText returns why such a group falls behind.
-func (c *call) slowText(topics []string, consumed float64) string {
-	return c.say("Messages arrive faster than they are consumed: %s per second in, %s out. At this rate, the group never catches up. More members or faster handlers help.", rate(c.snap.rateOf(topics)), rate(consumed))
 }
 
 // problems returns what is wrong with the cluster, errors first.
@@ -327,7 +297,7 @@ func (c *call) replicaProblems() (warnings []problem) {
 	return warnings
 }
 
-// consumerProblems returns the consumer groups that have a fault, consume nothing, or fall behind.
+// consumerProblems returns the consumer groups that have a fault or consume nothing.
 func (c *call) consumerProblems() (warnings []problem) {
 	s := c.snap
 	for i, f := range s.Faults {
@@ -335,17 +305,10 @@ func (c *call) consumerProblems() (warnings []problem) {
 			warnings = append(warnings, problem{levelWarning, c.say("%d more faults of consumer groups.", len(s.Faults)-i), "/groups?state=faulty"})
 			break
 		}
-		warnings = append(warnings, problem{levelWarning, c.say("Group %s: %s", f.Group, f.Text), "/groups/" + url.PathEscape(f.Group)})
+		warnings = append(warnings, problem{levelWarning, c.say("Group %s: %s", f.Group, c.faultText(f)), "/groups/" + url.PathEscape(f.Group)})
 	}
 	if idle := s.groupsThat(s.idle); len(idle) > 0 {
 		warnings = append(warnings, problem{levelWarning, c.say("Groups with unread messages that consume nothing: %d (%s).", len(idle), someOf(idle)), pathOfGroups(idle)})
-	}
-	slow := s.groupsThat(s.slow)
-	for _, name := range slow[:min(len(slow), shownFaults)] {
-		warnings = append(warnings, problem{levelWarning, c.say("Group %s: %s", name, c.slowText(s.Groups[name].Topics, s.Groups[name].Rate)), "/groups/" + url.PathEscape(name)})
-	}
-	if slow = slow[min(len(slow), shownFaults):]; len(slow) > 0 {
-		warnings = append(warnings, problem{levelWarning, c.say("More groups that consume more slowly than messages arrive: %d (%s).", len(slow), someOf(slow)), pathOfGroups(slow)})
 	}
 	return warnings
 }

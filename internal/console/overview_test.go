@@ -16,14 +16,29 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// The overview names a group that falls further behind, with the reason that its page shows.
+// The overview names a group that falls further behind, with the reason that its page shows. The console observes only
+// Java brokers itself.
 func TestReasonOfSlowGroups(t *testing.T) {
 	t.Parallel()
 	r := start(t)
-	c := &call{Console: r.console, snap: &snapshot{
-		TopicRate: map[string]float64{"orders": 30}, Groups: map[string]*groupState{"slow": {Lag: 5000, Behind: time.Hour, Rate: 3, Topics: []string{"orders"}}},
-	}}
-	want := "Group slow: Messages arrive faster than they are consumed: 30 per second in, 3 out."
+	c := &call{Console: r.console}
+	nodes := []clusteradmin.NodeInfo{
+		node("java", 0, map[string]string{}),
+		node("goddard", 0, map[string]string{protocol.GoddardVersionKey: "1.1.0"}),
+	}
+	var trends javaTrends
+	for second := int64(0); second <= 120; second += 10 {
+		c.snap = &snapshot{At: time.Unix(second, 0), Nodes: nodes}
+		slow := protocol.OffsetWrapper{BrokerOffset: 30 * second, ConsumerOffset: 3 * second}
+		trends = trends.observe(c.snap, map[string]map[protocol.MessageQueue]protocol.OffsetWrapper{
+			"slow": {{Topic: "orders", BrokerName: "java"}: slow, {Topic: "orders", BrokerName: "goddard"}: slow},
+		})
+	}
+	if len(c.snap.Faults) != 1 {
+		t.Errorf("faults: %+v, want one", c.snap.Faults)
+	}
+	want := "Group slow: The group falls behind in topic orders at java. " +
+		"Messages arrive faster than they are consumed: 30 per second in, 3 out."
 	if got := c.problems(); !slices.ContainsFunc(got, func(p problem) bool { return strings.HasPrefix(p.Text, want) && p.Path == "/groups/slow" }) {
 		t.Errorf("problems: %v, want one with %q", got, want)
 	}

@@ -64,7 +64,7 @@ type snapshot struct {
 	Groups      map[string]*groupState
 	DeadLetters map[string]int64 // by group
 	DeadSpans   map[string][]topicadmin.QueueSpan
-	Faults      []protocol.GroupFault
+	Faults      []groupFault
 	Refused     map[string]refusals        // by address of the broker
 	CPU         map[string]cpuReading      // by address of the broker
 	Drained     map[string]bool            // whether a broker group can be stopped for good
@@ -81,6 +81,7 @@ type refusals struct {
 // groupState is the state of a consumer group.
 type groupState struct {
 	Lite   bool          // it consumes lite topics
+	Light  bool          // Lag includes a sum of light message queues, which are not in Topics
 	Lag    int64         // messages that are not consumed
 	Rate   float64       // consumed per second
 	Behind time.Duration // age of the first message that is not consumed; 0 if unknown
@@ -100,6 +101,7 @@ type clusterWatch struct {
 	slowAt   time.Time // when it has last asked for all groups and topics
 	slowTook time.Duration
 	stopped  groupadmin.StoppedGroups
+	trends   javaTrends
 	ends     counters           // of topics: sums of the end offsets
 	consumed counters           // of groups: sums of the offsets
 	puts     map[string][]int64 // of nodes: appends by duration
@@ -330,10 +332,13 @@ func (w *clusterWatch) ask(ctx context.Context, a *admin.Conn, name string, inte
 	w.delays(ctx, a, s)
 	w.deadLetters(ctx, a, s)
 	checks, _ := groupadmin.CheckGroups(ctx, a, target, "") // only Goddard's brokers know it
-	for _, c := range checks {
-		s.Faults = append(s.Faults, c.Faults...)
+	for broker, c := range checks {
+		for _, f := range c.Faults {
+			s.Faults = append(s.Faults, groupFault{f, broker})
+		}
 	}
-	slices.SortFunc(s.Faults, func(a, b protocol.GroupFault) int {
+	w.trends = w.trends.observe(s, progress)
+	slices.SortFunc(s.Faults, func(a, b groupFault) int {
 		return cmp.Or(cmp.Compare(a.Rank(), b.Rank()), cmp.Compare(b.Waiting, a.Waiting))
 	})
 	s.Drained, _ = clusteradmin.Drained(ctx, a, target)
@@ -395,6 +400,10 @@ func (w *clusterWatch) progress(s *snapshot, all map[string]map[protocol.Message
 		for q, o := range queues {
 			g.Lag, g.InFlight = g.Lag+o.Lag(), protocol.AddInFlight(g.InFlight, o.PopInFlight)
 			consumed[q.BrokerName] += max(o.ConsumerOffset, 0) + o.FinishedAhead()
+			if q.Topic == protocol.AllLightQueues {
+				g.Light = true
+				continue
+			}
 			if q.QueueID != protocol.AllLiteTopics { // their messages are also in the queues of the topic
 				ends[q] = max(ends[q], o.BrokerOffset)
 			} else {
@@ -504,7 +513,12 @@ const lateGroups = 20
 func (w *clusterWatch) delays(ctx context.Context, a *admin.Conn, s *snapshot) {
 	late := s.behind(lateGroups)
 	parallel.For(maxParallel, len(late), func(i int) {
-		s.Groups[late[i]].Behind = delayOf(ctx, a, admin.Target{Cluster: s.Cluster}, late[i], s.Groups[late[i]].Topics)
+		g := s.Groups[late[i]]
+		topics := g.Topics
+		if g.Light {
+			topics = append(slices.Clone(topics), protocol.AllLightQueues)
+		}
+		g.Behind = delayOf(ctx, a, admin.Target{Cluster: s.Cluster}, late[i], topics)
 	})
 }
 

@@ -60,7 +60,7 @@ func (b *browser) until(condition string) {
 
 // TestTasks does in Chromium what operators do with the console.
 func TestTasks(t *testing.T) {
-	s := startServer(t, nil)
+	s := startServer(t, nil, "--set", "fallingBehindTimeout=0")
 	s.fill(t)
 	b := openBrowser(t, s)
 	b.login()
@@ -89,6 +89,12 @@ func TestTasks(t *testing.T) {
 	})
 	t.Run("find out why a group is behind, and reset its offsets", func(t *testing.T) {
 		b.t = t
+		// Until now, the check was off, so that the overview was healthy however slowly the test ran.
+		set := goddard("config", "set", "fallingBehindTimeout=24000", "consumerGroupCheckInterval=1000",
+			"--broker", "broker-a", "-n", s.nameServer)
+		if out, err := set.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
 		b.open("/groups")
 		b.follow("td a", "analytics")
 		b.find(".problems", "Messages arrive faster than they are consumed")
