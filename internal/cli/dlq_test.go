@@ -211,7 +211,7 @@ func TestMessageGetAndBrowse(t *testing.T) {
 		{"by key, until an hour ago", []string{"get", "--key", "k0", "--topic", "orders", "--until", "1h"}, exitFailed, nil, "k0 in topic orders: message not found"},
 		{"by a key that nothing has", []string{"get", "--key", "nope", "--topic", "orders"}, exitFailed, nil, "nope in topic orders: message not found"},
 		{"by id, without a topic", []string{"get", sent[1].ID}, exitOK, []string{"m1\n"}, ""},
-		{"by an id that is none", []string{"get", "x"}, exitUsage, nil, "in all topics that you may read: message not found"},
+		{"by an id that is none", []string{"get", "x"}, exitFailed, nil, "in all topics that you may read: message not found"},
 		{"by a place that is not there", []string{"get", sent[1].OffsetID[:16] + "00000000FFFFFFFF"}, exitFailed, nil, "in all topics that you may read: message not found"},
 		{"by a place in a message", []string{"get", sent[1].OffsetID[:16] + "0000000000000003"}, exitFailed, nil, "in all topics that you may read: message not found"},
 		{"by nothing", []string{"get"}, exitUsage, nil, "no message specified"},

@@ -157,7 +157,7 @@ func Commands() *cobra.Command {
 func addNamespaces(root *cobra.Command) {
 	paths := []string{
 		"produce", "consume", "message get", "message browse", "message trace", "message resend", "message consume",
-		"dlq", "transaction", "timer", "topic", "group", "offset", "client",
+		"message search", "dlq", "transaction", "timer", "topic", "group", "offset", "client",
 		"acl grant", "acl revoke", "acl check", "quota",
 	}
 	for _, path := range paths {

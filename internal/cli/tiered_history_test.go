@@ -6,9 +6,35 @@
 package cli
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
+
+func TestSearchOfTieredHistory(t *testing.T) {
+	t.Parallel()
+	data := t.TempDir()
+	args := []string{"--auth", "--console=false", "--data", data, "--set", "tieredStoreURL=file://" + t.TempDir()}
+	const settings = "mappedFileSizeCommitLog=65536 fileReservedBytes=200000 cleanResourceInterval=100 " +
+		"deleteCommitLogFilesInterval=0 tieredUploadDelay=1000"
+	for setting := range strings.FieldsSeq(settings) {
+		args = append(args, "--set", setting)
+	}
+	g := startGuarded(t, args...)
+	g.do("topic create --queues 1 -a tiered.local.time=0 archive")
+	g.do("produce archive needle")
+	firstFile := filepath.Join(data, "store", "commitlog", strings.Repeat("0", 20))
+	if _, err := os.Stat(firstFile); err != nil {
+		t.Fatal(err)
+	}
+	g.do("produce archive --count 80 " + strings.Repeat("x", 4000))
+	eventually(t, "the first message is only in the tier", func() bool {
+		_, err := os.Stat(firstFile)
+		return os.IsNotExist(err)
+	})
+	g.expect(g.admin, "message search archive --body needle --from 1h", true, "Found 1 among 81 messages")
+}
 
 func TestRemovalsNameTieredHistoryFirst(t *testing.T) {
 	t.Parallel()

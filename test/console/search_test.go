@@ -49,6 +49,7 @@ func TestFindAMessageByAField(t *testing.T) {
 	b.follow("#scan-form button", "Search")
 	b.find("#scan h2", "The search is complete.")
 	b.find("#scan", "Found: 1. Searched: 120 of 120 messages.")
+	b.accessible()
 	b.screenshot("search", false)
 	b.follow("#scan td a", "")
 	b.find("[data-tabs]", "4711")
