@@ -42,7 +42,11 @@ func (in *purgeRequest) plan(ctx context.Context, c *call) (topicadmin.Purges, *
 	if err != nil {
 		return nil, nil, err
 	}
-	effect := &purgeEffect{warned: c.warn(safety.TopicPurge(ctx, c.admin, c.target, in.Topic, planned))}
+	warnings, err := c.planned(safety.TopicPurge(ctx, c.admin, c.target, in.Topic, planned))
+	if err != nil {
+		return nil, nil, err
+	}
+	effect := &purgeEffect{warned: *warnings}
 	effect.Removed, effect.Kept = planned.Count()
 	return planned, effect, nil
 }

@@ -73,7 +73,11 @@ func (in *topicChange) plan(ctx context.Context, c *call, configs safety.Configs
 		}
 		changed[broker] = topicadmin.WithChanges(next, old.Attributes)
 	}
-	warnings := safety.NewChecker(ctx, c.admin, c.target).Topic(ctx, in.Topic, configs, changed)
+	return c.planned(safety.NewChecker(ctx, c.admin, c.target).Topic(ctx, in.Topic, configs, changed))
+}
+
+// planned translates the warnings of a plan. It returns an error if a rule could not be checked.
+func (c *call) planned(warnings safety.Warnings) (*warned, error) {
 	if w := warnings.First(safety.Unchecked); w != nil {
 		return nil, refused(http.StatusBadGateway, "%s", w.In(c.say))
 	}

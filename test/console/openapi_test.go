@@ -131,6 +131,9 @@ func TestOpenAPI(t *testing.T) {
 		if path == "/messages/search" {
 			path += "?topic=orders"
 		}
+		if strings.HasSuffix(path, "/purge/plan") {
+			path += "?all=true"
+		}
 		if path == "/history" {
 			path += "?series=in"
 		}

@@ -18,6 +18,9 @@ func TopicPurge(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 		return nil
 	}
 	unread, err := groupadmin.Unread(ctx, a, t, topic)
+	if isFailure(err) {
+		return unchecked(err)
+	}
 	if err != nil {
 		return Warnings{{Unread, say("cannot check topic %s for unread messages (%s)", topic, err)}}
 	}

@@ -266,9 +266,9 @@ func TestUnreachableClusterIsNotSafe(t *testing.T) {
 
 		const tiered = "tiered.local.time=1"
 		got := safety.NewChecker(ctx, c.conn, whole).Topic(ctx, "T", at(topic(4, 4, tiered)), at(topic(3, 3, tiered)))
-		c.expect("removed queues", got, "unread history", "cannot check")
+		c.expect("removed queues", got, "unread history unchecked", "cannot check")
 		got = safety.NewChecker(ctx, c.conn, whole).Topic(ctx, "T", at(topic(4, 4, tiered)), at(topic(8, 8, tiered)))
-		c.expect("added queues", got, "")
+		c.expect("added queues", got, "unchecked")
 	})
 }
 

@@ -158,7 +158,10 @@ func (c *Checker) reordered(ctx context.Context, before, after Configs) Warnings
 		if partial, ok := errors.AsType[*admin.PartialError](err); ok && len(partial.Done) > 0 {
 			err = nil // a group reads at all brokers of a topic, so one answer is enough
 		}
-		failed = append(unchecked(orderErr), unchecked(err)...)
+		if isFailure(orderErr) {
+			err = orderErr
+		}
+		failed = unchecked(err)
 		var text Text
 		switch why {
 		case attr.KeysOrdered:

@@ -66,7 +66,11 @@ func (f *purgeFlags) run(cmd *cobra.Command, topic string) error {
 	if err != nil {
 		return f.Explain(err)
 	}
-	safety.TopicPurge(cmd.Context(), a, f.Target, topic, planned).Notify(a)
+	warnings := safety.TopicPurge(cmd.Context(), a, f.Target, topic, planned)
+	if err := warnings.Incomplete(); err != nil {
+		return err
+	}
+	warnings.Notify(a)
 	if f.dryRun {
 		return f.report(cmd, topic, "would be purged", planned)
 	}
