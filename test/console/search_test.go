@@ -12,6 +12,9 @@ import (
 // TestFindAMessageByAField goes from the page of a topic to the message whose JSON body has a field.
 func TestFindAMessageByAField(t *testing.T) {
 	s := startServer(t, nil)
+	if err := s.call("POST", "/topics", map[string]any{"name": "orders", "queues": 1}, nil); err != nil {
+		t.Fatal(err)
+	}
 	var lines strings.Builder
 	for i := range 120 {
 		fmt.Fprintf(&lines, `{"order":{"id":%d},"note":"<b>text</b>"}`+"\n", 4700+i)

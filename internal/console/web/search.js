@@ -51,12 +51,13 @@ class MessageSearch {
   found = 0;
   searched = 0;
   unread = 0; // the number of messages in gaps
-  hasGaps = false;
   oldest = Infinity;
   newest = 0;
 
   constructor(card) {
     this.card = card;
+    // Without controllers, a stopped broker leaves the route, so only the warning of the page knows that it is missing.
+    this.hasGaps = "absent" in card.dataset;
     card.querySelector("button[data-state=running]").addEventListener("click", () => this.request.abort());
     card.querySelector("button[data-state=stopped]").addEventListener("click", () => this.run());
   }
