@@ -79,10 +79,12 @@ func (a *Admin) Close() error {
 	return nil
 }
 
-// some selects the cluster for changes.
+// some returns the cluster to which changes apply: the cluster named by the option Cluster. Without that option,
+// changes are possible only if the name servers know a single cluster.
 func (a *Admin) some() admin.Target { return admin.Target{Cluster: a.cfg.target} }
 
-// any selects the cluster for queries: all, unless the option Cluster is set.
+// any returns the clusters that a query searches: the cluster named by the option Cluster, or all clusters if that
+// option is not set.
 func (a *Admin) any() admin.Target {
 	if a.cfg.target == "" {
 		return admin.AllClusters
@@ -162,7 +164,8 @@ func (a *Admin) MessagesByKey(ctx context.Context, topic, key string) ([]*Receiv
 	return messages, a.failure("find key "+key+" in topic "+topic, errors.Join(errs...))
 }
 
-// received returns a stored message as a Reader would.
+// received converts a message that a query has found into the form that the application gets. It decompresses the body
+// and removes the namespace from the topic name.
 func (a *Admin) received(s *messageadmin.Stored) (*Received, error) {
 	m, err := readRecord(&s.Record, string(s.Topic), s.Broker).unpacked(a.cfg.maxBody)
 	if err != nil {

@@ -11,7 +11,8 @@ package client
 //  3. The goroutine that reads the connection decodes the response.
 //  4. The producer's callback queue calls the done function that the application has passed to SendAsync.
 //
-// If the broker accepts merged requests, the merger replaces steps 1 and 2, see merge.go.
+// Some brokers accept merged requests, which carry the messages of several sends. For these brokers, the code in
+// merge.go combines and writes the messages in place of steps 1 and 2.
 //
 // Either way, the broker checks, counts and answers each message like a message of Send. If a message has to wait for a
 // route, a connection or a retry, it gets a goroutine, which runs the same code as Send.
@@ -28,8 +29,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// asyncCall is a call of SendAsync whose done function has not returned yet. It also stands for a call of Send
-// that shares requests with other calls, see Producer.sendMerged.
+// asyncCall holds the state of one call of SendAsync, until the application's done function has returned. A call of
+// Send also gets an asyncCall if its message may share a request with other messages, see Producer.sendMerged.
 type asyncCall struct {
 	ctx        context.Context
 	done       func(SendResult, error)
@@ -120,8 +121,9 @@ type asyncSend struct {
 
 var asyncSends sync.Pool
 
-// sendUnbatched begins to send m for the call c, without a wait for other messages. It does not block. If it returns
-// nil, the result of the send is passed to Producer.complete later.
+// sendUnbatched begins to send m for the call c at once. Unlike a send with the option Linger, it does not wait for
+// other messages to fill a batch. It does not block. If it returns nil, the result of the send is passed to
+// Producer.complete later.
 func (p *Producer) sendUnbatched(c *asyncCall, m *Message) *Error {
 	a, _ := asyncSends.Get().(*asyncSend)
 	if a == nil {
@@ -265,8 +267,9 @@ func (a *asyncSend) succeed(resp *remoting.Command, h *protocol.SendResponse, no
 	return true
 }
 
-// decline is called in place of asyncSend.answered if the broker wants the message in a request of its own. The broker
-// has not stored the message, so writing it again is part of the same attempt, and uses up no retry.
+// decline handles a broker's refusal to accept this message in a request shared with other messages. It is called in
+// place of asyncSend.answered, and causes the message to be written again in a request of its own. The broker has not
+// stored the message, so the second write is part of the same attempt, and uses up no retry.
 func (a *asyncSend) decline() {
 	a.declined = true
 	a.leave()

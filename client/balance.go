@@ -94,8 +94,10 @@ func (f balanceFunc) Assign(self string, queues []protocol.MessageQueue, members
 	return share
 }
 
-// shareOf returns the queues of a topic that are assigned to the member self. Queues that the topic does not have are left
-// out: they belong to other topics, or are gone.
+// shareOf returns the queues of a topic that the strategy s assigns to the consumer whose client id is self.
+//
+// A strategy may return queues that the topic does not have. For example, the list of FixedQueues may include queues of
+// other topics, or queues that no longer exist. shareOf leaves those queues out.
 func shareOf(s assign.Strategy, topic, self string, queues []protocol.MessageQueue, members []string) []Queue {
 	if _, fixed := s.(assign.Config); fixed && protocol.IsRetryTopic(topic) {
 		s = assign.Average{}
@@ -107,7 +109,8 @@ func shareOf(s assign.Strategy, topic, self string, queues []protocol.MessageQue
 	var share []Queue
 	for _, q := range s.Assign(self, queues, members) {
 		if exists[q] {
-			exists[q] = false // once
+			// Keep the queue only once, even if the strategy has returned it twice.
+			exists[q] = false
 			share = append(share, queueOf(q))
 		}
 	}

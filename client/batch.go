@@ -78,8 +78,12 @@ func (p *Producer) sendBatch(ctx context.Context, batch []*Message) ([]SendResul
 	return results, joinBatchErrors(errs)
 }
 
-// joinBatchErrors returns the errors of the parts of a batch. If messages were not stored, it leaves out the errors of those that are
-// only not durable, because callers do not send a message again after ErrNotDurable. The first error has MaybeStored if any has it.
+// joinBatchErrors combines the errors of a batch that was sent in several requests into one error.
+//
+// ErrNotDurable tells the application that its messages are stored, so the application does not send them again. If any
+// request has failed in another way, the result therefore leaves out the ErrNotDurable errors of the other requests.
+//
+// Errors with MaybeStored come first, because errors.As finds only the first *Error.
 func joinBatchErrors(parts []*Error) error {
 	var failed, notDurable []error
 	for _, err := range parts {
@@ -99,17 +103,18 @@ func joinBatchErrors(parts []*Error) error {
 	return errors.Join(notDurable...)
 }
 
-// batchPart holds the messages of a batch that belong together.
+// batchPart lists the messages of a batch that may share a request, because they have the same topic, queue and NoWait
+// setting.
 type batchPart struct {
 	batchKey
 	messages []int  // indexes in the batch
-	home     string // see outgoing
+	home     string // the broker group that deduplicates these messages, or "" if it is not chosen yet
 }
 
 // batchKey is what messages must have in common to be sent in one request.
 type batchKey struct {
 	topic  string
-	queue  Queue // zero: any
+	queue  Queue // the zero Queue if the messages may go to any queue
 	noWait bool
 }
 
@@ -117,7 +122,7 @@ type batchKey struct {
 func (p *Producer) split(ctx context.Context, deadline time.Time, batch []*Message) ([]batchPart, *Error) {
 	var parts []batchPart
 	index := map[batchKey]int{}
-	at := -1 // index of the part of the last message
+	at := -1 // index in parts of the batchPart to which the previous message was added
 	for i, m := range batch {
 		key, err := p.keyOf(ctx, deadline, m)
 		if err != nil {
@@ -148,8 +153,10 @@ func (p *Producer) keyOf(ctx context.Context, deadline time.Time, m *Message) (b
 	return key, err
 }
 
-// sendPart sends the messages of one part, and stores their results. It stops at the first request that fails, so that no message
-// overtakes another.
+// sendPart sends the messages of the batch that are listed in part. It stores the result for batch[i] in results[i].
+//
+// The messages may need several requests. sendPart stops at the first request that fails, so that later messages are
+// not stored ahead of the failed messages. It continues after ErrNotDurable, because those messages are stored.
 func (p *Producer) sendPart(ctx context.Context, deadline time.Time, part batchPart, batch []*Message, results []SendResult) *Error {
 	r, failed := p.route(ctx, deadline, p.cfg.cluster.fullName(part.topic))
 	if failed != nil {
@@ -166,7 +173,9 @@ func (p *Producer) sendPart(ctx context.Context, deadline time.Time, part batchP
 	return notDurable
 }
 
-// sendRequests is sendPart for messages that can share a request. It makes as many as their size requires.
+// sendRequests sends the messages listed in part, which all have the same destination, and stores the result for
+// batch[i] in results[i]. It uses one request, or several in turn if the messages together exceed MaxMessageBytes. It
+// stops at the first error other than ErrNotDurable.
 func (p *Producer) sendRequests(ctx context.Context, deadline time.Time, part batchPart, batch []*Message, results []SendResult) *Error {
 	var notDurable *Error
 	for left := part.messages; len(left) > 0; {
@@ -191,8 +200,9 @@ func (p *Producer) sendRequests(ctx context.Context, deadline time.Time, part ba
 	return notDurable
 }
 
-// outgoingBatch encodes messages as one request: those of batch with the given indexes, or the first
-// n of them that fit. A single message is sent like any other. The messages must be valid.
+// outgoingBatch encodes the messages at the given indexes of the batch as one request. It takes messages in order while
+// they fit into MaxMessageBytes, and returns their number n, which is at least 1. If n is 1, the request is an ordinary
+// send and not a batch. The caller must have validated the messages.
 func (c *producerConfig) outgoingBatch(batch []*Message, indexes []int, now time.Time) (o *outgoing, n int, err error) {
 	size := 0
 	for _, i := range indexes {
@@ -243,7 +253,8 @@ type batchMemory struct{ body, ids, properties []byte }
 // batchMemories holds the memory of batches that have been sent.
 var batchMemories = sync.Pool{New: func() any { return new(batchMemory) }}
 
-// maxPooledBytes is the size of the largest body whose memory is kept.
+// maxPooledBytes is the capacity of the largest body buffer that is reused for later batches. Larger buffers are left
+// to the garbage collector.
 const maxPooledBytes = 2 << 20
 
 // release makes the memory of a batch available to the next one. The batch must not be sent again.

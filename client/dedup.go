@@ -3,7 +3,11 @@
 
 package client
 
-// Sends to topics with a deduplication window. All attempts go to one broker group, whose window drops what it has already.
+// This file sends messages to topics that have a deduplication window: a period in which brokers store a repeated
+// message only once.
+//
+// A broker group (a master and its slaves) recognizes only the messages that it has stored itself. All attempts to send
+// a message therefore go to the same broker group, which the code calls the home of the message.
 
 import (
 	"cmp"
@@ -23,7 +27,11 @@ import (
 // send methods return no error in this case, but set [SendResult.Duplicate].
 var ErrDuplicate = errors.New("the deduplication window of the topic has a message with the same keys")
 
-// refuseDuplicate returns an error if res describes the message of another send, and not an earlier attempt to send o.
+// refuseDuplicate returns an error that wraps ErrDuplicate if the broker has dropped o as a duplicate of a different
+// message. The argument consequence ends the error text, and says what this means for the application.
+//
+// If the stored message has the same id as o, an earlier attempt of this same send has stored it. The send has then
+// succeeded, and refuseDuplicate returns nil.
 func refuseDuplicate(op string, o *outgoing, res SendResult, consequence string) *Error {
 	if !res.Duplicate || res.ID == o.id {
 		return nil
@@ -31,7 +39,9 @@ func refuseDuplicate(op string, o *outgoing, res SendResult, consequence string)
 	return &Error{Code: CodeClient, Op: op, Err: fmt.Errorf("%w, %s: %s", ErrDuplicate, res.ID, consequence)}
 }
 
-// homeOf returns the broker group for a message with keys and an id, or "" if no group accepts messages.
+// homeOf returns the name of the broker group that must receive a message, so that duplicates of the message reach the
+// same brokers. The keys determine the broker group if the topic deduplicates by key and the message has keys.
+// Otherwise the id determines it. homeOf returns "" if no broker group accepts messages.
 func (p *Producer) homeOf(r *route.Route, keys []string, id string) string {
 	return p.homes.Of(r, r.Identity(id, strings.Join(keys, message.KeySeparator)), time.Now())
 }
@@ -41,7 +51,9 @@ func (p *Producer) homeFor(r *route.Route, o *outgoing) string {
 	return cmp.Or(o.home, p.homeOf(r, o.keys, o.id), r.Write[0].BrokerName)
 }
 
-// repeatDeadline returns the deadline of an attempt that can be repeated at the same broker group.
+// repeatDeadline returns the deadline for one attempt to send to a topic with a deduplication window. If retries are
+// left and TryTimeout is set, the attempt ends after TryTimeout, to leave time for a retry at the same broker group.
+// The result is never later than the given deadline of the whole send.
 func (p *Producer) repeatDeadline(deadline time.Time, retries int) time.Time {
 	if try := time.Now().Add(p.cfg.tryTimeout); p.cfg.tryTimeout > 0 && retries > 0 && try.Before(deadline) {
 		return try
@@ -49,7 +61,11 @@ func (p *Producer) repeatDeadline(deadline time.Time, retries int) time.Time {
 	return deadline
 }
 
-// homeQueue returns the next queue of a group. If the group has no master, a send to the queue fails.
+// homeQueue chooses a writable queue, by round robin, in the broker group whose name is home.
+//
+// The route may have no writable queue in that broker group, for example during a failover. homeQueue then returns a
+// placeholder queue in the same broker group, because other brokers could not recognize a duplicate. A send to the
+// placeholder fails while the broker group has no master.
 func (p *Producer) homeQueue(r *route.Route, home string) Queue {
 	q := p.rotation.next(r.Topic, r.Write, func(broker string) bool { return broker == home })
 	if q.BrokerName != home {
@@ -58,8 +74,12 @@ func (p *Producer) homeQueue(r *route.Route, home string) Queue {
 	return queueOf(q)
 }
 
-// sendDeduplicated sends o to q, or to the group of its id or keys if q is zero. It repeats the send there, also if the message may have been stored.
-// While the group cannot be reached or has no master, it does so until the deadline.
+// sendDeduplicated sends o to the queue q of a topic that has a deduplication window. If q is the zero Queue, the id or
+// the keys of the message determine a broker group, and any queue of that broker group is used.
+//
+// All retries go to the same broker group, which drops duplicates. So the send is retried even if a failed attempt may
+// have stored the message. While the broker group cannot be reached or has no master, the retries continue until the
+// deadline, unless SendRetries is 0.
 func (p *Producer) sendDeduplicated(ctx context.Context, deadline time.Time, o *outgoing, r *route.Route, q Queue) (SendResult, *Error) {
 	home := ""
 	if q == (Queue{}) {
@@ -77,13 +97,17 @@ func (p *Producer) sendDeduplicated(ctx context.Context, deadline time.Time, o *
 		}
 		attempts++
 		maybeStored = maybeStored || err.MaybeStored
-		if last == nil || err.Code != CodeTimeout || err.MaybeStored { // no time left to connect: the error before tells more
+		// Remember the most recent error. The exception is a timeout before the request was sent. It only says that no
+		// time was left to connect, so keep the previous attempt's error, which shows the real cause.
+		if last == nil || err.Code != CodeTimeout || err.MaybeStored {
 			last = err
 		}
 		if !err.retryable() || retries == 0 || !waitForMaster(ctx, deadline) {
 			break
 		}
-		if !err.isNetwork() && !err.unreachable() && int32(err.Code) != protocol.ServiceNotAvailable { // an election takes many attempts
+		// An attempt at an unreachable or unavailable broker does not use up a retry, because the election of a new
+		// master may last longer than all retries.
+		if !err.isNetwork() && !err.unreachable() && int32(err.Code) != protocol.ServiceNotAvailable {
 			retries--
 		}
 	}
@@ -94,7 +118,10 @@ func (p *Producer) sendDeduplicated(ctx context.Context, deadline time.Time, o *
 	return SendResult{}, last
 }
 
-// splitByHome divides the part of a batch by the groups of its keys, if these count.
+// splitByHome divides the messages listed in part by the broker group to which each must go. In a topic that
+// deduplicates by key, messages with the same keys must reach the same broker group, so that it can drop duplicates.
+//
+// The messages stay together if the topic does not deduplicate by key, or if their queue has already been chosen.
 func (p *Producer) splitByHome(r *route.Route, part batchPart, batch []*Message) []batchPart {
 	if !r.DedupByKey || part.queue != (Queue{}) {
 		return []batchPart{part}
@@ -102,7 +129,8 @@ func (p *Producer) splitByHome(r *route.Route, part batchPart, batch []*Message)
 	var parts []batchPart
 	index := map[string]int{}
 	for _, i := range part.messages {
-		home := "" // that of the batch's ids
+		// For messages without keys, home stays empty. Their broker group is chosen later, from their ids.
+		home := ""
 		if len(batch[i].Keys) > 0 {
 			home = p.homeOf(r, batch[i].Keys, "")
 		}
@@ -116,12 +144,18 @@ func (p *Producer) splitByHome(r *route.Route, part batchPart, batch []*Message)
 	return parts
 }
 
-// setPlace changes the result of a message in a send that contained duplicates.
+// setPlace sets the queue and the offset of r to those that the broker has reported for this message. Brokers report
+// them for each message if a request contained duplicates. For a duplicate, r then describes the message that was
+// stored first, and gets that message's id if it has one.
 func (r *SendResult) setPlace(p protocol.SentPlace) {
 	r.ID, r.Queue.ID, r.Offset, r.Duplicate = cmp.Or(p.FirstID, r.ID), int(p.QueueID), p.QueueOffset, p.Duplicate
 }
 
-// setPlaces changes the results of a batch, at the given indexes, if it contained duplicates.
+// setPlaces corrects the results of a batch in which the broker has found duplicates. The messages of a batch normally
+// have consecutive offsets, but a duplicate has the queue and the offset of the message that was stored first.
+//
+// places[i] is the broker's report for results[indexes[i]]. For a batch without duplicates, the list places is empty,
+// and setPlaces does nothing.
 func setPlaces(results []SendResult, indexes []int, places []protocol.SentPlace) {
 	if len(places) != len(indexes) {
 		return

@@ -155,7 +155,8 @@ func (m *Message) checkDelivery() error {
 	return nil
 }
 
-// setDeprecated sets the deprecated fields that depend on a property.
+// setDeprecated copies one property of the message into the deprecated fields that expose it: System and, depending on
+// the name, DelayLevel, DeliverAt or NoWait. It ignores the application's own properties.
 func (r *Received) setDeprecated(name, value string) {
 	if !message.IsReserved(name) {
 		return

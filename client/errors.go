@@ -122,7 +122,8 @@ type Error struct {
 	// nil.
 	Result *SendResult
 
-	explained bool // Err describes the code
+	// explained is true if the text of Err already says what Code means. The error text then leaves out the code.
+	explained bool
 }
 
 // Error returns one line with the operation, the server, the code and the cause. The line also says if the message
@@ -140,7 +141,8 @@ func (e *Error) describe() string {
 		text += " at " + e.Addr
 	}
 	switch {
-	case e.Err != nil && (e.Code == CodeClient || e.explained || errors.As(e.Err, new(*Error))): // the other *Error describes the code
+	// Leave out the code, because it adds nothing to the cause. For example, a nested *Error prints its own code.
+	case e.Err != nil && (e.Code == CodeClient || e.explained || errors.As(e.Err, new(*Error))):
 		return text + ": " + e.Err.Error()
 	case e.Remark != "":
 		return text + ": " + e.Code.Error() + ": " + e.Remark
@@ -162,7 +164,9 @@ func (e *Error) Unwrap() error { return e.Err }
 // Is reports whether target is the [Code] of e. This makes errors.Is(err, CodeTimeout) work.
 func (e *Error) Is(target error) bool {
 	c, ok := target.(Code)
-	return ok && c == e.Code || (&protocol.Error{Remark: e.Remark}).Is(target) // the commands ask for a protocol.Cause
+	// Also match a protocol.Cause: a reason for a refusal that has no code of its own, and appears only in the server's
+	// error message. The command-line tools test for these causes with errors.Is.
+	return ok && c == e.Code || (&protocol.Error{Remark: e.Remark}).Is(target)
 }
 
 // CodeOf returns the code of the *[Error] in err's chain. It returns 0 if err is nil, and [CodeClient] if the chain
@@ -199,8 +203,9 @@ func (e *Error) retryable() bool {
 	return e.isNetwork() || e.Code == CodeNoBroker || retriedCodes[e.Code]
 }
 
-// unreachable reports whether the request was not executed because the broker has no master or is shutting down, or because no
-// connection to it could be opened.
+// unreachable reports whether the request failed before any broker executed it, for one of three reasons: the broker
+// group has no master, the broker is shutting down, or a connection failure or timeout kept the request from being
+// sent.
 func (e *Error) unreachable() bool {
 	return e.Code == CodeNoBroker || e.Code == CodeGoAway || e.isNetwork() && !e.maybeExecuted()
 }
@@ -222,12 +227,16 @@ func (e *Error) isPermanent() bool {
 	return e.Code == CodeNoRoute
 }
 
-// invalid returns err as an *Error of an operation that the caller has to correct. Its code is that of an *Error in err's chain.
+// invalid converts err to an *Error of the operation op. It is meant for failures that the application has to correct,
+// such as an invalid option. If err wraps an *Error, the result has the code of that *Error. Otherwise the code is
+// CodeClient. If err is itself an *Error, it is returned unchanged.
 func invalid(op string, err error) *Error {
 	if own, ok := err.(*Error); ok {
 		return own
 	}
-	if answer, ok := err.(*protocol.Error); ok { // the remark that a broker would send
+	// The client shares validation code with the broker, and that code returns errors in the form of a broker's
+	// response. Keep only the error message, without the response code.
+	if answer, ok := err.(*protocol.Error); ok {
 		err = errors.New(answer.Remark)
 	}
 	return &Error{Code: CodeOf(err), Op: op, Err: err}

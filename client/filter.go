@@ -54,8 +54,8 @@ func (f Filter) subscription(topic string, version int64) (*protocol.Subscriptio
 	return s, nil
 }
 
-// wants reports whether a message matches the subscription's tags. Brokers compare only hashes of
-// tags, so that messages with other tags may get through.
+// wants reports whether a message matches the subscription's tags. The broker has already filtered the messages, but it
+// compares only hashes of tags. Two different tags can have the same hash, so the client compares the tags themselves.
 func wants(s *protocol.SubscriptionData, m *Received) bool {
 	if s.ExpressionType != protocol.ExpressionTag || len(s.TagsSet) == 0 {
 		return true

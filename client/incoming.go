@@ -17,14 +17,15 @@ import (
 // continues with the next message. A [Consumer] moves the message to the group's dead-letter queue.
 var ErrUnreadable = errors.New("message body cannot be decompressed")
 
-// readRecords decodes the messages of a pull response. They share no memory with body. If some
-// cannot be decoded it returns the others and an error.
+// readRecords decodes the messages in the body of a pull response. The messages are copies, so the caller may reuse the
+// buffer. At the first record that cannot be decoded, readRecords stops, and returns the earlier messages and an error.
 //
-// Bodies stay compressed until they are needed, see unpacked. Only inner batches, which are several
-// messages in one record, are decompressed here, each to at most limit bytes.
+// Message bodies stay compressed until they are needed, see Received.unpacked. The exception is an inner batch (several
+// messages stored as one record), which must be decompressed here to separate its messages. The argument limit is the
+// maximum decompressed size of each inner batch, in bytes.
 func readRecords(body []byte, broker string, limit int) ([]*Received, error) {
 	messages := make([]*Received, 0, 32)
-	topic := "" // usually that of all messages
+	topic := "" // reused from record to record, because all messages usually have the same topic
 	for pos := 0; pos < len(body); {
 		var r message.Record
 		n, err := message.DecodeRecord(body[pos:], &r, false)
@@ -55,7 +56,9 @@ func readRecord(r *message.Record, topic, broker string) *Received {
 // cloned returns copies of a body and its properties in one allocation.
 func cloned(body, properties []byte) ([]byte, string) {
 	both := append(append(make([]byte, 0, len(body)+len(properties)), body...), properties...)
-	// The application may change the body and append to it. The bytes of the string are beyond its capacity, so they never change.
+	// The properties string shares its memory with the body, and the bytes of a string must never change. The
+	// application may change the body and append to it. So the capacity of the body ends where the string begins, and
+	// an append cannot overwrite the string.
 	return both[:len(body):len(body)], unsafe.String(unsafe.SliceData(both[len(body):]), len(properties))
 }
 
@@ -66,8 +69,11 @@ type packedBody struct {
 	err     error // set if the body is known to be damaged
 }
 
-// unpacked returns the message with its decompressed body, of at most limit bytes. It returns a
-// copy if the body is compressed, because m may stay in memory for long.
+// unpacked returns the message with its body decompressed. The error wraps ErrUnreadable if the body is damaged, or if
+// its decompressed size in bytes exceeds the given limit.
+//
+// If the body is compressed, the result is a copy of m. The original may stay in memory for a long time, so it keeps
+// only the smaller, compressed body.
 func (m *Received) unpacked(limit int) (*Received, error) {
 	if m.packed == nil {
 		return m, nil
@@ -87,8 +93,11 @@ func (m *Received) unpacked(limit int) (*Received, error) {
 	return &c, nil
 }
 
-// readInnerBatch returns the messages of one record. Their offsets count up from that of the
-// record. If the record is damaged, an unreadable message takes the place of the rest.
+// readInnerBatch returns the messages of an inner batch: several messages that are stored as the single record r. The
+// first message has the offset of the record, and the others have the following offsets.
+//
+// If the record is damaged, the result holds the messages before the damage, and one placeholder for all the others.
+// Unpacking the placeholder fails with ErrUnreadable, which is how the damage is reported.
 func readInnerBatch(r *message.Record, topic, broker string, limit int) []*Received {
 	var messages []*Received
 	body, err := message.Decompress(r.Body, r.SysFlag, limit)
@@ -106,7 +115,9 @@ func readInnerBatch(r *message.Record, topic, broker string, limit int) []*Recei
 	return messages
 }
 
-// received returns a message. Its body, properties and flag are those of the item, everything else is that of the record.
+// received builds a Received for one message of the stored record r. A record can hold several messages, so the body,
+// properties and flag of this message are passed separately, in the BatchItem. The values that the messages share, such
+// as the timestamps and hosts, come from r.
 func received(r *message.Record, topic, broker string, it message.BatchItem, offset int64) *Received {
 	body, properties := cloned(it.Body, it.Properties)
 	m := &Received{

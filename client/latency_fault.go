@@ -42,8 +42,8 @@ func FaultTolerance(f LatencyFaultTolerance) ProducerOption {
 // faults is the default LatencyFaultTolerance (RocketMQ: LatencyFaultToleranceImpl).
 type faults struct {
 	mu      sync.RWMutex
-	until   map[string]time.Time // by broker: when its penalty ends
-	masters map[string]string    // by broker: the address in the last route that had a master
+	until   map[string]time.Time // for each broker name, the time until which the broker is avoided
+	masters map[string]string    // for each broker name, the last known address of its master
 }
 
 // penalties maps the latency of a response to the time for which the broker is avoided (RocketMQ:
@@ -63,7 +63,8 @@ func newFaults() *faults {
 	return &faults{until: map[string]time.Time{}, masters: map[string]string{}}
 }
 
-// routeChanged ends the penalties of brokers that have another master now.
+// routeChanged stops avoiding each broker group for which the route r shows a new master. The failures of the old
+// master say nothing about the new master.
 func (f *faults) routeChanged(r *route.Route) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -85,8 +86,8 @@ func (f *faults) Record(broker string, latency time.Duration, err error) {
 // Available implements LatencyFaultTolerance.
 func (f *faults) Available(broker string) bool { return f.available(broker, time.Now()) }
 
-// record starts or extends the penalty of a broker. Errors that are not the broker's fault, such as
-// an illegal message, do not count.
+// record starts or extends the time for which a broker is avoided after a slow or failed send. Errors that are not the
+// broker's fault, such as an illegal message, do not count as failures.
 func (f *faults) record(broker string, latency time.Duration, err error, now time.Time) {
 	if failed := (*Error)(nil); errors.As(err, &failed) && failed.retryable() && failed.Code != CodeNoBroker {
 		latency = max(latency, failureLatency)
@@ -95,7 +96,8 @@ func (f *faults) record(broker string, latency time.Duration, err error, now tim
 		if latency >= p.took {
 			f.mu.Lock()
 			defer f.mu.Unlock()
-			if until := now.Add(p.out); until.After(f.until[broker]) { // a shorter penalty does not end an earlier one
+			// If the broker is already avoided until a later time, keep that time.
+			if until := now.Add(p.out); until.After(f.until[broker]) {
 				f.until[broker] = until
 			}
 			return

@@ -26,21 +26,25 @@ import (
 
 // merger holds the sends that wait to be written to brokers that accept merged requests. The zero value is empty.
 type merger struct {
-	offered atomic.Bool // whether any broker has made an offer
+	offered atomic.Bool // whether any broker has announced that it accepts merged requests
 
 	mu       sync.Mutex
 	outboxes map[string]*outbox // by topic
 	ready    []*outbox          // the outboxes that have sends
 	running  bool               // whether a goroutine executes merger.run
-	// written is closed when the next round of merger.run has written its sends. It is nil if nobody waits for that.
+	// written lets awaitWritten wait for the sends that are queued now. merger.run closes the channel after it has
+	// added those sends to the write buffers of their connections. It is nil if no goroutine is waiting.
 	written chan struct{}
 }
 
-// outbox holds the sends for one topic. A topic gets its outbox with the first offer of one of its brokers. From then
-// on, the sends to all of its brokers pass through the outbox, so that no send overtakes another.
+// outbox holds the sends for one topic that wait to be combined into shared (merged) requests.
+//
+// A topic gets its outbox when one of its brokers first announces that it accepts merged requests. From then on, the
+// sends to the topic's other brokers pass through the outbox too. A send that was written directly could otherwise
+// overtake an earlier send that still waits in the outbox.
 type outbox struct {
 	// These fields are guarded by merger.mu.
-	offers  map[string]uint64 // for each broker group, the id of the connection on which it has made its offer
+	offers  map[string]uint64 // for each broker group, the id of the connection that accepts merged requests
 	waiting []*asyncSend
 
 	// These fields are used only by the merger's goroutine.
@@ -48,11 +52,14 @@ type outbox struct {
 	shares  queueShares
 }
 
-// maxOutboxes is the number of outboxes at which an idle merger drops all of them. Without this limit, a producer that
-// sends to ever new topics would keep an outbox for each.
+// maxOutboxes limits the number of topics for which the merger keeps an outbox (a list of waiting sends). If another
+// topic would exceed the limit while no sends are waiting, all outboxes are deleted. Without this limit, the memory of
+// a producer that keeps sending to new topics would grow without end.
 const maxOutboxes = 4096
 
-// noteOffer records the offer in the response to a single send to q, if there is one. conn may be nil.
+// noteOffer checks resp, the response to an ordinary send to q, for an offer: a header field with which the broker
+// announces that it accepts several sends in one request. If the field is present, later sends for this topic and
+// broker may be merged, as long as they use the connection conn. If conn is nil, noteOffer does nothing.
 func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *remoting.Command) {
 	if _, offers := resp.Fields.Get(multisend.FieldOffer); !offers || conn == nil || !multisend.MergeableTopic(topic) {
 		return
@@ -66,7 +73,9 @@ func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *rem
 	box := m.outboxes[topic]
 	if box == nil {
 		if len(m.outboxes) >= maxOutboxes && !m.running {
-			clear(m.outboxes) // all are empty, and the topics in use get theirs again with the next offer
+			// No send is lost, because all outboxes are empty while merger.run is not running. A topic that is still in
+			// use gets a new outbox when a response next announces that merged requests are accepted.
+			clear(m.outboxes)
 		}
 		box = &outbox{offers: map[string]uint64{}}
 		m.outboxes[topic] = box
@@ -74,7 +83,8 @@ func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *rem
 	box.offers[q.Broker] = conn.ID()
 }
 
-// withdrawOffer stops the merging of an outbox's sends to a broker group, until that group makes its next offer.
+// withdrawOffer is called when a broker group has declined a merged request. Later sends from the given outbox to that
+// broker group each get their own request, until a response announces again that merged requests are accepted.
 func (m *merger) withdrawOffer(box *outbox, broker string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -116,7 +126,8 @@ func (m *merger) busy() bool {
 // awaitWritten blocks until the sends that are in the outboxes now have been added to the buffers of their connections.
 // A send that bypasses the outboxes calls it first, so that it does not overtake an earlier SendAsync.
 //
-// The wait needs no deadline. It lasts at most two rounds of merger.run, which never waits for the network.
+// The wait needs no deadline, because merger.run never waits for the network. At most, its loop has to finish the
+// current iteration and one more.
 func (m *merger) awaitWritten() {
 	if !m.offered.Load() {
 		return
@@ -156,8 +167,12 @@ func (m *merger) run() {
 	}
 }
 
-// takeReady appends the ready outboxes to boxes, and moves the waiting sends of each to its field writing. If no outbox
-// is ready, the merger's goroutine must end. Unless written is nil, the caller must close it after writing the sends.
+// takeReady collects the work for one iteration of merger.run. It appends each outbox that has sends to boxes, and
+// moves those sends from outbox.waiting to outbox.writing. If no outbox has sends, takeReady marks the merger as
+// stopped, and merger.run must return.
+//
+// If the returned channel is not nil, callers of awaitWritten are waiting on it. The caller must close the channel
+// after writing the sends.
 func (m *merger) takeReady(boxes []*outbox) (ready []*outbox, written chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -201,7 +216,8 @@ func mergeable(sends []*asyncSend) int {
 		size += m.Size()
 		fits := n < multisend.MaxMessages && size <= multisend.MaxBytes
 		sameWay := a.trip.conn == first.trip.conn && a.queue.Broker == first.queue.Broker
-		// A message with NoWait must not wait for the response to a message that waits for the disk.
+		// All messages of a request share one response. Keep messages with NoWait apart from the others, whose response
+		// may be delayed until the broker has flushed them to disk.
 		similar := sameWay && a.noWait == first.noWait
 		if !fits || !similar || a.alone || !m.Mergeable() {
 			return max(n, 1)
@@ -214,8 +230,11 @@ func mergeable(sends []*asyncSend) int {
 // handover to the merger's goroutine costs more than the merging saves.
 const mergeSendsFrom = 8
 
-// mergesSend reports whether a call of Send hands its message to the merger. concurrent is the number of calls that
-// are in progress. A single call does so while the merger is busy, so that it does not overtake an earlier SendAsync.
+// mergesSend reports whether a call of Send passes its message to the merger, which combines several messages into one
+// request. The argument concurrent is the number of calls of Send that are in progress.
+//
+// Merging is faster only with many concurrent calls. But while the merger still has messages to write, even a single
+// call uses it. A message that was written directly could overtake the message of an earlier SendAsync.
 func (p *Producer) mergesSend(concurrent int) bool {
 	if p.cfg.selectQueue != nil || !p.merger.offered.Load() {
 		return false

@@ -13,8 +13,8 @@ func Namespace(name string) Option {
 	return clusterOption(func(c *clusterConfig) { c.namespace = name })
 }
 
-// fullName returns the name of a topic or group at the brokers. Groups that exist on every broker have no
-// namespace.
+// fullName adds the client's namespace to the name of a topic or group. For example, "orders" becomes "test%orders",
+// the name that brokers use. Predefined groups, which exist on every broker, get no namespace.
 func (c *clusterConfig) fullName(name string) string {
 	if protocol.IsPredefinedGroup(name) {
 		return name
@@ -22,7 +22,8 @@ func (c *clusterConfig) fullName(name string) string {
 	return protocol.WrapNamespace(c.namespace, name)
 }
 
-// shortName returns the name that the application uses.
+// shortName removes the client's namespace from the name of a topic or group. For example, "test%orders" becomes
+// "orders", the name that the application uses.
 func (c *clusterConfig) shortName(name string) string {
 	return protocol.WithoutGivenNamespace(c.namespace, name)
 }
@@ -37,7 +38,8 @@ func (c *clusterConfig) shortQueue(q Queue) Queue {
 	return q
 }
 
-// fullQueues returns a copy with the names at the brokers.
+// fullQueues returns the queues with the client's namespace added to their topic names. It does not change the given
+// slice.
 func (c *clusterConfig) fullQueues(queues []Queue) []Queue {
 	if c.namespace == "" {
 		return queues
@@ -59,8 +61,9 @@ func (c *clusterConfig) shortQueues(queues []Queue) []Queue {
 	return queues
 }
 
-// shortNames returns m with the names that the application uses. It returns a copy if they differ,
-// because requests about the message need the full names.
+// shortNames returns m with the client's namespace removed from its topic names, for the application. If the client has
+// a namespace, the result is a copy. The original keeps the namespace, because later requests to the broker about this
+// message need the full names.
 func (c *clusterConfig) shortNames(m *Received) *Received {
 	if c.namespace == "" {
 		return m

@@ -23,7 +23,8 @@ import (
 // all. A new message of another queue would then have to wait for a slow handler, because handlers cannot be
 // interrupted.
 //
-// Workers are woken one at a time, see pool.wakeLocked. So a pull wakes only as many workers as its handlers keep busy.
+// Sleeping workers are woken one at a time: each worker that takes a task wakes the next, see pool.wakeLocked. If the
+// handlers are fast, a few workers finish all pulled messages, and the other workers are never woken.
 //
 // The pool does not limit the number of waiting tasks. Queues stop pulling when too many of their messages wait.
 type pool struct {
@@ -224,11 +225,11 @@ func (p *pool) add(l *taskQueue, tasks ...*task) {
 	p.wakeLocked()
 }
 
-// wakeLocked wakes one worker if a worker may take a task now, unless a woken worker is already on its way. Call it
-// after each change that may let a worker take a task.
+// wakeLocked wakes one sleeping worker if there is a task that it may take. It does nothing if a worker has already
+// been woken and has not looked for a task yet. Call it after each change that may let a worker take a task.
 //
-// A worker that has taken a task calls wakeLocked before it runs the handler. So while tasks wait and workers are free,
-// another worker is always on its way, and a handler that blocks delays no other message.
+// Waking one worker is enough, because that worker calls wakeLocked again after it has taken a task and before it runs
+// the handler. So even if the handler blocks, the next free worker wakes up and takes the next task.
 func (p *pool) wakeLocked() {
 	if p.waking || p.sleeping == 0 || p.nextLocked() < 0 {
 		return

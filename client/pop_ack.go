@@ -3,7 +3,8 @@
 
 package client
 
-// ACK_MESSAGE (200051) and CHANGE_MESSAGE_INVISIBLETIME (200053) of a SimpleConsumer.
+// This file implements the requests with which a SimpleConsumer acknowledges a message (ACK_MESSAGE, 200051) or changes
+// how long it stays hidden from the consumer group (CHANGE_MESSAGE_INVISIBLETIME, 200053).
 
 import (
 	"context"
@@ -23,13 +24,14 @@ var ErrInvisibleTimeEnded = errors.New("the invisible time has ended, and the me
 // maxInvisible is the longest invisible time that brokers accept.
 const maxInvisible = 72 * time.Hour
 
-// lease is the right to acknowledge a received message.
+// lease holds what a SimpleConsumer needs to acknowledge a received message: the receipt handle, which identifies this
+// delivery to the broker, and the time at which the broker may deliver the message again.
 type lease struct {
 	group, topic string
 
-	mu        sync.Mutex // held during requests, because a change replaces the handle
+	mu        sync.Mutex // held during each request, because ChangeInvisible changes the receipt handle
 	handle    protocol.ReceiptHandle
-	visibleAt time.Time // by the clock of this machine, and never later than at the broker
+	visibleAt time.Time // when the invisible time ends, by the local clock; the broker never ends it earlier
 }
 
 func (l *lease) headerLocked() protocol.AckHeader {
@@ -84,7 +86,10 @@ func (c *SimpleConsumer) ChangeInvisible(ctx context.Context, m *Received, d tim
 		return invalid(op, fmt.Errorf("invalid response: %w", err))
 	}
 	l.handle.PopTime, l.handle.InvisibleTime, l.handle.ReviveQueue = changed.PopTime, changed.InvisibleTime, changed.ReviveQueue
-	if !l.handle.Ordered() { // RocketMQ makes a new checkpoint, which starts at the message
+	// RocketMQ tracks unacknowledged messages in records called checkpoints. Unless the messages are received in order,
+	// a change of the invisible time creates a new checkpoint that starts at this message. Make the receipt handle
+	// refer to the new checkpoint.
+	if !l.handle.Ordered() {
 		l.handle.StartOffset = l.handle.Offset
 	}
 	l.visibleAt = began.Add(d)

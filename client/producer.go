@@ -40,7 +40,8 @@ type Producer struct {
 	merger    merger
 	flusher   flusher
 	callbacks callbackQueue
-	// blocked counts the calls of Send that wait for their result. If there are many, they use merger too.
+	// blocked counts the calls of Send that wait for their result. When it reaches mergeSendsFrom, the messages of Send
+	// may be combined into shared requests, like those of SendAsync.
 	blocked atomic.Int32
 
 	// mu guards the field closed. Each send holds mu for reading while it adds itself to the WaitGroup below. So no

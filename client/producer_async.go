@@ -36,7 +36,11 @@ func (p *Producer) SendAsync(ctx context.Context, m *Message, done func(SendResu
 	}
 }
 
-// beginAsync begins to send m. Unless it returns an error, c is completed later. Close waits for that through the generation of c.
+// beginAsync begins to send m for the SendAsync call c. If it returns nil, the result of the send is passed to
+// Producer.complete later.
+//
+// The send stays in p.sends only until beginAsync returns. Close still waits for its result, because SendAsync has also
+// added the call to the WaitGroup c.generation.calls.
 func (p *Producer) beginAsync(c *asyncCall, m *Message) *Error {
 	if !p.register() {
 		return p.closedError(m)
@@ -69,7 +73,8 @@ type inFlight struct {
 	current *generation
 }
 
-// generation holds the calls between two calls of Flush.
+// generation counts the unfinished calls of SendAsync that began between two calls of Flush. Each Flush starts a new
+// generation and waits only for the older generations. So Flush can return even while other goroutines keep sending.
 type generation struct {
 	before <-chan struct{} // closed when the calls of earlier generations have ended
 	calls  sync.WaitGroup
@@ -98,7 +103,8 @@ func (f *inFlight) begin(ctx context.Context) error {
 
 func (f *inFlight) end() { <-f.slots }
 
-// add registers a call with the current generation until the caller calls calls.Done.
+// add records a new call of SendAsync, so that later calls of Flush and Close wait for it. When the call has ended, the
+// caller must call Done on the WaitGroup of the returned generation.
 func (f *inFlight) add() *generation {
 	f.mu.Lock()
 	defer f.mu.Unlock()

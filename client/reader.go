@@ -38,23 +38,24 @@ type Reader struct {
 	work   sync.WaitGroup
 
 	startToken chan struct{} // a lock held by start; waiting for it can be canceled
-	// startFailure is the error of the last start, at failedAt. Both are guarded by startToken.
+	// startFailure is the error of the last attempt to start reading, and failedAt is the time when that attempt ended.
+	// Both are guarded by startToken.
 	startFailure error
 	failedAt     time.Time
 
 	// mu guards the fields below.
 	mu       sync.Mutex
 	started  bool
-	assigned bool // the queues are set by ReadQueues or Assign, others are not added
+	assigned bool // whether new queues of the topic are ignored, because of ReadQueues, Assign or UntilEnd
 	queues   map[Queue]*readQueue
-	returned []delivery // the rest of batches that a loop over Messages has not used
+	returned []delivery // pulled messages left over when the application broke out of a loop over Messages
 }
 
 // delivery is what a readQueue passes to Poll: messages, an error, or the end of the queue.
 type delivery struct {
 	q     *readQueue
 	epoch int
-	next  int64 // new position of the reader, -1: unchanged
+	next  int64 // the offset at which reading continues after this delivery, or -1 if it does not change
 	msgs  []*Received
 	err   error
 	end   bool
@@ -94,7 +95,9 @@ func NewReader(topic string, options ...ReaderOption) (*Reader, error) {
 // always returns nil.
 func (r *Reader) Close() error {
 	r.mu.Lock()
-	r.cancel() // under the lock, so that no goroutine starts after this
+	// Cancel r.ctx while holding mu. Code that starts a goroutine first checks r.ctx under mu, so no goroutine can
+	// start after this call.
+	r.cancel()
 	r.mu.Unlock()
 	r.work.Wait()
 	r.s.close()
@@ -108,11 +111,12 @@ func (r *Reader) routeChanged(*route.Route) {
 	}
 }
 
-// startRetryDelay is the shortest time between a failed start and the next one, for applications that call Poll again after each error.
+// startRetryDelay is the minimum pause after a failed attempt to start reading. Without it, an application that calls
+// Poll again after each error would send requests to the servers in a tight loop.
 const startRetryDelay = time.Second
 
-// start requests the queues and starts to read them, unless that has been done. After an error it
-// may be called again.
+// start looks up the queues of the topic and starts to read them. It does nothing if reading has already started. After
+// an error, start may be called again.
 func (r *Reader) start(ctx context.Context) error {
 	op := "read topic " + r.topic
 	select {
@@ -250,8 +254,12 @@ func (r *Reader) addLocked(placed []*readQueue) {
 	}
 }
 
-// followRoute adds queues that the topic gets later. All messages of a new queue are read. But a queue may also belong to a broker
-// that was away when reading started, and have old messages.
+// followRoute starts to read the queues that appear in the topic's route after reading has begun. It runs until the
+// reader is closed.
+//
+// A queue can appear for two reasons. It may be new, and then all its messages should be read. Or its broker was down
+// when reading began, and then it may hold old messages that the application did not ask for. Start.ofLaterQueues
+// chooses a start position for both cases. With Latest, for example, that is one hour before reading began.
 func (r *Reader) followRoute() {
 	start := r.cfg.pull.start.ofLaterQueues(time.Now())
 	for {
@@ -335,7 +343,9 @@ func (r *Reader) Messages(ctx context.Context) iter.Seq2[*Received, error] {
 	}
 }
 
-// each calls yield for the messages of a delivery. If yield returns false, the rest is kept for the next call of poll.
+// each passes the messages of d to yield, the body of the application's loop over Messages, and advances the read
+// position for every message. If the application leaves the loop, each saves the remaining messages for the next call
+// of poll, and returns false.
 func (r *Reader) each(d delivery, yield func(*Received, error) bool) bool {
 	for i, m := range d.msgs {
 		next := d.next
@@ -343,7 +353,7 @@ func (r *Reader) each(d delivery, yield func(*Received, error) bool) bool {
 			next = d.msgs[i+1].Offset
 		}
 		if !d.q.moveTo(d.epoch, next) {
-			return true // the rest was pulled before a Seek
+			return true // Seek, Pause or Assign has discarded the remaining messages
 		}
 		if yield(m, nil) {
 			continue
@@ -358,7 +368,9 @@ func (r *Reader) each(d delivery, yield func(*Received, error) bool) bool {
 	return true
 }
 
-// takeReturned returns messages that a loop over Messages has not used. There are none if the result has no messages.
+// takeReturned removes and returns messages that were left over when the application broke out of a loop over Messages.
+// It skips messages that Seek, Pause or Assign has discarded since then. If none are left, it returns the zero
+// delivery.
 func (r *Reader) takeReturned() delivery {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -372,7 +384,8 @@ func (r *Reader) takeReturned() delivery {
 	return delivery{}
 }
 
-// poll returns the next messages. The caller sets the position of their queue.
+// poll waits for the next messages of any queue and returns them. It does not advance the read position past these
+// messages. The caller does that with readQueue.moveTo, when it passes the messages to the application.
 func (r *Reader) poll(ctx context.Context) (delivery, error) {
 	op := "poll topic " + r.topic
 	if err := ctx.Err(); err != nil {
@@ -589,8 +602,11 @@ func (r *Reader) Commit(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// commitQueue stores the position in one queue. Brokers refuse it for an unknown group. They create a group when it pulls for the first
-// time, which a queue without messages to read may not have done.
+// commitQueue stores offset as the consumer group's progress in the queue q.
+//
+// A broker refuses the offset if it does not know the consumer group. Brokers create a consumer group on its first pull
+// request, but the reader may never have pulled from a queue that had nothing to read. After this refusal, commitQueue
+// therefore sends one short pull to create the group, and then stores the offset again.
 func (r *Reader) commitQueue(ctx context.Context, q Queue, offset int64) error {
 	err := r.s.commit(ctx, r.cfg.group, q, offset)
 	if !errors.Is(err, CodeGroupNotExist) {

@@ -66,9 +66,9 @@ type Received struct {
 	// Deprecated: use [Received.Property] with the name WAIT.
 	NoWait bool
 
-	properties     string      // as encoded by package message
-	physicalOffset int64       // in the broker's commit log
-	namespace      string      // that was removed from Topic
+	properties     string      // all properties in their wire format, see package message
+	physicalOffset int64       // the position of the message in the broker's commit log
+	namespace      string      // the namespace that was removed from Topic, or ""
 	packed         *packedBody // compressed body, nil if Body is set
 	lease          *lease      // nil unless the message is from a SimpleConsumer
 }
@@ -80,7 +80,8 @@ func NewReceived(m *Message) *Received {
 	return r
 }
 
-// setProperties sets the encoded properties and the fields that are read from them. Attempt must be set.
+// setProperties stores the encoded properties of the message, and fills Tag, ID and the deprecated fields. The caller
+// must set r.Attempt first, because the deprecated field Attempts is computed from it.
 func (r *Received) setProperties(text string) {
 	r.properties, r.Attempts = text, r.Attempt-1
 	for name, value := range properties(text) {
@@ -94,8 +95,8 @@ func (r *Received) setProperties(text string) {
 	}
 }
 
-// properties returns the names and values in encoded properties. Malformed ones are left out. If a
-// name occurs twice, the last value counts.
+// properties returns an iterator over the names and values in the encoded properties of a message. It skips malformed
+// entries. A name that occurs twice is yielded twice, and the caller should keep the last value.
 func properties(text string) iter.Seq2[string, string] {
 	return func(yield func(name, value string) bool) {
 		for rest := text; rest != ""; {

@@ -57,7 +57,8 @@ func (p *Producer) request(ctx context.Context, m *Message) (reply *Received, re
 	} {
 		o.header.Properties = message.AppendProperty(o.header.Properties, property[0], property[1])
 	}
-	// The broker that receives the reply must know this client.
+	// A broker can forward the reply only to a client that has registered with a heartbeat. So look up the topic's
+	// brokers, and make sure that they have had a heartbeat, before sending the request.
 	if _, failed := p.route(ctx, deadline, o.topic); failed != nil {
 		return nil, res, failed
 	}
@@ -117,8 +118,8 @@ func (p *Producer) Reply(ctx context.Context, to *Received, body []byte) (err er
 	return nil
 }
 
-// replies passes the replies that brokers forward to the requests that wait for them:
-// PUSH_REPLY_MESSAGE_TO_CLIENT (326).
+// replies passes each incoming reply to the call of Producer.Request that waits for it. Brokers forward the replies of
+// consumers to this producer with the request PUSH_REPLY_MESSAGE_TO_CLIENT (326).
 type replies struct {
 	mu      sync.Mutex
 	waiting map[string]chan *Received // by correlation id
@@ -150,7 +151,7 @@ func (r *replies) received(x *remoting.Exchange) error {
 	defer r.mu.Unlock()
 	select {
 	case r.waiting[m.Property(message.PropCorrelationID)] <- m:
-	default: // too late, or a second reply
+	default: // drop the reply: Request has stopped waiting, or already has a reply
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ func DeadLetter(err error) error { return &retryError{delay: -1, err: err} }
 // retryError sets the delay until the next attempt. A negative delay makes the message a dead letter.
 type retryError struct {
 	delay time.Duration
-	level int // applies if delay is 0, see RetryError
+	level int // the broker's delay level, from the deprecated RetryError; used only if delay is 0
 	err   error
 }
 
@@ -50,6 +50,8 @@ func (e *retryError) Unwrap() error { return e.err }
 // BatchError is an error that a [BatchHandler] can return if only some messages have failed. It must have one
 // element per message, which is nil if the message is done. If the number of elements is wrong, all messages are
 // delivered again. An [Orderly] consumer also handles all messages after the first failed message again.
+//
+// An empty or nil BatchError names no failure, so all messages are done.
 type BatchError []error
 
 // Error returns the error texts of all failed messages, one on each line.
@@ -58,8 +60,9 @@ func (e BatchError) Error() string { return fmt.Sprint(errors.Join(e...)) }
 // Unwrap returns the elements of e, for errors.Is and errors.As.
 func (e BatchError) Unwrap() []error { return e }
 
-// batchResult returns the result of a handler for n messages, nil if all are done. A BatchError for another number of messages becomes an
-// error for all, because it does not show which of them are done.
+// batchResult checks the error that a handler has returned for a batch of n messages. A BatchError that is empty, or
+// that has n nil elements, becomes nil. A BatchError of any other length than n does not show which messages have
+// failed, so it becomes an ordinary error that fails the whole batch. All other errors are returned unchanged.
 func batchResult(err error, n int) error {
 	each, ok := err.(BatchError)
 	switch {
@@ -84,7 +87,8 @@ func (e BatchError) failed() int {
 	return n
 }
 
-// errorOf returns the result of message i in the result of a batch, see batchResult.
+// errorOf returns the error for message i of a batch, given the handler's error for the whole batch. A BatchError has
+// one element per message, as batchResult has checked. Any other error applies to every message.
 func errorOf(err error, i int) error {
 	if each, ok := err.(BatchError); ok {
 		return each[i]

@@ -43,12 +43,12 @@ type SendResult struct {
 // Stored reports whether a broker has stored the message.
 func (r SendResult) Stored() bool { return r != SendResult{} }
 
-// notDurable holds the response codes of messages that are stored, but not as safely as the broker
-// is configured to store them.
+// notDurable reports whether a response code means that the message is stored, but was not flushed to disk or not
+// replicated as the broker's settings require.
 func notDurable(code int32) bool { return statusOf(code) != Stored }
 
-// sendResult returns the result of sending o to q from the broker's response. For a batch, it is that
-// of the first message, see [setResults].
+// sendResult converts the broker's response into the result of sending o to q. For a batch, the result has the offset
+// of the first message and the ids of all messages. [setResults] splits it into one result per message.
 func sendResult(addr string, o *outgoing, q Queue, resp *remoting.Command) (SendResult, *Error) {
 	var h protocol.SendResponse
 	err := h.Decode(resp.Fields)
@@ -71,8 +71,8 @@ func sendResult(addr string, o *outgoing, q Queue, resp *remoting.Command) (Send
 	return res, nil
 }
 
-// storedResult returns the result of sending o to q, which the broker has stored and has answered with code and h. It
-// returns an error if h is malformed.
+// storedResult builds the SendResult for the message o, which the broker has stored in the queue q. The arguments code
+// and h are the code and the header of the broker's response. storedResult returns an error if h is malformed.
 func storedResult(o *outgoing, q Queue, code int32, h *protocol.SendResponse) (SendResult, error) {
 	var err error
 	if o.places, err = protocol.ParseSentPlaces(string(h.Duplicates)); err != nil {
@@ -86,14 +86,19 @@ func storedResult(o *outgoing, q Queue, code int32, h *protocol.SendResponse) (S
 	if len(o.places) == 1 && !o.header.Batch {
 		res.setPlace(o.places[0])
 	}
-	if o.half { // brokers return an id for every message
+	// Brokers return a transaction id even for ordinary messages. Keep it only for the message of a transaction.
+	if o.half {
 		res.TransactionID = string(h.TransactionID)
 	}
 	return res, nil
 }
 
-// setResults stores the result of each message of a batch, at the given indexes. The ids of res are those of all messages,
-// separated by commas; an inner batch has only one offset id. The offset is that of the first message.
+// setResults splits res, the result of a whole batch request, into one result per message. It stores these at the given
+// indexes of results.
+//
+// res.Offset is the offset of the first message, and the other messages follow it. res.ID and res.OffsetID list the ids
+// of all messages, separated by commas. If the broker has stored the batch as a single record (an inner batch), there
+// is only one offset id, which all messages share.
 func setResults(results []SendResult, indexes []int, res SendResult) {
 	ids, offsetIDs := res.ID, res.OffsetID
 	for _, at := range indexes {

@@ -22,17 +22,17 @@ import (
 // members than the topic has queues. The methods may be called concurrently. A SimpleConsumer requires Goddard or
 // RocketMQ 5 (RocketMQ: SimpleConsumer, POP consumption).
 //
-// The group's settings at the brokers decide after how many attempts a message becomes a dead letter. A group must
-// not read the same topic with both a SimpleConsumer and a [Consumer].
+// The brokers store the group's settings, which decide after how many attempts a message becomes a dead letter. A group
+// must not read the same topic with both a SimpleConsumer and a [Consumer].
 type SimpleConsumer struct {
 	cfg          simpleConfig
-	group, topic string // the names at the brokers
+	group, topic string // the names as brokers know them, including the namespace
 	subscription *protocol.SubscriptionData
 	startedAt    time.Time
 	s            *session
 	sources      *popSources
 	routeErrors  limiter
-	firstReceive func() time.Time // returns the time of its first call
+	firstReceive func() time.Time // returns the time at which Receive was first called
 
 	ctx    context.Context // canceled by Close
 	cancel context.CancelFunc
@@ -95,7 +95,9 @@ func (c *SimpleConsumer) Receive(ctx context.Context, n int, invisible time.Dura
 		}
 		r, err := c.s.routes.Get(ctx, c.topic)
 		if err != nil {
-			if !c.routeErrors.due(c.topic, time.Now()) { // for applications that call Receive again after each error
+			// If the route lookup keeps failing, pause before returning the error. An application that calls Receive
+			// again after each error would otherwise run in a busy loop.
+			if !c.routeErrors.due(c.topic, time.Now()) {
 				sleep.For(ctx, limiterGap)
 			}
 			return nil, c.s.routeError(op, err)
@@ -116,7 +118,7 @@ func (c *SimpleConsumer) Receive(ctx context.Context, n int, invisible time.Dura
 		case err == nil || ctx.Err() != nil || c.ctx.Err() != nil:
 		case wrap(op, "", err).isPermanent():
 			return nil, err
-		case CodeOf(err) == Code(protocol.FlowControl): // the broker only asks for a pause, which the next turn begins with
+		case CodeOf(err) == Code(protocol.FlowControl): // not a failure: the broker only asks for a pause
 		default:
 			c.s.logFailure("cannot receive messages, will retry", err, "topic", c.topic, "group", c.group, "broker", from.broker)
 		}
@@ -131,7 +133,8 @@ func (c *SimpleConsumer) heartbeat() []protocol.ConsumerData {
 	return []protocol.ConsumerData{data}
 }
 
-// simpleRequests handles the only request of brokers that concerns a SimpleConsumer: GET_CONSUMER_RUNNING_INFO (307).
+// simpleRequests handles the requests that brokers send to a SimpleConsumer. The only one that it serves is
+// GET_CONSUMER_RUNNING_INFO (307), which asks for the consumer's settings and subscription.
 type simpleRequests struct{ c *SimpleConsumer }
 
 // ServeCommand handles a request. It does not block.

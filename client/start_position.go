@@ -45,11 +45,17 @@ func AtTime(t time.Time) Start { return Start{kind: startTime, at: t} }
 // beginning if the group has no stored progress.
 func Committed() Start { return Start{kind: startCommitted} }
 
-// maxClockSkew is how far the clock of this machine may be ahead of a broker's clock without a loss of messages.
+// maxClockSkew is how far the clock of this machine may be ahead of a broker's clock. A client that starts at Latest
+// reads a queue that appears later from this long before its own start time. Without this margin, the broker's
+// timestamps could make new messages look older than the client, and the client would skip them.
 const maxClockSkew = time.Hour
 
-// ofLaterQueues returns the position for queues that appear after a client has started at s. They are either new, and all their
-// messages are to be read, or their broker was away.
+// ofLaterQueues returns where to start reading a queue that appears in the route while the client is running. s is the
+// client's configured start position, and startedAt is the time when the client started.
+//
+// The queue may be newly created, and then all its messages must be read. Or its broker was unavailable when the client
+// started, and then the queue may also hold old messages. To serve both cases, Latest is replaced by a time before the
+// client's start.
 func (s Start) ofLaterQueues(startedAt time.Time) Start {
 	switch s.kind {
 	case startLatest:

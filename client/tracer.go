@@ -36,7 +36,8 @@ func (o tracersOption) applyConsumer(c *consumerConfig) { c.tracers = append(c.t
 
 type tracers []Tracer
 
-// sendStart returns the message to send, which is m if there are no tracers.
+// sendStart calls SendStart of each tracer, and returns the message to send. That message is a copy of m, so that the
+// tracers can add properties without changing the application's message. Without tracers, it is m itself.
 func (t tracers) sendStart(ctx context.Context, m *Message) (context.Context, *Message) {
 	if len(t) == 0 || m == nil {
 		return ctx, m
@@ -59,8 +60,8 @@ func (t tracers) sendEnd(ctx context.Context, m *Message, r SendResult, err erro
 	}
 }
 
-// handleStart returns the context for the handler of a batch, and a function that must be called with
-// the result of the handler.
+// handleStart tells each tracer that a handler is about to receive the messages in batch. It returns the context to
+// pass to the handler, and a function that the caller must call with the handler's result.
 func (t tracers) handleStart(ctx context.Context, batch []*Received) (handler context.Context, end func(error)) {
 	if len(t) == 0 {
 		return ctx, func(error) {}

@@ -45,7 +45,8 @@ const (
 	traceGroup = "_INNER_TRACE_PRODUCER"
 	// traceBuffer is the maximum number of waiting events. Further events are dropped.
 	traceBuffer = 2048
-	// A trace message is sent when one of these limits is reached.
+	// Several events are sent together in one message to the trace topic. The message is sent when it reaches one of
+	// the following four limits.
 	traceBatch    = 64
 	traceBytes    = 64 << 10
 	traceKeyBytes = 16 << 10 // total size of ids and keys
@@ -165,7 +166,8 @@ func (t *tracer) flush(ctx context.Context, events []trace.Event) {
 	}
 }
 
-// sendEvent returns the event for a message, without the fields that are known only after sending.
+// sendEvent returns the trace event that records the sending of m. The fields that are known only after the send, such
+// as its duration, are left for tracer.messageSent to fill in.
 func sendEvent(m *Message, id string) trace.Event {
 	e := trace.Event{Kind: trace.Pub, Topic: m.Topic, MessageID: id, Tags: m.Tag, Keys: strings.Join(m.Keys, " "), Bytes: int64(len(m.Body)), HasSuccess: true}
 	if !m.delivery().Immediate() {
@@ -180,7 +182,9 @@ func (t *tracer) messageSent(o *outgoing, addr string, took time.Duration, resp 
 	if t == nil || o.topic == t.topic || resp.Fields.Text(message.PropTraceOn) == "false" {
 		return
 	}
-	ids := strings.Split(res.OffsetID, ",") // one per message of a batch, or one in total for an inner batch
+	// The response has one id for each message of a batch. If the broker has stored the whole batch as a single record
+	// (an inner batch), there is only one id, which all messages share.
+	ids := strings.Split(res.OffsetID, ",")
 	for i, e := range o.events {
 		e.Time, e.Region, e.Group, e.StoreHost = time.Now().Add(-took).UnixMilli(), res.Region, t.group, addr
 		e.Cost, e.Success, e.OffsetID = took.Milliseconds(), resp.Code == protocol.Success, ids[min(i, len(ids)-1)]
@@ -202,7 +206,8 @@ func (t *tracer) handlerStarted(m *Received) *trace.Event {
 	return &e
 }
 
-// handlerFinished records the result of a handler. ErrUnfinished is not a result.
+// handlerFinished records a trace event with err, the result of a handler. The argument before is the event that
+// handlerStarted has returned. Nothing is recorded for ErrUnfinished, which means neither success nor failure.
 func (t *tracer) handlerFinished(before *trace.Event, err error) {
 	if before == nil || errors.Is(err, ErrUnfinished) {
 		return

@@ -83,7 +83,8 @@ func (p *Producer) sendInTransaction(ctx context.Context, m *Message, local func
 	return res, &Error{Code: CodeClient, Op: "local transaction of message " + res.ID + " to topic " + m.Topic, Err: err}
 }
 
-// outgoingHalf checks and encodes a message of a transaction.
+// outgoingHalf checks m and encodes it as a half message: a message that the broker hides from consumers until its
+// transaction is committed.
 func (c *producerConfig) outgoingHalf(m *Message, now time.Time) (*outgoing, error) {
 	switch {
 	case c.check == nil:
@@ -105,16 +106,17 @@ func (c *producerConfig) outgoingHalf(m *Message, now time.Time) (*outgoing, err
 	return o, nil
 }
 
-// endPause is the time before the outcome of a transaction is sent again to a broker that was not
-// available.
+// endPause is how long the producer waits before it repeats a commit or rollback, if the broker was unavailable.
 const endPause = 100 * time.Millisecond
 
 // endTransaction sends the outcome of a transaction to the broker that has the half message, or to
 // the broker that has taken over from it.
 //
-// It is sent again only if the broker cannot have received it: brokers before Goddard deliver a
-// message twice that is committed twice. If the transaction check will decide, the failure is logged
-// and the result is nil.
+// endTransaction repeats the request only if the broker has certainly not executed it. The reason is that a RocketMQ
+// broker that gets two commits for a message delivers the message twice.
+//
+// If the broker is unavailable, does not respond, or rejects the outcome as too late, endTransaction logs a warning and
+// returns nil. A broker that lacks the outcome asks for it later, with a transaction check.
 func (p *Producer) endTransaction(ctx context.Context, o *outgoing, res *SendResult, outcome int32) *Error {
 	op := "commit message " + res.ID + " to topic " + o.topic
 	if outcome == message.TransactionRollback {
@@ -143,7 +145,9 @@ func (p *Producer) endTransaction(ctx context.Context, o *outgoing, res *SendRes
 			case <-ctx.Done():
 			}
 			_, _ = p.s.routes.Refresh(ctx, o.topic) // another broker may have taken over
-		case failed.isNetwork(), failed.unavailable(), int32(failed.Code) == protocol.IllegalOperation: // too late for RocketMQ, which waits for a check
+		// IllegalOperation means that the outcome has arrived too late. The broker then accepts the outcome only as the
+		// answer to a transaction check.
+		case failed.isNetwork(), failed.unavailable(), int32(failed.Code) == protocol.IllegalOperation:
 			p.s.cfg.logger.Warn("outcome of a transaction not confirmed by the broker, the transaction check will decide",
 				"topic", o.topic, "group", p.cfg.group, "id", res.ID, "err", failed)
 			return nil

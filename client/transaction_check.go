@@ -35,7 +35,8 @@ func CheckTransaction(f TransactionCheck) ProducerOption {
 const (
 	checkTimeout    = 30 * time.Second
 	concurrentCalls = 16
-	// waitingChecks is the maximum number of checks without a result. Brokers repeat the others.
+	// waitingChecks is the maximum number of transaction checks that are running or waiting to run. The producer
+	// ignores further checks, and the brokers send those again later.
 	waitingChecks = 2000
 )
 
@@ -45,14 +46,14 @@ type checks struct {
 	cfg    *producerConfig
 	ctx    context.Context // canceled by close
 	cancel context.CancelFunc
-	slots  chan struct{} // one element per call of the function, until it returns or its time is over
+	slots  chan struct{} // limits the concurrent calls of cfg.check; see checks.decide
 
 	// mu guards the fields below.
 	mu sync.Mutex
 	// open holds the ids of messages whose local transaction or check runs in this process.
 	open    map[string]bool
 	running int
-	idle    chan struct{} // closed when no check runs after close
+	idle    chan struct{} // closed once the method close was called and the last check has ended
 }
 
 func newChecks(cfg *producerConfig) *checks {
@@ -61,8 +62,9 @@ func newChecks(cfg *producerConfig) *checks {
 	return c
 }
 
-// begin marks the transaction of a message as running, so that it is not checked. It returns false
-// if it is running already.
+// begin records that this process is running the local transaction, or a check, of the message with the given id. Until
+// checks.end is called, a broker that asks about the message gets the answer "unknown". begin returns false if the id
+// is already recorded.
 func (c *checks) begin(id string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -122,7 +124,7 @@ func (c *checks) done() {
 // serve handles a request in a new goroutine.
 func (c *checks) serve(x *remoting.Exchange) {
 	if !c.start() {
-		return // the broker will ask again, or another producer
+		return // the broker will repeat the check, with this producer or another one
 	}
 	x = x.Clone()
 	go func() {
@@ -133,7 +135,8 @@ func (c *checks) serve(x *remoting.Exchange) {
 	}()
 }
 
-// check answers one request. The error is about the request.
+// check answers one request of a broker for the outcome of a transaction. It returns an error only if the request
+// cannot be decoded. Other failures are logged.
 func (c *checks) check(x *remoting.Exchange) error {
 	var h protocol.CheckTransactionHeader
 	if err := header.Decode(x.Request.Fields, &h); err != nil {
@@ -160,7 +163,8 @@ func (c *checks) check(x *remoting.Exchange) error {
 	return nil
 }
 
-// decide calls the function and returns the outcome, 0 if it is unknown.
+// decide asks the application's TransactionCheck function whether the transaction of m was committed. It returns
+// message.TransactionCommit, message.TransactionRollback, or 0 if the outcome is unknown.
 func (c *checks) decide(m *Received) (outcome int32) {
 	select {
 	case c.slots <- struct{}{}:
@@ -169,7 +173,8 @@ func (c *checks) decide(m *Received) (outcome int32) {
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, checkTimeout)
 	defer cancel()
-	// A call that ignores its timeout does not prevent others.
+	// Free the slot when the application's function returns or its timeout ends, whichever comes first. A function that
+	// hangs would otherwise keep its slot forever, and could block all later checks.
 	context.AfterFunc(ctx, func() { <-c.slots })
 	log := c.cfg.cluster.logger.With("topic", m.Topic, "group", c.cfg.group, "id", m.ID)
 	defer func() {

@@ -121,7 +121,9 @@ func requestRights() map[int32]router.Rights {
 	return all
 }
 
-// noteLane describes the right that laneChanges.checkRights requires.
+// noteLane documents an extra right that is needed to change a consumer lane. A lane is a consumer group that takes
+// some messages away from another group, its base group. So the caller also needs a right on the base group.
+// laneChanges.checkRights enforces this.
 const noteLane = "a consumer lane also needs Create on its base group"
 
 // needs is a helper for building the access check of a request. Each of its methods adds a requirement: the caller must

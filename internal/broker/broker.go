@@ -146,7 +146,8 @@ type Deps struct {
 	// the broker. It is zero for a broker that is not run by a Server.
 	started time.Time
 
-	// ScrubParts is the data outside the store that each pass of scrubbing also checks. It may be empty.
+	// ScrubParts lists data outside the store that the broker also checks when it periodically scans its own data for
+	// damage (see package scrub). It may be empty.
 	ScrubParts []scrub.Part
 }
 

@@ -23,9 +23,9 @@ type InProcess struct{ b *Broker }
 
 // Master returns an InProcess, through which code in this process can call the broker directly.
 //
-// ok is false if the broker is not the master, is stopping, or refuses writes because of a cut-over. The caller must
-// then not use the InProcess. It must send its request over the network, where the request can be forwarded to the
-// master.
+// ok is false if the broker is not the master, is stopping, or refuses writes because its clients are being moved to a
+// mirror cluster (a cut-over). The caller must then not use the InProcess. It must send its request over the network,
+// where the request can be forwarded to the master.
 func (s *Server) Master() (_ InProcess, ok bool) {
 	b := s.Broker()
 	ok = b.role.Serves(router.SettledMaster) && b.cutover.Refusal() == nil && b.background.Ending().Err() == nil
@@ -37,9 +37,9 @@ var (
 	popAccess  = router.Sub.On(router.Topic | router.Group).AtSettledMaster()
 )
 
-// begin must be called at the start of each method of InProcess. It returns an error if the broker cannot serve the
-// call now, for example because it is not the master. Otherwise it registers the call, so that Shutdown waits for it,
-// and the method must call background.Done when it ends.
+// begin must be called at the start of each method of InProcess. It returns an error if the access check fails or the
+// broker is stopping. Otherwise it registers the call, so that Shutdown waits for it, and the method must call
+// background.Done when it ends.
 func (p InProcess) begin(from netip.AddrPort, access router.Access, what string) error {
 	if err := p.b.Gate().Check(router.Caller{Addr: from, User: auth.ServerUser}, access, what); err != nil {
 		return err

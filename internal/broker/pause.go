@@ -3,8 +3,9 @@
 
 package broker
 
-// PAUSE_MEMBER (900810, Goddard only): an operator takes one member out of a consumer group, or puts it back. The list
-// of paused members is an attribute of the group. Packages consume, pop and lite apply it to requests for messages.
+// This file handles PAUSE_MEMBER (900810, Goddard only), with which an operator pauses or resumes one member of a
+// consumer group. A paused member stays connected, but gets no messages. The list of paused members is an attribute of
+// the group. Packages consume, pop and lite check that list when a consumer asks for messages.
 
 import (
 	"cmp"
@@ -20,7 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// pauseHandler serves the request above on the admin lane.
+// pauseHandler serves PAUSE_MEMBER. It runs on the worker goroutines for admin requests, and so may block.
 type pauseHandler struct{ *groupHandler }
 
 func (b *Broker) pauseRoute() router.Route {
@@ -42,13 +43,15 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	if !req.Resume {
-		// This refuses the pause until the upgrade is finished.
+		// Members can be paused only after the cluster's upgrade is finished. To test that, check sample settings that
+		// have a paused member.
 		if err := h.check(protocol.NewSubscriptionGroupConfig(req.Group).WithPausedList(req.Member)); err != nil {
 			return nil, err
 		}
 	}
 	pause := func(before *group.Config) (*group.Config, error) {
-		// A broker group that lacks the consumer group gets it with the settings of this broker.
+		// Another broker group may not have this consumer group yet, and the argument before is then nil. In that case,
+		// create the consumer group there with the settings that it has on this broker.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,
@@ -56,14 +59,17 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	change := h.sharing.define(metadata.Groups, req.Group, settings, func() error { return h.groups.Pause(&req) })
 	decide := change.decide
 	change.decide = func(ctx context.Context, groups []string, all bool) (converge.Decision, error) {
-		// A group that was auto-created a moment ago may be missing in the shared metadata.
+		// This broker may have auto-created the consumer group a moment ago, so the controllers may not know it yet.
+		// Report this broker's changes to them before asking them to record the pause.
 		h.sharing.master.Report(ctx)
 		return decide(ctx, groups, all)
 	}
 	return h.sharing.serve(x, change)
 }
 
-// groupReplaced is called when a consumer group gets new settings. before is nil for a new group. It does not block.
+// groupReplaced makes the members of a consumer group rebalance their queues if the list of paused members has changed.
+// It is called with the old and the new settings of a group. For a new group, the old settings are nil. It does not
+// block.
 func (b *Broker) groupReplaced(before, after *group.Config) {
 	if paused := after.PausedMembers(); !slices.Equal(before.PausedMembers(), paused) {
 		b.log.Info("the paused members of a consumer group have changed", "group", after.GroupName, "paused", paused)
@@ -71,7 +77,8 @@ func (b *Broker) groupReplaced(before, after *group.Config) {
 	}
 }
 
-// pausedMembers returns the entries of protocol.AttrPausedMembers by group: for one group, or with "" for all groups.
+// pausedMembers returns a map from the name of a consumer group to the list of its paused members. The last argument
+// names the group to report, or is "" for all groups. Groups without paused members are left out.
 func pausedMembers(groups *group.Table, only string) map[string][]string {
 	list := []*group.Config{groups.Get(only)}
 	if only == "" {
@@ -86,8 +93,9 @@ func pausedMembers(groups *group.Table, only string) map[string][]string {
 	return paused
 }
 
-// keepingPauses returns converge.Edit.Settings for the definition of a group. A definition replaces all settings except
-// the paused members, so that applying a file does not put a faulty member back.
+// keepingPauses returns a function that replaces the settings of a consumer group with c, but keeps the group's list of
+// paused members. The function is used as converge.Edit.Settings when an operator applies a file that defines the
+// group. If the list were replaced too, applying the file would resume a faulty consumer that was paused on purpose.
 func keepingPauses(c *group.Config) func([]byte) ([]byte, error) {
 	replace := func(before *group.Config) (*group.Config, error) {
 		if !before.HasPausedMembers() {

@@ -96,7 +96,9 @@ func (h *pullHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 		Lite:    x.Request.Code == protocol.LitePullMessage,
 		Inline:  inline,
 	}
-	req.SendsFiles = !inline && x.Conn.SendsFiles() && namespace.Of(x) == "" // the files have full names
+	// A client with a namespace cannot get its messages straight from the log files. The stored topic names include the
+	// namespace, which must first be removed from the response.
+	req.SendsFiles = !inline && x.Conn.SendsFiles() && namespace.Of(x) == ""
 	if err := req.Decode(x.Request.Fields); err != nil {
 		return nil, err
 	}

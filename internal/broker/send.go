@@ -145,7 +145,8 @@ func sendResponse(r *produce.Result) *remoting.Command {
 type sendWaiter struct {
 	pending produce.Pending
 	reply   remoting.ReplyTo
-	// offersMerging is true if the client has asked whether it may send merged requests.
+	// offersMerging is true if the response must tell the client that it may combine several sends into one request
+	// (SEND_MESSAGES). The broker tells only clients that have asked, by setting multisend.FlagAsk.
 	offersMerging bool
 }
 

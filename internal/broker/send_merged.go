@@ -3,11 +3,13 @@
 
 package broker
 
-// This file handles SEND_MESSAGES (9310, Goddard only), with which the Go SDK sends the messages that wait for one
-// topic at this broker. Package multisend has the format, and Sender.StartMerged stores the messages.
+// This file handles merged requests (SEND_MESSAGES, 9310, Goddard only). When the Go SDK has several messages to send
+// to the same topic and broker, it can merge them into one such request. Unlike in a batch, each message has its own
+// queue and its own result. Package multisend defines the format, and Sender.StartMerged stores the messages.
 //
-// The handler never blocks. It declines the messages that would have to wait, for example for the creation of their
-// topic, and the client sends those again as single messages.
+// The handler never blocks. If a message would have to wait, for example for the creation of its topic, the handler
+// does not store it, and answers with the code multisend.Declined. The client then sends that message again in a
+// separate request.
 
 import (
 	"sync"
@@ -24,16 +26,18 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// mergeOffer holds the header field that tells a client that this broker accepts merged requests.
+// mergeOffer holds a header field for the response to an ordinary send. The field tells the client that it may combine
+// several sends to this broker into one SEND_MESSAGES request.
 var mergeOffer = header.Fields{{Key: []byte(multisend.FieldOffer), Value: []byte("1")}}
 
-// mergedHandler serves merged requests.
+// mergedHandler serves SEND_MESSAGES, the request that carries several independent messages for one topic.
 type mergedHandler struct {
 	gate   router.Gate
 	sender *produce.Sender
 	quotas *quota.Limiter // may be nil
-	// singles counts the responses to single sends. The result of each merged message is counted there too, so the
-	// metrics of sends and refusals do not depend on whether clients merge.
+	// singles holds the metrics of ordinary send requests (SEND_MESSAGE_V2). Each message of a SEND_MESSAGES request is
+	// counted there as one send. So the metrics show the same numbers of sends and refusals, whether or not clients
+	// combine their messages.
 	singles *routeMetrics
 }
 
@@ -75,7 +79,7 @@ func (h *mergedHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	reply.memory = x.Conn.Account().Reservation()
 	if !reply.memory.GrowExact(len(req.Messages) * produce.MergedBytes) {
 		reply.release()
-		return nil, produce.ErrDeclined // small single sends are served even while memory is short
+		return nil, produce.ErrDeclined // ordinary sends of small messages still work when memory is short
 	}
 	if err := h.sender.StartMerged(req, reply); err != nil {
 		reply.release()
@@ -105,7 +109,7 @@ func decodeMerged(req *produce.MergedRequest, x *remoting.Exchange) error {
 type mergedReply struct {
 	to       remoting.ReplyTo
 	arrived  time.Time
-	memory   budget.Reservation // for the state of the messages while they wait for the store
+	memory   budget.Reservation // covers the memory that the messages need until the response is sent
 	singles  *routeMetrics
 	stored   int64 // the number of results with the code SUCCESS
 	response multisend.Response
@@ -114,20 +118,23 @@ type mergedReply struct {
 
 var mergedReplies = sync.Pool{New: func() any { return new(mergedReply) }}
 
-// Add implements produce.MergedReply.
+// Add appends the result of one message to the response, and counts it for the metrics. It implements
+// produce.MergedReply.
 func (r *mergedReply) Add(result *produce.Result) {
 	r.response.Add((*multisend.Result)(result))
 	switch result.Code {
 	case protocol.Success:
 		r.stored++
-	case multisend.Declined: // it is counted when the client sends it again
+	case multisend.Declined: // not counted now, because the client will send this message again
 	default:
 		r.command = remoting.Command{Code: result.Code, Remark: result.Remark}
 		r.singles.Answered(&r.command, remoting.Answer{Took: time.Since(r.arrived)})
 	}
 }
 
-// Send implements produce.MergedReply. It returns r to the pool.
+// Send sends the response with the results of all messages, and returns r to the pool. The argument "many" is true if
+// the caller has many more responses to write. Another goroutine then does the write. Send implements
+// produce.MergedReply.
 func (r *mergedReply) Send(many bool) {
 	r.singles.success.ObserveMany(latencyBounds, r.stored*int64(time.Since(r.arrived)), r.stored)
 	r.command = remoting.Command{Header: &r.response.Header, Body: r.response.Body}

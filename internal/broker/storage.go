@@ -37,8 +37,9 @@ func (b *Broker) lockDirectory(_ context.Context, d *Deps) (err error) {
 	return err
 }
 
-// openInventory checks the state files against the inventory, and repairs them. It then wraps the file system d.FS, so
-// that each later write of a state file also updates the inventory.
+// openInventory checks the state files, such as topics.json, against their saved checksums (the inventory), and repairs
+// damaged files. It then wraps the file system d.FS, so that each later write of a state file also updates its
+// checksum.
 func (b *Broker) openInventory(_ context.Context, d *Deps) (err error) {
 	root := b.cfg.Load().Store.Root
 	// Change nothing in a store that a newer release has written.
@@ -359,7 +360,7 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 }
 
 // startRole brings the broker's tables (topics, offsets and so on) up to date, by replaying the changes that are
-// recorded in the log. It then gives the broker its first role.
+// recorded in the log. It then starts the broker in its initial replication role, such as master or slave.
 func (b *Broker) startRole(context.Context, *Deps) error {
 	// Tell the offset table about each topic that b.state.Open creates while it replays the log. This matters if the
 	// log deletes a topic and then creates it again.
@@ -389,7 +390,8 @@ func (b *Broker) filterBits(dst []byte, topic string, properties []byte) []byte 
 	return b.filters.Bits(dst, topic, properties)
 }
 
-// close saves the tables and closes all parts that were opened. It releases the lock of the data directory last.
+// close saves the broker's state (topics, offsets and so on), and closes the store and the other components. It skips
+// components that were never opened. It releases the lock of the data directory last.
 func (b *Broker) close() error {
 	b.shares.close()
 	b.background.Stop()

@@ -12,9 +12,8 @@
 //
 // # Rules
 //
-// Memory is shared fairly among users. All accounts of one authenticated user count together, and an account without a
-// user counts as a separate user. The code calls such a user the owner of the accounts. A user that holds half of the
-// memory for requests and responses gets no more.
+// Memory is shared fairly among owners. An owner is either an authenticated user with all its connections, or a single
+// connection without a user. An owner that holds half of the memory for requests and responses gets no more.
 //
 // When several users wait for memory, each gets an equal share of the bytes that become free (fair queuing). A new
 // reservation cannot get ahead of reservations that are already waiting.

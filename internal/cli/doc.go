@@ -9,7 +9,7 @@
 // The commands are in the packages below this one, by subject. A file is named after its command, and holds the flags,
 // the help, the checks and the run function.
 //
-//   - servercmd: server, nameserver, broker, controller, proxy, console, doctor, config
+//   - servercmd: server, nameserver, broker, controller, proxy, console, doctor, health, config
 //   - messagecmd: produce, consume, message, dlq, transaction, timer
 //   - topiccmd: topic
 //   - groupcmd: group, offset, client

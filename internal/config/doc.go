@@ -36,6 +36,7 @@
 //   - Settings that requests have changed are saved in a file of their own, which overrides the file given by -c
 //     (changes.go). Reason: the server then never rewrites the operator's file. Rewriting would remove the comments of
 //     that file, and fill it with default values.
-//   - There are two snapshots of the settings: the running one, and the one for the next start (live.go). Reason: a
-//     changed listenPort or storePathRootDir must not have a partial effect before the restart.
+//   - A server keeps two sets of settings: the values in use now, and the values for its next start (live.go). Reason:
+//     some settings, such as listenPort or storePathRootDir, need a restart. With only one set, some code would already
+//     use the new value while other code still used the old value.
 package config

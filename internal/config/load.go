@@ -74,7 +74,9 @@ type Lost struct {
 	Why string
 }
 
-// Add appends a setting. It overrides earlier settings with the same key. A duration becomes a bare number.
+// Add appends a setting, which overrides earlier settings with the same key. The argument "where" names the place where
+// it was set, such as "broker.conf:12". A duration is converted to a number in the setting's own unit. For example,
+// fileReservedTime is in hours, so "7d" becomes "168".
 func (l *Layer) Add(where, key, value string) {
 	l.Settings = append(l.Settings, Setting{KV{key, WithoutUnit(key, value)}, where})
 }
@@ -129,7 +131,8 @@ type FlagError struct{ error }
 
 func (e FlagError) Unwrap() error { return e.error }
 
-// Lay applies more layers on top of those that are already loaded, and validates the targets again.
+// Lay applies further sources of settings to the Config structs that were passed to Load. The new values override those
+// that are already loaded. Lay then validates the structs again.
 func (l *Loaded) Lay(layers ...Layer) error {
 	var faults []error
 	for _, layer := range layers {
@@ -139,9 +142,9 @@ func (l *Loaded) Lay(layers ...Layer) error {
 		}
 		for _, s := range layer.Settings {
 			taken, extra, err := l.lay(layer, s)
-			// A server normally refuses to start if a setting asks for a safety feature that Goddard lacks. The call
-			// of l.protects records such settings. Skip that call for a setting that an admin request has saved, so
-			// that a request to a running server cannot make its next start fail.
+			// A server normally refuses to start if a setting asks for a safety feature that Goddard lacks. l.protects
+			// records these settings for that check. Do not record a setting that came from an admin request: a request
+			// to a running server must not make the server's next start fail.
 			protects := layer.Source != FromRequest && !extra && l.protects(layer.Source, s)
 			if err == nil && !protects && !taken && !l.warned[s.Key] {
 				l.warned[s.Key] = true
@@ -228,7 +231,8 @@ func (l *Loaded) lay(layer Layer, s Setting) (taken, extra bool, err error) {
 	return taken, extra, nil
 }
 
-// misread adds a warning about a setting that is not used as it is written.
+// misread warns that the setting s was ignored, or is used with another value than the user wrote. The argument "why"
+// is the explanation for the user. The same key and value cause only one warning.
 func (l *Loaded) misread(s Setting, why string) {
 	warning := s.Where + ": " + Excerpt(why)
 	if l.Misread[s.KV] == "" {

@@ -16,12 +16,10 @@
 // is called the snapshot. Lists, such as the list of topics, are searched and sorted in the snapshot, without a new
 // request to the brokers. The history stores these measurements for the last two weeks, and the charts show them.
 //
-// The console is a role of a server. It reaches the cluster only over the network, so it also works with RocketMQ's
-// brokers. Its counterpart in RocketMQ is rocketmq-dashboard.
+// The console runs inside a server process. But it reaches the cluster only over the network, so it also works with
+// RocketMQ's brokers. Its counterpart in RocketMQ is rocketmq-dashboard.
 //
 // These are the main design decisions of the console:
-//
-// The reasons for this design are:
 //   - The console draws its charts as SVG with its own code (chart.go). Reason: chart libraries write colours and
 //     styles into the picture, and these neither follow the theme nor pass the content security policy.
 //   - Statistics are stored in a file of fixed-size ring buffers (history.go). Reason: new values overwrite the oldest

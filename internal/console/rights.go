@@ -35,7 +35,7 @@ type names struct {
 	// ToTopic is true if the operation resends dead letters to their original topics.
 	ToTopic bool `json:"toTopic"`
 
-	everyTopic string // see call.everyTopic
+	everyTopic string // the name that means "all topics" in the ACL check: "", or the user's namespace prefix
 	confinedTo string // the namespace to which the user is confined, or ""
 }
 
@@ -60,7 +60,7 @@ func (o *operation) require(k *auth.Check, n names) {
 		"POST /messages/{topic}/{place}/decode":
 		topic(auth.Sub, n.Topic)
 	case "GET /messages/search":
-		if n.Topic != "" { // without a topic, there is only the empty form
+		if n.Topic != "" { // without a topic, the page shows only an empty search form, which needs no right
 			topic(auth.Sub, n.Topic)
 		}
 	case "GET /messages":

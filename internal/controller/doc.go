@@ -49,7 +49,7 @@
 //	heartbeats      answers heartbeats, and extends the leases of masters
 //	queries         describes the cluster to tools
 //	elections       elects masters
-//	healthGuard     renews the verdict about the health of the servers
+//	healthGuard     regularly checks which servers work much worse than the others
 //	upgrades        raises the data format of the cluster
 //	placer          places broker groups on servers
 //	sharedMetadata  reads and changes topics, consumer groups, settings and users
@@ -74,9 +74,10 @@
 //   - If the controllers have refused a change of the in-sync set once, they refuse the same request at any later
 //     time (State.alter). Reason: a delayed duplicate of the request may still arrive. If it succeeded, it would change
 //     the set without the master's knowledge.
-//   - If a master asks to remove followers that are alive, the leader stores a new version of the set that still has
-//     these followers (registry.proposeSet). Reason: the new version makes a delayed duplicate of the request invalid.
-//     After a plain refusal, that duplicate would succeed if the followers had failed in the meantime.
+//   - A master may ask to remove followers from the in-sync set although they still run. The leader does not refuse
+//     this request. It keeps the followers in the set, and increases the set's version (registry.proposeSet). Reason: a
+//     delayed duplicate of the request then names an old version, and is rejected. If the version stayed the same, the
+//     duplicate could succeed later, once the followers had failed.
 //   - The requests of brokers contain the id of the cluster (forwarder.ofThisCluster). Reason: otherwise a server that
 //     was started with the wrong data directory could tell these brokers to follow the wrong master.
 //
@@ -108,8 +109,9 @@
 //   - The controllers find a server with a changed address by its id, even before the new address is stored in raft
 //     (addresses.go). Reason: only a leader can store addresses. If all servers get new addresses at once, they must
 //     find each other first, or they could never elect that leader.
-//   - A cluster of two servers has one voter, and a cluster of three has three (voters). Reason: with two voters, a
-//     majority would need both servers, so the failure of either would stop the controllers.
+//   - In a cluster of two servers, only one controller votes in raft. In a cluster of three, all three vote (see the
+//     function voters). Reason: with two voters, a majority would need both servers, so the failure of either would
+//     stop the controllers.
 //   - When the leader's port refuses connections, the other controllers start an election at once, the lowest id first
 //     (exitWatcher.ended). Reason: waiting for raft's timeout would take a second.
 //   - A server whose flag --join lists only itself waits 1.5 s before it creates a cluster (joiner.join). Reason: the

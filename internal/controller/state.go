@@ -33,8 +33,8 @@ type State struct {
 	Nodes []Node `json:"nodes"`
 	// Removed lists the ids of the servers that were removed from the cluster. The newest is last.
 	Removed []uint64 `json:"removed"`
-	// Former lists the earlier clusters from which this cluster was recovered. Each call of Recover adds one entry. The
-	// newest is last.
+	// Former lists the earlier identities of this cluster, the newest last. When a cluster has lost the majority of its
+	// controllers, Recover lets one controller continue under a new cluster id, and adds the old id here.
 	Former []Former `json:"former"`
 
 	// Placement assigns the broker groups to servers. If it is nil, every server has every group.
@@ -112,7 +112,8 @@ type Replica struct {
 	// Instance identifies the registered process of the broker. It is a random string that the process generated at its
 	// start. For a RocketMQ broker, it is the check code that the broker sent when it requested its id.
 	Instance string `json:"instance"`
-	// Server is the id of the broker's server, see protocol.RegisterReplicaRequest. It is "" if the server is unknown.
+	// Server identifies the server on which the broker runs. For a server of the cluster, it is the Node.ID as text
+	// (see nodeName). It is "" if the server is unknown.
 	Server string `json:"server"`
 	// Suspect is the reason why the broker may have lost messages, or "" if there is none. Only members of the in-sync
 	// set can be suspect.
@@ -124,12 +125,12 @@ type Replica struct {
 	// Lease is true if the broker, as master, needs a lease: a permission from the controllers to acknowledge messages
 	// for a limited time. See package lease.
 	Lease bool `json:"lease"`
-	// Since is an epoch. The broker may act as master or follower only in later epochs. Since is set to the group's
-	// present epoch when the broker is added to the group, and when the broker's field Suspect is cleared.
+	// Since is the last epoch in which the broker must not act as master or follower. For example, if Since is 5, the
+	// broker may take part from epoch 6 on. Since is set to the group's present epoch when the broker is added to the
+	// group, and when its field Suspect is cleared.
 	//
-	// The reason for Since: a new or formerly suspect broker may have lost data. Its earlier process may have been the
-	// master in epoch Since, and have written messages that the broker now lacks. So the broker must not take part in
-	// that epoch again.
+	// In both cases, the broker may have lost data. Its earlier process may have been the master in the present epoch,
+	// and have written messages that the broker now lacks. So the broker must not take part in that epoch again.
 	Since int32 `json:"since"`
 }
 
@@ -178,9 +179,9 @@ func (s *State) removeNode(id uint64) {
 	s.Removed = s.Removed[max(len(s.Removed)-maxRemoved, 0):]
 }
 
-// ServerOf returns the server to which a broker belongs, or nil. That is normally the server that r.Server names.
-// If there is no such server, for example because the broker's process has no controller, ServerOf returns the
-// server on the broker's host, provided that there is exactly one.
+// ServerOf returns the server on which the broker r runs. It first looks for the server with the id r.Server. That can
+// fail, for example if the broker's process has no controller. ServerOf then looks for a server whose address has the
+// same host as the broker's. It returns nil if there is none, or more than one.
 func (s *State) ServerOf(r *Replica) *Node {
 	var onHost []*Node
 	for i := range s.Nodes {
@@ -260,7 +261,7 @@ const (
 	maxReplicas = 1000
 	// maxText is the greatest length of a name, an address or another text, in bytes.
 	maxText = 400
-	// maxPrevious is the highest number of instances in Register.Previous.
+	// maxPrevious is the highest number of earlier processes that a broker may list in Register.Previous.
 	maxPrevious = 1000
 )
 
@@ -359,7 +360,8 @@ type Register struct {
 	Suspect  string
 	Epoch    int32
 	LogEnd   int64
-	// Server is the id of the broker's server, see protocol.RegisterReplicaRequest. It is "" if the server is unknown.
+	// Server identifies the server on which the broker runs. For a server of the cluster, it is the Node.ID as text
+	// (see nodeName). It is "" if the server is unknown.
 	Server string
 	// Groups is the number of broker groups that the broker's server is configured to run. If that server belongs to
 	// the cluster, State.GroupCount is raised to at least this number.
@@ -410,7 +412,7 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 			return g, nil, err
 		}
 		r = g.addReplica()
-	case r.Instance == e.Instance: // The request is a repetition.
+	case r.Instance == e.Instance: // This process is already registered, and has only repeated its request.
 		return g, r, nil
 	case r.Registration > 0 && !slices.Contains(e.Previous, r.Instance):
 		// The request's list of earlier processes (Previous) lacks the process that last registered under this broker
@@ -450,7 +452,8 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	return g, r, nil
 }
 
-// registerJava stores the address of a RocketMQ broker. That broker has received its id by an earlier ApplyID event.
+// registerJava stores the address of a RocketMQ broker. The broker must already have obtained its id with the request
+// CONTROLLER_APPLY_BROKER_ID.
 func (s *State) registerJava(e *Register) (*Group, *Replica, error) {
 	if len(e.Addr) > maxText {
 		return nil, nil, protocol.Errorf(protocol.ControllerInvalidRequest, "brokerAddress %.100q is too long", e.Addr)
@@ -469,7 +472,8 @@ func (s *State) registerJava(e *Register) (*Group, *Replica, error) {
 	return g, r, nil
 }
 
-// withInstance returns the broker whose registered process has the given instance, or nil.
+// withInstance looks up a broker by Replica.Instance, the random string that its process generated at its start. It
+// returns nil if no broker of the group has registered with that string.
 func (g *Group) withInstance(instance string) *Replica {
 	for _, r := range g.Replicas {
 		if r.Instance == instance {
@@ -632,8 +636,8 @@ type Remove struct {
 	IDs []int64
 }
 
-// remove removes brokers or a whole group. If the group remains, remove refuses to remove its master, or the last
-// member of its in-sync set.
+// remove removes the brokers in e.IDs from their group. It returns an error if they include the master, or all members
+// of the in-sync set. If e.IDs is empty, remove removes the whole group without these checks.
 func (s *State) remove(e *Remove) (*Group, error) {
 	g := s.Group(e.Group)
 	if g == nil {

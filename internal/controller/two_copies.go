@@ -55,15 +55,14 @@ type loneMaster struct {
 	// follower's disk sync. This gives a follower with a slow disk the time to finish its next write before it counts
 	// as stalled.
 	progress time.Time
-	// relieved is the epoch of the first master that the controller decided to replace during this outage, or 0 if
-	// there is none yet. A master with any other epoch is not replaced for the same outage, because the first
-	// replacement did not help.
+	// relieved ensures that the master is replaced only once during an outage. It is the epoch of the master that the
+	// controller decided to replace, or 0 before that decision. If the followers receive nothing from the next master
+	// either, another replacement would not help.
 	relieved int32
 }
 
-// Keep returns the ids of the followers that must stay in the in-sync set although the master's request e asks to
-// remove all followers. A follower must stay if it may still be running. For any other kind of request, Keep returns
-// nil.
+// Keep checks a master's request e to remove all followers from the in-sync set. It returns the ids of the followers
+// that must stay in the set, because they may still be running. If e asks for any other change, Keep returns nil.
 //
 // If the parameter trust is true, a follower whose heartbeat has timed out counts as failed, and may leave the set. The
 // caller passes false if this controller may itself be cut off from the network, because a missing heartbeat then

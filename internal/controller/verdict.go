@@ -33,8 +33,9 @@ const (
 	verdictLifetime = time.Second
 )
 
-// Judge renews the verdict about the health of the servers, at most once per HeartbeatInterval. It reports whether it
-// has renewed the verdict. It must be called regularly.
+// Judge uses the brokers' latest health reports to decide which servers work much worse than the others, and stores the
+// result in l.verdict. It must be called regularly, but runs this check at most once per HeartbeatInterval. It reports
+// whether it has run the check.
 func (l *Liveness) Judge(now time.Time, s *State) bool {
 	if now.Sub(l.judged) < HeartbeatInterval {
 		return false
@@ -136,8 +137,9 @@ func (l *Liveness) electable(now time.Time, g *Group) []*Replica {
 // server has a lasting problem, or if no follower can copy from the master.
 const reliefWait = 1500 * time.Millisecond
 
-// relieve returns the Handover that replaces the running but unhealthy master of a broker group with a better broker.
-// It returns nil if no such handover is due. It must be called regularly.
+// relieve decides whether the master of group g, which still runs, should be replaced. The possible reasons are that a
+// follower is healthier, or that the followers receive nothing from the master. relieve returns the planned switch to
+// the best follower, or nil if the master should stay for now. It must be called regularly.
 func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 	master := g.Replica(g.Master)
 	t := l.timeOf(now, g)

@@ -24,13 +24,15 @@
 //
 //   - The client's rights are checked by the server that executes a request. The listener relays the request with all
 //     of its fields, so the client's signature stays valid.
-//   - Before the listener relays the first request on a connection, it sends DECLARE_ORIGIN to say who the client is.
-//     The connection then has only the rights of that client, and not those of a server.
+//   - Brokers must not mistake a relayed request for a request of the listener's own server. So before the listener
+//     relays the first request on a connection, it sends DECLARE_ORIGIN to say who the client is. From then on, the
+//     connection has only the rights of that client.
 //   - A request that may have reached a broker is never sent again, because the broker might execute it twice.
 //     Heartbeats are the exception, since repeating them is harmless (presence.go).
 //   - A request that names no broker either goes to all broker groups (all_groups.go) or is refused.
-//   - A message and its offset id contain the address of the broker, and RocketMQ's tools connect to that address. So
-//     in responses, the listener replaces it with the listener's own address for that broker group (store_host.go).
-//     The message on disk is not changed.
+//   - A stored message contains the address of its broker, and so does its offset id (the message id that the broker
+//     assigns). RocketMQ's tools connect to that address, which would bypass the listener. So in responses, the
+//     listener replaces the broker's address with its own address for that broker group (store_host.go). The message on
+//     disk is not changed.
 //   - No lock is held during a call to a peer or to a connection.
 package listener

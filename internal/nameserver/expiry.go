@@ -13,8 +13,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// unregisterQueue holds the unregistrations that Server.Run has not applied yet. Because of the queue, connections and
-// handlers do not wait for the route table, and many simultaneous unregistrations are applied together.
+// unregisterQueue holds the brokers that wait to be removed from the route table. Server.Run removes them in the
+// background. So the code that handles a request or a closed connection does not have to wait for the table's lock, and
+// brokers that leave at the same time are removed in one step.
 type unregisterQueue struct {
 	// wake wakes Server.Run when unregistrations are added. It buffers one signal, so add never blocks.
 	wake chan struct{}

@@ -23,18 +23,19 @@ import (
 // the same name server as long as that server responds. So a client that gets a wrong route keeps using it for a
 // long time.
 //
-// If a controller runs in the same process, the name server can tell when its routes are incomplete or outdated. It
-// then delays route queries until the missing brokers have registered. If the registrations do not arrive, it makes
-// its clients ask another name server. It still answers their queries, because the other name servers may have
-// failed, and an outdated route is better than none.
+// A controller elects the master of each broker group. If a controller runs in the same process, the name server
+// compares its routes with the elected masters, and so notices when a route is incomplete or outdated. The name server
+// then delays route queries until the missing brokers have registered. If these brokers do not register, the name
+// server makes its clients ask another name server. It still answers the queries that arrive, because the other name
+// servers may have failed, and an outdated route is better than none.
 
 const (
 	// queryWait is the longest time that a query waits for a registration. It is shorter than the 3 s after which Java
 	// clients give up.
 	queryWait = 2 * time.Second
-	// outdatedTime is how long the route table must disagree with the controller about a master before the routes count
-	// as outdated. An ordinary election causes a shorter disagreement, so it does not send clients to another name
-	// server.
+	// outdatedTime is how long the route table may disagree with the controller about a master. After that time, the
+	// routes count as outdated, and clients are sent to another name server. In an ordinary election, the new master
+	// registers within this time, so the clients stay.
 	outdatedTime = time.Second
 	// clientTime is how long a client's connection stays open while the routes are outdated. The name server then
 	// closes the connection, so that the client asks another name server.
@@ -45,16 +46,19 @@ const (
 	pollEvery = 5 * time.Millisecond
 )
 
-// Masters is a function that returns the address of each broker group's elected master, by broker name. The address is
-// "" if a group has no master. known is false if the controller has no contact with a leader.
+// Masters is a function that asks this process's controller which masters are elected. The result addrs maps the name
+// of each broker group to the address of its master, or to "" if the group has none. The result known is false if the
+// controller has no contact with the raft leader of the controllers, so that addrs may be outdated.
 type Masters func() (addrs map[string]string, known bool)
 
 var errNoLeader = errors.New("its controller has no contact with a leader")
 
-// masterCheck compares the route table with the decisions of the controllers.
+// masterCheck detects outdated routes. It compares the masters in the route table with the masters that the controllers
+// have elected.
 type masterCheck struct {
 	table *routeTable
-	// set is a channel that SetMasters closes when it has set the field masters.
+	// set is closed when SetMasters has connected the name server to a controller. watchRoutes waits on this channel,
+	// because it has nothing to check without a controller.
 	set chan struct{}
 	// stopping is true when the name server shuts down. Queries no longer wait then.
 	stopping atomic.Bool
@@ -83,8 +87,9 @@ func newMasterCheck(table *routeTable, started time.Time) *masterCheck {
 	}
 }
 
-// SetMasters connects the name server with a controller. It may be called only once, before or while the name server
-// runs.
+// SetMasters gives the name server a function that returns the masters elected by the controllers. The name server uses
+// the function to detect that its own routes are outdated. SetMasters may be called only once, before or while the name
+// server runs.
 func (s *Server) SetMasters(masters Masters) {
 	s.table.keepLostGroups()
 	m := s.masterCheck
@@ -141,10 +146,12 @@ func (m *masterCheck) compare() (wait bool, outdated error) {
 
 // comparison is the difference between the route table and the decisions of the controllers.
 type comparison struct {
-	// noLeader is true if the controller has no contact with a leader, so that its decisions may be old.
+	// noLeader is true if this process's controller has no contact with the raft leader of the controllers. The
+	// controller may then have missed the election of a new master.
 	noLeader bool
-	// noMaster is the name of a broker group for which the route table has some brokers, but lacks the elected master
-	// or that master's topics. It is "" if there is no such group.
+	// noMaster names a broker group whose route is wrong or incomplete, or is "" if there is none. The route table
+	// knows this group, but the group's elected master has not registered as master, or has not registered its topics
+	// yet.
 	noMaster string
 	// absent counts the broker groups of which no broker is registered at this name server. Such a group may never
 	// register here, because it may use other name servers, or may no longer exist. So queries wait for the group only

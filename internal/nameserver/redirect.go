@@ -32,9 +32,9 @@ import (
 )
 
 const (
-	// redirectFile is the file that stores the redirect, in the directory of the key-value settings. The redirect is
-	// not itself a key-value setting, because mirrors and backups copy those settings. A mirror with a copy of the
-	// redirect would send its clients to itself.
+	// redirectFile is the name of the file that stores where queries are forwarded to (the redirect). The file is in
+	// the same directory as the name server's key-value settings. The redirect is kept out of those settings because
+	// mirrors and backups copy them. If the mirror got a copy of the redirect, it would forward queries to itself.
 	redirectFile = "redirect.json"
 	// maxRedirectBytes is the size of the largest body of SET_REDIRECT.
 	maxRedirectBytes = 1 << 20
@@ -45,7 +45,8 @@ const (
 	maxRedirected = 10_000
 )
 
-// redirector passes queries on to the name servers of another site.
+// redirector forwards the queries of clients to the name servers of another cluster. It is used when clients are moved
+// from this cluster to its mirror, but still have the address of this name server.
 type redirector struct {
 	fs vfs.FS
 	// path is the file that stores the redirect. If it is "", the redirect is kept only in memory.
@@ -58,7 +59,8 @@ type redirector struct {
 	now     atomic.Pointer[redirect]
 }
 
-// redirect is a protocol.Redirect together with a client for the name servers of the other site. It is never modified.
+// redirect says which cluster the queries of clients are forwarded to, and holds a client for the name servers of that
+// cluster. A redirect is never modified.
 type redirect struct {
 	protocol.Redirect
 	servers *route.NameServers
@@ -140,7 +142,9 @@ func (r *redirector) serveSet(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := to.To.Check(); err != nil {
 		return nil, err
 	}
-	// Before a redirect begins, check that the mirror answers. Otherwise clients would get no routes at all.
+	// If this request turns forwarding on, first test that the mirror's name servers answer a route query. Once
+	// forwarding is on, clients get routes only from the mirror, so an unreachable mirror would leave them without any
+	// route.
 	if !to.To.IsZero() && r.now.Load().To.IsZero() {
 		probe := &remoting.Command{Code: protocol.GetRouteInfoByTopic}
 		probe.Fields.Add("topic", protocol.TopicSelfTest)
@@ -180,8 +184,10 @@ func (r *redirector) addTo(routes []router.Route, disk *router.Lane) []router.Ro
 	)
 }
 
-// before wraps handle, the handler of a name server query. If a redirect is set and applies to the query, the returned
-// handler forwards the query to the name servers of the mirror. Otherwise it calls handle.
+// before adds forwarding to the handler of a name server query. While clients are redirected to a mirror, the returned
+// handler forwards route queries to the mirror's name servers. Once the mirror has taken over (Redirect.Complete), the
+// handler also forwards queries for the lists of brokers and topics. A query that is not forwarded goes to the original
+// handler.
 func (r *redirector) before(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		to := r.now.Load()

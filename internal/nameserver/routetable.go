@@ -28,7 +28,8 @@ import (
 type routeTable struct {
 	// writing serializes changes. It is locked before mu.
 	writing vsync.Mutex
-	// steps counts the calls of pauseLocked. The mutex writing guards this field.
+	// steps counts the calls of pauseLocked, which uses the count to decide when to release mu for waiting queries. The
+	// mutex "writing" guards this field.
 	steps int
 
 	// mu guards all following fields.
@@ -122,10 +123,11 @@ type liveBroker struct {
 	// seq is the sequence number of this registration, from routeTable.seq. It lets the name server skip an
 	// unregistration that was queued before this registration.
 	seq uint64
-	// lacking holds the topics that deleteTopic has removed from the route table, but that this broker may still have.
+	// lacking holds the topics that deleteTopic has removed from the route table for this broker. Removing a route does
+	// not delete the topic on the broker, so the broker may still have these topics.
 	//
-	// While the set is not empty, the name server tells the broker that its registration is outdated. The broker then
-	// registers its topics again, which restores the route of each topic that still exists.
+	// While this set has entries, the name server tells the broker that its registration is outdated. The broker then
+	// registers its topics again, and each topic that it still has gets its route back.
 	lacking map[string]bool
 }
 
@@ -151,8 +153,9 @@ func (t *routeTable) sizes() (topics, brokers int) {
 // That many topics take about 100 microseconds.
 const pauseEvery = 256
 
-// pauseLocked releases mu for a moment, once in every pauseEvery calls. A change that can affect many topics calls it
-// after each topic. The caller holds both routeTable.writing and routeTable.mu.
+// pauseLocked lets waiting route queries run during a long change of the route table. A change that can affect many
+// topics calls pauseLocked after each topic, and every 256th call (pauseEvery) releases mu for a moment. The caller
+// holds both routeTable.writing and routeTable.mu.
 func (t *routeTable) pauseLocked() {
 	t.steps++
 	if t.steps%pauseEvery == 0 {
@@ -161,7 +164,9 @@ func (t *routeTable) pauseLocked() {
 	}
 }
 
-// lock locks both routeTable.writing and routeTable.mu. A change that calls pauseLocked needs both.
+// lock locks the route table for a change. It takes routeTable.writing, which keeps other changes out, and
+// routeTable.mu, which keeps queries out. A long change needs both, because it releases mu from time to time
+// (pauseLocked).
 func (t *routeTable) lock() {
 	t.writing.Lock()
 	t.mu.Lock()
@@ -250,8 +255,9 @@ func (t *routeTable) setPermsLocked(brokerName string, change func(perm int32) i
 	return len(g.topics)
 }
 
-// wipeWritePerm removes the write permission from all topics of a broker, and returns the number of these topics. The
-// broker's next registration with a changed data version restores the permission.
+// wipeWritePerm removes the write permission from all topics of a broker, and returns the number of these topics. Only
+// the route table is changed. So the permission returns when the broker registers with a new data version, which is the
+// version number of its topic configuration.
 func (t *routeTable) wipeWritePerm(brokerName string) int {
 	t.lock()
 	defer t.unlock()

@@ -53,9 +53,10 @@
 //
 //   - A stop during recovery cancels the recovery (broker.New). Nothing is lost, because the next start repeats it.
 //     Reason: recovery can take minutes, and an orchestrator would kill the process before the recovery ends.
-//   - A planned stop waits for clients to move away (drain.go) in only two cases: the server is behind a load
-//     balancer, or a master has classic clients, which find a new master only at their next route refresh.
-//     Reason: waiting helps only if clients can move, and a single server has no other server to offer.
+//   - A planned stop waits for clients to move to other servers (drain.go) in only two cases. In the first, the server
+//     is behind a load balancer. In the second, it runs a master whose clients use the remoting protocol. These clients
+//     find the new master only at their next route refresh.
+//     Reason: waiting helps only if the clients have another server to move to, which is not so with a single server.
 //   - A stop then waits up to 700 ms for requests in progress. A second signal ends the process immediately (node.go,
 //     cli/signals.go).
 //     Reason: the process should end within a second, and acknowledged messages are on disk anyway.

@@ -64,8 +64,8 @@ const (
 // such messages are already stored.
 const finishTime = 700 * time.Millisecond
 
-// furtherRetry is how long a server waits before it tries again to start the broker of a further group. A further
-// group is any broker group on the server except the first one.
+// furtherRetry is how long a server waits before it retries one of two failed steps: starting the broker of an
+// additional broker group (any group except the server's first), or deleting the store of a group that has moved away.
 const furtherRetry = 5 * time.Second
 
 // Addresses holds the HOST:PORT on which each part of a node listens. The address of a part that does not run is "".
@@ -140,8 +140,8 @@ type node struct {
 
 	// members wakes Run when the cluster has changed: a server has joined or left, or the broker groups have changed.
 	members chan struct{}
-	// grow passes a join request to Run. Another server sends that request to form a cluster with this server, which
-	// has run alone so far.
+	// grow passes the request of another server that wants to form a cluster with this server, which has run alone so
+	// far. Run receives the request, and turns this server into a member of a cluster.
 	grow chan protocol.ControllerJoinRequest
 	// grown holds the request handlers of the controller that starts when this single server becomes a cluster. It is
 	// nil until then.
@@ -149,16 +149,17 @@ type node struct {
 	// ownID identifies this server to the others. It is the controller's id, or a random number without a controller.
 	ownID  int64
 	member bool // the server already belonged to a cluster when it started
-	// joinedEarlier is like member, but is also true if the controller has to join again because its files are damaged.
+	// joinedEarlier is true if the server had joined a cluster before this start. Unlike the field "member", it is true
+	// even if the controller's files are damaged, so that the controller has to join again.
 	joinedEarlier bool
 	// unjoined rate-limits the log lines about failed attempts of other servers to join this one.
 	unjoined faultlog.Fault
 
 	history     *diagnostics.History
 	diagnostics *diagnostics.Service
-	scrubbing   vsync.Mutex // is held by scrubFiles
+	scrubbing   vsync.Mutex // prevents two checks for damaged files (scrubFiles) from running at once
 
-	stopFollowing func() // ends the goroutine that followMetadata has started
+	stopFollowing func() // stops copying the controller's metadata into the field metadata; see followMetadata
 
 	roles map[string]role // the running roles, by name
 	// brokers holds the running brokers, one for each broker group on this server. The broker of the server's first
@@ -173,7 +174,7 @@ type node struct {
 	brokerPort   int32          // the configured main port of the first broker
 	slavesPort   int32          // the configured replication port of the first broker
 	undeleted    faultlog.Fault // limits the log lines about a store that cannot be deleted
-	removalTimer *time.Timer    // makes Run call wasRemoved again
+	removalTimer *time.Timer    // schedules the next check whether the cluster has removed this server
 	stops        []func() error // one function for each started part; stop calls them in reverse order
 	// finish is the remaining time for requests in progress to complete while the node stops. It starts at finishTime.
 	// The time that each role takes to shut down is subtracted from it.
@@ -499,7 +500,7 @@ func (n *node) start(name string, r role, listeners ...net.Listener) {
 	n.stops = append(n.stops, func() error { return n.stopParts(p) })
 }
 
-// part is a running role.
+// part is a running server within the process, such as a broker or the name server, with what is needed to stop it.
 type part struct {
 	role
 	name   string
@@ -530,8 +531,9 @@ func (n *node) run(name string, r role, listeners ...net.Listener) *part {
 	return p
 }
 
-// stopParts stops several roles in parallel, and gives their requests in progress time to finish. All roles of the node
-// share one time limit, finishTime. For example, if earlier roles have used 500 ms of 700 ms, these roles get 200 ms.
+// stopParts stops several roles (such as brokers) in parallel, and lets their requests in progress finish. The time
+// limit for these requests, finishTime, applies to the stop of the whole node and not to each call. For example, if the
+// roles that were stopped earlier have used 500 ms of the 700 ms, the given roles get 200 ms.
 func (n *node) stopParts(parts ...*part) error {
 	n.leaveParts(parts)
 	return n.finishParts(parts)
@@ -546,7 +548,9 @@ func (n *node) leaveParts(parts []*part) {
 	})
 }
 
-// finishParts shuts down several roles in parallel, within what is left of finishTime.
+// finishParts shuts down several roles (such as brokers) in parallel. The whole node has one time budget for finishing
+// its requests in progress, n.finish. The roles may use what is left of that budget, and the time that they take is
+// subtracted from it.
 func (n *node) finishParts(parts []*part) error {
 	began := time.Now()
 	err := shutdownParts(parts, n.finish)

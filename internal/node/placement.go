@@ -25,7 +25,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// These are the limits of a cluster in which the controllers place the broker groups on the servers.
+// These limits apply if the controllers decide which servers run each broker group. MaxReplicas is the highest number
+// of replicas of one group. MaxRack is the maximum length of a rack's name in bytes.
 const (
 	MaxReplicas = controller.MaxPlacedReplicas
 	MaxRack     = controller.MaxRack
@@ -59,8 +60,9 @@ func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 	return stores
 }
 
-// serverReport returns the description of this server that its controller sends to the other controllers. group is the
-// name of the server's first broker group, or "" if that name is not known.
+// serverReport describes this server for the controllers: its first broker group, its rack, and the broker stores on
+// its disk. The server's own controller sends the report to the other controllers. The argument "group" is the name of
+// the first broker group, or "" if that name is not known.
 func (n *node) serverReport(group string) protocol.ServerReport {
 	var admitted []string
 	for _, instances := range storedBrokers(n.cfg.Env.FS(), n.cfg.Broker) {
@@ -163,10 +165,10 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 	}
 	undeleted := map[string]error{}
-	// Now that the brokers have stopped, compute again which stores may be deleted. The controllers allow a deletion by
-	// naming an instance id, which identifies one start of the broker. A broker may have registered again with a new id
-	// just before it stopped. The permission for the old id then no longer applies, so that broker's store must be
-	// kept.
+	// Now that the brokers have stopped, check again which stores may be deleted, because the answer may have changed.
+	// The controllers allow a deletion by naming an instance id, which identifies one start of a broker. Suppose that
+	// they have named the id A, but the broker registered again with the id B just before it stopped. The permission
+	// for A then no longer applies, and the store must be kept.
 	for _, group := range released() {
 		// Load the broker's settings to find its store. The first argument of ownSettings only selects the broker's
 		// ports, which do not matter here, so pass 0.
@@ -180,8 +182,9 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 		root := loaded.Broker.Store.Root
 		var kept []string
-		// List the files that Discard has kept, for the log. Usually it has deleted the whole directory, so the error
-		// is ignored.
+		// Discard keeps the messages that were set aside, and files that do not belong to the broker. List what is
+		// left, for the log line below. Usually Discard has deleted the whole directory, so an error of ReadDir is
+		// expected and ignored.
 		entries, _ := n.cfg.Env.FS().ReadDir(root)
 		for _, e := range entries {
 			kept = append(kept, e.Name())

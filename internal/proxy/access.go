@@ -98,7 +98,9 @@ var rightsOfCalls = map[string]callRights{
 	"Telemetry": {"Pub on the topics of a producer; Sub on the topics and the group of a consumer", needSettings},
 }
 
-// needSettings requires the rights for the topics and the consumer group that a client names in its telemetry settings.
+// needSettings adds the rights that a Telemetry request needs to the access check k. A client sends its settings in
+// this request. A producer needs Pub on each topic in the settings. A consumer needs Sub on each topic and on its
+// consumer group.
 func needSettings(k *auth.Check, req any) {
 	settings := req.(*pb.TelemetryCommand).GetSettings()
 	for _, topic := range settings.GetPublishing().GetTopics() {
@@ -151,8 +153,8 @@ func (s *service) beginCheck(ctx context.Context, name string) *auth.Check {
 // authenticate returns an error if the caller is not a known user. It uses only the call's headers and certificate, so
 // it can run before the request is read.
 //
-// If access control is in log-only mode, authenticate accepts everyone. The later check of rights logs the unknown
-// caller.
+// In log-only mode, access control logs violations but refuses nothing. authenticate then accepts everyone. An unknown
+// caller is logged later, when admit checks the rights for the request.
 func (s *service) authenticate(ctx context.Context, method string) error {
 	if s.guard == nil || s.guard.LogOnly() {
 		return nil
@@ -205,7 +207,8 @@ func (s *service) admit(ctx context.Context, method string, req any, lasting aut
 	return user, nil
 }
 
-// errLoadingUsers is auth.ErrLoading with a code after which gRPC clients repeat their call.
+// errLoadingUsers refuses a call that arrives while the server is still loading its users, and so cannot check the
+// caller yet. It has the text of auth.ErrLoading, and a status code that makes gRPC clients retry.
 var errLoadingUsers = refuse(pb.Code_INTERNAL_SERVER_ERROR, "%s", auth.ErrLoading.Remark)
 
 // unauthorized converts a failed access check to a refusal with the code UNAUTHORIZED. Like RocketMQ's proxy, it uses
@@ -242,7 +245,8 @@ func (s *service) guardUnary(
 	return refusedUnary(info.FullMethod, req, err), nil
 }
 
-// refusedUnary is refusedResponse for a call with the one request req.
+// refusedUnary returns the response that refuses a unary call (a call with one request and one response). req is the
+// refused request, and err becomes the status of the response.
 func refusedUnary(method string, req any, err error) proto.Message {
 	// A refusal of ChangeInvisibleDuration must repeat the receipt handle of the request. Clients always replace their
 	// handle with the one in the response, even after an error. With an empty handle, the client could no longer

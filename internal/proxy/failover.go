@@ -35,13 +35,16 @@ const (
 var errFormerMaster = protocol.Errorf(protocol.ServiceNotAvailable,
 	"the master has stopped responding, and another broker has replaced it")
 
-// masterCalls counts the requests in progress at the address of one master.
+// masterCalls counts the requests that the proxy has sent to one master and that still wait for a response. While there
+// are any, the proxy checks regularly whether this master hangs and has been replaced.
 type masterCalls struct {
 	count atomic.Int32
 	// last holds the broker name and the topic of the latest request. checkMaster looks up the route of that topic
 	// to learn whether this broker is still the master.
 	last atomic.Pointer[remote]
-	// abandoned counts how often the connections to the address were closed because the master was replaced.
+	// abandoned counts how often the proxy has closed its connections to this master because the master hung and was
+	// replaced. A failed request compares the values from before and after the request, to learn whether that was the
+	// cause of its failure.
 	abandoned atomic.Uint32
 	// wake wakes the goroutine in followMasters. All masters share this channel.
 	wake chan<- struct{}

@@ -3,9 +3,12 @@
 
 package proxy
 
-// This file gives full names to the topics and groups of a client that names a namespace, and gives short names back to
-// it. See package namespace. A request is translated after the caller is authenticated, and before its rights are
-// checked. The handlers and the brokers see only full names.
+// This file translates the names of topics and consumer groups for clients that use a namespace (see package
+// namespace). For example, in the namespace "test", the short name "orders" in a request becomes the full name
+// "test%orders". In the response, the name is changed back to "orders".
+//
+// A request is translated after the caller is authenticated, and before the caller's rights are checked. The handlers
+// and the brokers see only full names.
 
 import (
 	"cmp"
@@ -23,14 +26,17 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// headerNamespace is the header in which a client names its namespace. Most clients always send it, if only empty.
+// headerNamespace is the gRPC header that holds the client's namespace. Most clients send the header even if they have
+// no namespace, and its value is then empty.
 const headerNamespace = "x-mq-namespace"
 
-// namespaceKey is a context key. Its value is that of headerNamespace, unless the header is empty.
+// namespaceKey is the context key for the namespace from a call's x-mq-namespace header. If that header is missing or
+// empty, the context does not have this key.
 type namespaceKey struct{}
 
-// withNamespace returns the context of a call with the given headers. Reading the header later, with headerOf, would
-// cost every call an allocation.
+// withNamespace returns a context that holds the namespace from the call's headers, or ctx itself if there is no
+// namespace. The header is read here because looking it up later, with headerOf, would cost an allocation in every
+// call.
 func withNamespace(ctx context.Context, headers metadata.MD) context.Context {
 	if values := headers[headerNamespace]; len(values) > 0 && values[0] != "" {
 		return context.WithValue(ctx, namespaceKey{}, values[0])
@@ -38,8 +44,11 @@ func withNamespace(ctx context.Context, headers metadata.MD) context.Context {
 	return ctx
 }
 
-// namespaceOf returns the namespace that a request names, or "". The Rust client names it only in resources, and the
-// Node client sometimes only in the header. other is a second namespace that the request names, or "".
+// namespaceOf returns the namespace of a request, or "" if it has none. It looks both in the call's header and in the
+// request's topics and groups (pb.Resource). The Rust client sets the namespace only in the topics and groups, and the
+// Node client sometimes sets it only in the header.
+//
+// If the request has two different namespaces, the result "other" is the second one. Otherwise it is "".
 func namespaceOf(ctx context.Context, req any) (name, other string) {
 	name, _ = ctx.Value(namespaceKey{}).(string)
 	eachResource(req, func(r **pb.Resource, _ resourceKind) {
@@ -52,8 +61,12 @@ func namespaceOf(ctx context.Context, req any) (name, other string) {
 	return name, other
 }
 
-// enterNamespace gives full names to the resources of a request. It returns the namespace to remove from the responses.
-// That is "" if the request is not translated, or if the client has written full names itself.
+// enterNamespace adds the client's namespace to each topic and group name in a request. For example, "orders" becomes
+// "test%orders".
+//
+// It returns the namespace that the caller must remove from the names in the responses. The result is "" if the request
+// has no namespace, or if namespaces are disabled. It is also "" if the client itself wrote a name such as
+// "test%orders", because that client expects the same form in the responses.
 func (s *service) enterNamespace(ctx context.Context, req any) (toRemove string, err error) {
 	name, other := namespaceOf(ctx, req)
 	if name == "" {
@@ -61,7 +74,7 @@ func (s *service) enterNamespace(ctx context.Context, req any) (toRemove string,
 	}
 	enabled, err := s.cluster.hasNamespaces(ctx)
 	switch {
-	case err != nil: // clients repeat a call after this code, which they also get if a broker is unreachable
+	case err != nil: // Use the same code as for an unreachable broker, which makes clients retry.
 		return "", refuse(pb.Code_INTERNAL_SERVER_ERROR, "ask a broker whether namespaces are enabled: %v", err)
 	case !enabled:
 		s.namespaces.WarnIgnored(name, connectionOf(ctx).remote.String())
@@ -100,14 +113,17 @@ func nameRefusal(code pb.Code, err error) error {
 	return err
 }
 
-// leaveNamespace returns the response to send, with short names. It modifies resp, but no resource in it: handlers use
-// one resource for many responses.
+// leaveNamespace removes the given namespace from the topic and group names in a response, and returns the response to
+// send. For example, "test%orders" becomes "orders".
+//
+// It may modify resp. But it replaces each pb.Resource with a new one instead of changing it, because handlers share
+// one pb.Resource among many responses.
 func leaveNamespace(name string, resp any) any {
 	if name == "" {
 		return resp
 	}
 	if command, ok := resp.(*pb.TelemetryCommand); ok {
-		resp = proto.CloneOf(command) // the outbox counts the size of the original until it is sent
+		resp = proto.CloneOf(command) // The outbox subtracts the original's size after sending, so keep that size.
 	}
 	eachResource(resp, func(r **pb.Resource, _ resourceKind) {
 		*r = &pb.Resource{ResourceNamespace: name, Name: namespace.Short(name, (*r).Name)}
@@ -122,8 +138,11 @@ func leaveNamespace(name string, resp any) any {
 	return resp
 }
 
-// enterNamespace translates a request of a stream, and remembers how to translate the responses. The commands of a
-// telemetry stream that follow the settings have no resources, and leave that unchanged.
+// enterNamespace adds the client's namespace to the topic and group names in a request of the stream. It remembers the
+// namespace, so that SendMsg can remove it from the responses.
+//
+// On a telemetry stream, only the command with the client's settings has such names. Other commands are skipped, so the
+// namespace of the settings stays in effect.
 func (r *readingStream) enterNamespace(req any) error {
 	if command, ok := req.(*pb.TelemetryCommand); ok && command.GetSettings() == nil {
 		return nil
@@ -137,7 +156,8 @@ func (r *readingStream) enterNamespace(req any) error {
 	return err
 }
 
-// SendMsg sends a response, with short names if the stream's request was translated.
+// SendMsg sends a response. If a namespace was added to the topic and group names of the stream's request, SendMsg
+// first removes that namespace from the names in the response.
 func (r *readingStream) SendMsg(resp any) error {
 	if name := r.namespace.Load(); name != nil {
 		resp = leaveNamespace(*name, resp)
@@ -156,8 +176,9 @@ func (c *cluster) hasNamespaces(ctx context.Context) (bool, error) {
 	return c.namespaces.get(ctx, struct{}{}, recent)
 }
 
-// fetchNamespaces returns the setting enableNamespaces of the first broker that answers. If the endpoint has no right
-// to find or to read that setting, fetchNamespaces asks a name server for it.
+// fetchNamespaces returns the setting enableNamespaces of the first broker that answers. Access control may forbid this
+// proxy to list the brokers, or to read their settings. In both cases, fetchNamespaces gets the setting from a name
+// server instead.
 func (c *cluster) fetchNamespaces(ctx context.Context, _ struct{}) (bool, error) {
 	brokers, err := c.brokersOf(ctx, "")
 	if protocol.CodeOf(err) == protocol.NoPermission {
@@ -177,8 +198,11 @@ func (c *cluster) fetchNamespaces(ctx context.Context, _ struct{}) (bool, error)
 	return false, cmp.Or(err, errors.New("no broker is registered"))
 }
 
-// namespacesAtNameServer returns the setting enableNamespaces that the brokers have reported to a name server. It needs
-// no right. A name server that does not know namespaces looks up the route instead, and the result is then false.
+// namespacesAtNameServer asks a name server for the setting enableNamespaces, which the brokers report to it. The
+// request needs no access rights.
+//
+// The request is a route query with one extra field. A name server without support for namespaces ignores that field
+// and answers as for any route query. The result is then false.
 func (c *cluster) namespacesAtNameServer(ctx context.Context) (bool, error) {
 	req := &remoting.Command{Code: protocol.GetRouteInfoByTopic}
 	req.Fields.Add("topic", protocol.TopicDefault)
@@ -193,8 +217,10 @@ func (c *cluster) namespacesAtNameServer(ctx context.Context) (bool, error) {
 	return resp.Fields.Text(namespace.QueryField) == "true", nil
 }
 
-// checkHandleNamespace returns an error if a delivery is of a topic in a namespace, and its receipt handle refers to a
-// stored message outside of that namespace.
+// checkHandleNamespace keeps a client from reaching a message of another namespace with a forged receipt handle. The
+// handle contains an offset in the commit log, which could point to any message. So if the topic of d is in a
+// namespace, checkHandleNamespace reads the message at that offset, and returns an error if the message is outside that
+// namespace.
 func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d delivery) error {
 	name := namespace.OfName(d.topic)
 	if name == "" {
@@ -207,7 +233,9 @@ func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d deliver
 	if err != nil {
 		return err
 	}
-	// A message of the named topic itself is always valid. That matters for a retry topic with an ambiguous name.
+	// If the message is stored in exactly the topic that the request refers to, accept it without comparing namespaces.
+	// The comparison could go wrong for a retry topic, whose name can be ambiguous. For example, %RETRY%a_b%c may
+	// belong to the group c in the namespace a_b, or to the group a that reads the topic b%c.
 	if string(record.Topic) != d.StoredTopic(d.group, d.topic) && !namespace.Holds(name, record) {
 		return errHandleSyntax
 	}

@@ -35,7 +35,8 @@ type presence struct {
 	wake     chan struct{}
 	failing  faultlog.Fault
 
-	// told holds the last announcement for each broker, by broker address. Only the goroutine of presence.run uses it.
+	// told holds the topics and clients that the proxy last reported to each broker, by broker address. It lets the
+	// next report contain only the changes. Only the goroutine of presence.run uses it.
 	told map[string]*announcement
 }
 
@@ -58,7 +59,8 @@ const (
 	// announceAgain is how often the proxy sends each broker the complete list of its clients, even if nothing has
 	// changed. This serves as a heartbeat: a broker removes a client that was not reported for 120 s.
 	announceAgain = 30 * time.Second
-	// announcePause is the minimum time between two rounds of announcements, so that one round covers many changes.
+	// announcePause is the minimum time that the proxy waits after it has reported its clients to the brokers. All
+	// changes during the pause are then sent together in the next report.
 	announcePause = 100 * time.Millisecond
 )
 
@@ -174,9 +176,12 @@ func (p *presence) announceAll(ctx context.Context) {
 	p.told = wanted
 }
 
-// announce sends a broker the differences between two announcements: old, which the broker got last, and a, which is
-// current. If old is nil, if the connection is new, or if the interval announceAgain has passed, announce sends the
-// whole current announcement.
+// announce tells one broker about the proxy's topics and clients. The argument "a" is the current list, and "old" is
+// the list that the broker got last, or nil.
+//
+// Normally, announce sends only the differences. It sends the whole list the first time, and on a new connection,
+// because the broker forgets the list when a connection closes. It also sends the whole list every 30 s
+// (announceAgain), as a heartbeat.
 func (p *presence) announce(ctx context.Context, old, a *announcement) error {
 	conn, err := a.broker.connect(ctx)
 	if err != nil {

@@ -10,9 +10,9 @@ package proxy
 // renews the lease while the consumer works, and needs the message's receipt handle to do so. But after a restart or a
 // move, the consumer's server does not know these handles.
 //
-// To renew a lease without its handle, the brokers find it by the consumer's client id, which each renewal stores in
-// the lease. Every server regularly sends the ids of its push consumers to the brokers. The brokers then renew those
-// leases of these consumers that will soon expire.
+// So a lease can also be renewed by the consumer's client id. Each renewal stores that id in the lease, on the broker.
+// Every server regularly sends the ids of its push consumers to the brokers. The brokers look up the leases with these
+// ids, and renew the ones that will expire soon.
 
 import (
 	"context"
@@ -24,7 +24,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// handOverTime is how long a stopping server tries to tell the brokers which client holds which message.
+// handOverTime limits how long a stopping server spends on extending, one last time, the invisible time of the messages
+// that its push consumers are processing. These requests also tell the brokers which client has which message.
 const handOverTime = 2 * time.Second
 
 // noteRenewing records that a client reads a topic as a push consumer. The server then keeps the client's
@@ -98,9 +99,10 @@ func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {
 // This server has no receipt handles for inherited messages. So it sends the ids of its clients to the brokers, and
 // each broker looks up these clients' messages and renews them.
 //
-// The brokers must not renew a message that a server is still renewing by its receipt handle. Such a server renews when
-// half of the invisible time remains. So if only a third remains, no server is renewing the message. The request tells
-// the brokers to renew only those messages.
+// The brokers must skip a message that some server is still renewing by its receipt handle. They recognize this from
+// the remaining invisible time. A server with the handle renews when half of the time remains, by default 30 of 60 s.
+// If only a third (20 s) remains, evidently no server is renewing the message. So the request tells the brokers to
+// renew only the messages that have at most a third left.
 //
 // Errors are ignored, because this method is called again periodically.
 func (s *service) renewInherited(ctx context.Context) {

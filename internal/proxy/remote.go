@@ -80,8 +80,9 @@ func (r *remote) connect(ctx context.Context) (*remoting.Conn, error) {
 	return conn, nil
 }
 
-// ask sends a request whose header is encoded from the struct in the argument fields; see package header. If answer is
-// not nil, ask decodes the header of the response into it.
+// ask sends a request without a body, and waits for the response. The argument "fields" is a struct that is encoded as
+// the request's header (see package header). The response's header is decoded into the argument "answer", which may be
+// nil if the caller does not need it.
 func (r *remote) ask(ctx context.Context, code int32, fields, answer any) error {
 	resp, err := r.call(ctx, &remoting.Command{Code: code, Header: header.Of(fields)})
 	if err != nil || answer == nil {

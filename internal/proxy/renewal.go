@@ -29,7 +29,8 @@ type renewal struct {
 	delivery delivery
 	// taken is true if the proxy has stopped renewing this message. The method handles.take sets it.
 	taken bool
-	// stored is true once a renewal has succeeded. The renewal has stored the consumer's client id at the broker.
+	// stored is true if the broker knows which client has this message. Every renewal stores the client id on the
+	// broker, so the first successful renewal sets this field.
 	stored bool
 }
 
@@ -127,8 +128,8 @@ func (s *service) renewAll(ctx context.Context, now time.Time) {
 }
 
 // renewDelivered extends the invisible time of the messages that the given clients are processing. It skips messages
-// that were delivered after the time "before". The argument "within" is passed to renew: a message is due for renewal
-// when no more than that remains of its invisible time.
+// that were delivered after the time "before". The argument "within" says how early to renew. For example, with 30 s, a
+// message is renewed if it would become visible in the next 30 s. For an exception, see renew.
 func (s *service) renewDelivered(ctx context.Context, clients []*session, before time.Time, within time.Duration) {
 	// Each broker gets its own goroutines, so that a broker that hangs does not delay the renewals at the others.
 	byBroker := map[string][]dueRenewal{}

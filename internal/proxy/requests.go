@@ -24,9 +24,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/proxy/intake"
 )
 
-// description returns the gRPC service description, with handlers that authenticate, read and check each request.
-// Interceptors of the grpc.Server cannot do this work. They run only after a request is decoded, when its memory is
-// already in use. They would also apply to health checks.
+// description returns the gRPC service description, with handlers that authenticate, read and check each request. This
+// work would normally be done in interceptors of the grpc.Server, which do not fit for two reasons. An interceptor runs
+// after the request is decoded, which is too late to limit the request's memory. And an interceptor would also apply to
+// health checks.
 func (s *service) description(c *calls) *grpc.ServiceDesc {
 	desc := pb.MessagingService_ServiceDesc
 	desc.Methods = slices.Clone(desc.Methods)
@@ -147,7 +148,8 @@ func decodeOnly(ctx context.Context, reader *intake.Reader, req any) error {
 	return reader.End()
 }
 
-// readingStream is a stream whose requests are read through package intake.
+// readingStream is a gRPC stream that reads its requests within the server's memory budget (package intake). It also
+// adds the client's namespace to the names in requests, and removes the namespace from responses.
 type readingStream struct {
 	grpc.ServerStream
 	reader    *intake.Reader

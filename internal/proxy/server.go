@@ -37,7 +37,7 @@ type Server struct {
 	handOver sync.Once
 }
 
-// service implements the gRPC methods. Each family of methods has its own file.
+// service implements the gRPC methods of RocketMQ's MessagingService. Related methods are together in one file.
 type service struct {
 	pb.UnimplementedMessagingServiceServer
 	cfg       Config
@@ -53,7 +53,7 @@ type service struct {
 	questions questions
 	responses responses
 
-	namespaces namespace.Edge // used only for its warning
+	namespaces namespace.Edge // only logs the warning that a client's namespace is ignored
 }
 
 // streamWorkers is the number of goroutines that package grpc reuses for calls, which saves growing a new stack for

@@ -24,8 +24,9 @@ import (
 const (
 	maxWatches = 100_000
 	maxCredit  = 256
-	// watchUnused is how long a watch is kept after the last ReceiveMessage call has joined it. No call waits that
-	// long, so a watch is never removed while it is in use.
+	// watchUnused is how long the proxy keeps a watch (the state that the waiting ReceiveMessage calls of one
+	// subscription share), counted from when the last call began to use it. Every call ends sooner than that, so a
+	// watch is never removed while it is in use.
 	watchUnused = time.Minute
 )
 
@@ -34,8 +35,11 @@ type watchKey struct {
 	group, topic string
 	// liteClient is the client id if the ReceiveMessage calls read lite topics, otherwise "".
 	liteClient string
-	// member is the client if its ReceiveMessage calls share their watch with no other client, otherwise zero. since
-	// is receiving.since.
+	// member identifies the client if that client needs a watch of its own, because it does not wait for the same
+	// messages as the rest of its consumer group. That is so if the client is paused, or if the group delivers every
+	// message to all members (deliver.to=all). Otherwise member is zero.
+	//
+	// since is when the client first received from the topic. It is set only in a group with deliver.to=all.
 	member caller
 	since  time.Time
 	// filter is a checksum of the consumer's filter expression, or 0 if all messages match. Calls that share a watch
@@ -70,7 +74,8 @@ type watch struct {
 // notifier is a function that sends a notification request to a master, in the background. The master responds when it
 // has a message, and the notifier then calls w.notified.
 //
-// To slow down retries, the notifier calls w.notified no earlier than the duration "shortest" after its start.
+// The argument "shortest" slows down retries. For example, if it is 8 ms and the master responds after 1 ms, the
+// notifier waits another 7 ms before it calls w.notified.
 //
 // If the argument wait is false, the master answers at once, even if it has no message.
 // Such a request has two uses. It tests whether the master responds, and it makes the master set the start offsets of a
@@ -105,11 +110,12 @@ type source struct {
 // visit is the state of one ReceiveMessage call while that call waits for messages from several masters.
 type visit struct {
 	began time.Time
-	// repeats is true if this call may be a retry of an ordered receive whose response was lost. On such a retry, the
-	// broker must deliver the same messages again.
+	// repeats is true if this call asks for ordered messages, and may be the retry of a call whose response was lost.
+	// The broker must then deliver the messages of the lost response again.
 	//
-	// These messages are not new, so the broker sends no notification for them, and a call that only waited would never
-	// get them. If repeats is true, the call therefore pops once from each master without a notification.
+	// Normally, a call asks a master for messages (a pop) only after the master has reported new ones. But the messages
+	// of the lost response are not new, so the master would never report them. If repeats is true, the call therefore
+	// sends one pop to each master without waiting for a report.
 	repeats bool
 	tried   []*source
 }
@@ -120,7 +126,8 @@ type watches struct {
 	byKey map[watchKey]*watch
 }
 
-// join returns the watch for a receive, and creates the watch if it does not exist yet.
+// join returns the watch that the ReceiveMessage call r shares with all calls that wait for the same messages. It
+// creates the watch if it does not exist yet.
 func (all *watches) join(r *receiving, notify notifier) (*watch, error) {
 	key := watchKey{group: r.pop.ConsumerGroup, topic: r.pop.Topic, ordered: r.pop.Order}
 	if r.lite {
@@ -165,8 +172,9 @@ func (w *watch) signal() {
 
 // followLocked updates w.sources to the masters in the given route.
 //
-// A newly added master starts with a credit of 1, which allows one pop before the master has reported any message. That
-// early pop makes the broker set the start offsets of a new consumer group.
+// Normally, a master is asked for messages (a pop) only after it has reported that it has some. A newly added master is
+// allowed one pop at once (a credit of 1). If the consumer group is new, that pop makes the broker set the offsets at
+// which the group starts to read.
 func (w *watch) followLocked(route *topicRoute) {
 	if route == w.route {
 		return
@@ -282,7 +290,9 @@ func (w *watch) failure(since time.Time) error {
 	return w.sources[0].err
 }
 
-// popped records the result of a pop.
+// popped records the result of a request for messages (a pop) to the master s, and wakes a waiting ReceiveMessage call.
+// If the pop has found messages, the master may have more, so two more pops are allowed. Otherwise the calls go back to
+// waiting for a notification from that master.
 func (w *watch) popped(s *source, found bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -42,8 +42,9 @@ type appender struct {
 
 	now func() time.Time // returns the current time for computing the age of messages; see Store.Now
 
-	// stateCounter assigns queue offsets to the records that store broker state. Other records get their offset from
-	// the counter of their queue, but state records belong to no queue.
+	// stateCounter stands in for a queue's offset counter when the broker writes its own state to the commit log. The
+	// log needs a counter for every append. A message uses the counter of its queue, but a record with broker state
+	// belongs to no queue.
 	stateCounter commitlog.Counter
 	rejected     atomic.Int64 // counts the appends that were refused at once, before any write
 }
@@ -260,8 +261,8 @@ func (a *appender) draft(d *commitlog.Draft, q *queue, m *Message, body, propert
 type draftList struct {
 	list       []commitlog.Draft
 	properties []byte
-	// ordered holds the properties of one message, in the order of Java's HashMap. lmqProperties reuses it, to avoid
-	// allocating a map for each message.
+	// ordered is scratch space in which lmqProperties puts the properties of one message into the order of Java's
+	// HashMap. It is kept here to avoid allocating a map for each message.
 	ordered message.PropertyMap
 }
 

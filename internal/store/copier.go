@@ -38,7 +38,8 @@ type Copier struct {
 }
 
 // Cut truncates the log at a physical offset, which must be the start of a record. A follower uses Cut to remove
-// records that its master does not have. The error is ErrPosition if any of these records is already readable.
+// records that its master does not have. The error wraps ErrPosition if consumers can already read any of these
+// records, or if the offset lies beyond the end of the log.
 func (c *Copier) Cut(offset int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -63,8 +64,9 @@ func (c *Copier) Cut(offset int64) error {
 // replayBytes is the initial number of bytes that appendAgain reads at once. The number grows if a record is larger.
 const replayBytes = 1 << 20
 
-// appendAgain makes records that are already in the log files wait for the followers after a restart. It reads the
-// records at the physical offsets [from, end), and appends them again at the same offsets.
+// appendAgain is called when a replicated store restarts. It keeps the newest records hidden from consumers until the
+// followers have confirmed them. To do so, it reads the records at the physical offsets [from, end) from the log files,
+// and appends them again at the same offsets.
 //
 // The followers may lack the records that were written just before the restart, so consumers must not see them yet. The
 // log hides newly appended records until the followers confirm them, and appending the old records again gives them the
@@ -72,9 +74,10 @@ const replayBytes = 1 << 20
 //
 // A crash during the call does no harm, because the same bytes are written to the same place.
 //
-// damaged lists the physical offsets at which recovery has found damage, in ascending order. These records are
-// treated as a damaged part. Without the list, a record with a damaged field would look valid. It would get into a
-// queue, and would get a new checksum.
+// The argument damaged lists the physical offsets of the records that recovery has found to be damaged, in ascending
+// order. appendAgain keeps their bytes in the log, but adds them to no queue. The list is needed because the checksum
+// inside a record covers only the body. A record with damage in another field would look valid here, so it would be
+// added to a queue, and the store would compute a new checksum over the wrong bytes.
 func (c *Copier) appendAgain(from, end int64, damaged []int64) error {
 	files := c.log.Files()
 	limit := int64(replayBytes)
@@ -247,8 +250,9 @@ func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size i
 // startsAgain reports whether a record from the master may be the first message of a re-created queue. That is the case
 // if the record has queue offset 0, and its queue already exists at this follower.
 //
-// If the result is true, the caller must append all earlier records before it handles rec. restartedQueue replaces a
-// queue only if the queue has already had messages, and it cannot see messages that are not appended yet.
+// If the result is true, the caller must append all earlier records before it handles rec. The earlier records may be
+// the only messages of the old queue. Until they are appended, the old queue looks unused, so restartedQueue would not
+// replace it.
 func (c *Copier) startsAgain(rec *message.Record) bool {
 	if c.cfg.Load().dispatchesLMQs() {
 		names, offsets := storedLMQs(rec)
@@ -317,7 +321,8 @@ func (c *Copier) restartedQueue(topic string, id int32, queueOffset, physicalOff
 }
 
 // copiedQueue returns the local queue for a record that is copied from the master, and creates the queue if it does not
-// exist. physicalOffset is the position of the record. It returns nil if the topic was deleted.
+// exist. physicalOffset is the position of the record in the log. copiedQueue returns nil instead of creating a queue
+// if the topic was deleted or its name is invalid.
 func (c *Copier) copiedQueue(topic string, id int32, physicalOffset int64) (*queue, error) {
 	if q := c.queues.get(topic, id); q != nil {
 		return q, nil
@@ -354,9 +359,9 @@ func (c *Copier) copiedLMQs(rec *message.Record) (*commitlog.LMQs, error) {
 // the log position at which it was deleted. A queue with messages after that position stays, because it belongs to a
 // new topic with the same name.
 //
-// Call RemoveOldQueues even if the master has created the topic again. It is true that a follower replaces an old queue
-// when the first message of the new queue arrives (see restartedQueue). But some queues may never get a new message,
-// and they would keep the messages of the deleted topic.
+// Call RemoveOldQueues even if the master has created the topic again. Without the call, a follower replaces an old
+// queue only when the first message of the new queue arrives (see restartedQueue). A queue that never gets a new
+// message would keep the messages of the deleted topic.
 func (c *Copier) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	for topics := range slices.Chunk(slices.Collect(maps.Keys(physicalOffsets)), c.deleter.removedTogether()) {
 		if err := c.removeOldQueuesOf(topics, physicalOffsets); err != nil {
@@ -366,7 +371,8 @@ func (c *Copier) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	return nil
 }
 
-// removeOldQueuesOf does the work of RemoveOldQueues for a limited number of topics.
+// removeOldQueuesOf removes the follower's queues of the given topics, which the master has deleted. physicalOffsets
+// maps each topic to the log position of its deletion. A queue with messages after that position stays.
 //
 // removeOldQueuesOf holds Copier.mu, so no records are copied from the master meanwhile. The master disconnects a slave
 // that pauses for too long. RemoveOldQueues therefore passes only some of the topics in each call.

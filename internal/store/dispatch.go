@@ -21,13 +21,14 @@ type dispatched struct {
 	end        int64 // is a physical offset; all records below it are in their queues, at least in memory
 	lastRecord int64 // is the physical offset of the last dispatched record
 	lastTime   int64 // is the store time of the last dispatched record, in milliseconds
-	// scanStarts holds physical offsets at which records begin, in ascending order. Each checkpoint picks one of them
-	// as the place where recovery starts to scan the log.
+	// scanStarts lists positions in the log at which recovery could start its scan after a crash, in ascending order.
+	// Each is the physical offset at which a record begins. The method scanFrom picks one position for each checkpoint.
 	scanStarts []int64
 	bits       []byte // is scratch memory for the filter bits of one record
 
 	unsaved []*queue // lists the queues with units (entries) that are not written to their files yet
-	// large lists the queues whose unsaved units have reached the size limit saveBytes, and are due to be written.
+	// large lists the queues that have collected at least saveBytes bytes of new entries in memory. These entries are
+	// now due to be written to the queues' files.
 	large     []*queue
 	saveBytes int
 }
@@ -42,7 +43,8 @@ const (
 	minSaveBytes = 24 * consumequeue.UnitSize
 )
 
-// scanBack is the number of bytes below a checkpoint that recovery scans again, to detect damage in the last records.
+// scanBack is roughly how many bytes before the last checkpoint recovery starts to scan the log. The records in that
+// range are already in their queues. Recovery reads them again to detect damage.
 const scanBack = 16 << 20
 
 // dispatcher adds records that have become readable to their queues, and reports the new messages to the broker.
@@ -54,7 +56,7 @@ type dispatcher struct {
 	dispatched  *dispatched
 	checkpoints *checkpointer
 	index       *indexer // nil if the key index is disabled
-	superseded  []bool   // is the memory for the result of findSuperseded
+	superseded  []bool   // is a buffer that findSuperseded reuses for its result
 }
 
 // dispatch adds a group of records that have just become readable to their queues, and reports the new messages to the
@@ -126,11 +128,15 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	}
 }
 
-// findSuperseded returns the value of Arrival.Superseded for each entry. It may miss some superseded entries, for
-// example if two tags alternate in a queue. That only causes needless wake-ups.
+// findSuperseded finds the new messages for which waiting consumers need not be woken. A message is superseded if a
+// later message in entries has the same queue and the same tag, because the later message wakes the same consumers. The
+// result has one value for each entry, for Arrival.Superseded.
+//
+// findSuperseded may miss some superseded messages, for example if two tags alternate in a queue. That only causes
+// needless wake-ups.
 func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 	d.superseded = slices.Grow(d.superseded[:0], len(entries))[:len(entries)]
-	var following [32]*commitlog.Entry // holds the next entry for each remainder of the queue ID
+	var following [32]*commitlog.Entry // holds the nearest later entry of each queue, indexed by queue ID % 32
 	for i := len(entries) - 1; i >= 0; i-- {
 		e := &entries[i]
 		if !e.Queued {
@@ -160,8 +166,8 @@ func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	case consumequeue.Appended:
 		d.dispatched.addUnsavedLocked(q, pending)
 	case consumequeue.Duplicate:
-		// A queue returns Duplicate if it already has the record, or if the queue was removed. This record is new, so
-		// its queue was removed after the record was appended. Ignore the record.
+		// Ignore the record, because its queue was removed after the record was appended to the log. Duplicate can also
+		// mean that the queue already has the record, but that is impossible for a new record.
 	default:
 		d.logger.Error("message does not follow the last one of its queue and cannot be read there; 'goddard verify "+
 			"--rebuild' of the stopped store adds it",

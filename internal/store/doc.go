@@ -20,8 +20,9 @@
 //
 // # Parts
 //
-// Store opens and closes the files and runs the background work. All other work is done by parts, which assemble.go
-// creates. Each part is a struct that has only the dependencies that it uses, and no part refers to the Store.
+// The type Store opens and closes the files and runs the background work. All other work is divided among the structs
+// listed below, which are called parts and are created in assemble.go. Each part has only the dependencies that it
+// uses, and no part refers to the Store.
 //
 //	appender       append.go        checks and appends new messages
 //	dispatcher     dispatch.go      adds readable records to their queues
@@ -70,23 +71,25 @@
 //
 // A field checksum is written right after its record, so recovery can verify the newest records too.
 //
-// The first invalid record normally marks the end of the log. That is because a crash can leave the last write
-// incomplete. But if the log had been synced beyond that record, or if the record has a field checksum, an incomplete
-// write cannot be the cause (recovery.wasStored). The record then counts as damaged, and the scan continues after it.
+// A crash can leave the last write incomplete, so recovery normally takes the first invalid record as the end of the
+// log. But two signs show that a record was once written completely: the log was synced beyond the record, or the
+// record has a field checksum (recovery.wasStored). With either sign, the record must have been damaged later, and the
+// scan continues after it.
 //
 // # Rules for callers
 //
 // If Append refuses a message, it calls the waiter (the callback for the result) before it returns. So the caller must
 // not hold a lock that the waiter needs.
 //
-// A message that is appended without a Commit is written 5 ms later. A forgotten Commit therefore shows up as latency,
-// not as an error.
+// Call Commit after Append to start the write. If you forget Commit, there is no error: the store writes the message
+// anyway, but 5 ms later.
 //
 // A queue offset is final only when Waiter.Appended reports success. If the write fails because the disk is full, the
 // message is not stored, and a later message gets its offset.
 //
-// The log has four end positions: written, flushed (synced), confirmed (visible to readers) and delivered (waiters
-// notified). Store.ReadLog returns everything that is written. All other reads end at the confirmed position.
+// The log tracks four positions: how far its records are written to the files, flushed (synced to disk), confirmed
+// (visible to readers) and delivered (their senders are notified). Store.ReadLog reads up to the written position. All
+// other reads stop at the confirmed position.
 //
 // The newest part of the log is kept in chunks of memory, which the log reuses. A chunk cannot be reused while a
 // commitlog.Scanner is reading it. So call the Scanner's Reset or Close when you have finished reading.
@@ -106,8 +109,9 @@
 // Remove a topic from the broker's topic settings before you call Deleter.DeleteTopic. The topic's records stay in the
 // log, and recovery would rebuild their queues if the settings still listed the topic.
 //
-// A new topic may later get the name of a deleted topic. Recovery then uses topic.Config.Since to distinguish the
-// records of the new topic from those of the deleted topic.
+// A new topic may later get the name of a deleted topic, so the log can hold records of both. To tell them apart,
+// recovery uses topic.Config.Since, the log position at which the new topic was created. Records before that position
+// belong to the deleted topic.
 //
 // A record can be in the log and still be hidden from readers. For example, a topic can have a shorter retention time
 // than the log, and its expired messages are hidden until their log file is removed. So to find the first readable
@@ -139,21 +143,22 @@
 //
 // # Decisions
 //
-// Queues and key index are synced in parts of 256 KiB (vfs.File.DatasyncInParts), because one large sync would keep the
-// disk busy and delay the next sync of the log. Each part costs a system call, so the frequent syncs of the key index
-// cover only its new entries (keyindex.Index.SyncEntries).
+// The files of the queues and of the key index are synced in steps of 256 KiB (vfs.File.DatasyncInParts). One large
+// sync would keep the disk busy, and would delay the next sync of the log. But each step costs a system call. The key
+// index is synced often, so these syncs cover only its new entries, not the whole file (keyindex.Index.SyncEntries).
 //
 // A separate goroutine syncs the key index (indexer.checkpoint), so that indexing can continue during the sync. If
 // indexing stopped, the index could fall so far behind the log that senders would have to wait for it.
 //
-// The sync of the key index pauses after each part, so that it does not keep the disk busy.
+// The sync of the key index pauses after each step of 256 KiB, so that it does not keep the disk busy.
 //
 // If many queues have to be synced, the whole file system is synced (checkpointer.syncFileSystems). That takes one
 // system call instead of thousands.
 //
-// The checkpoint file has two parts (checkpoint_file.go): RocketMQ's 48 bytes, and Goddard's own data, which lets
-// recovery read only the end of the log. Goddard's part includes a copy of the 48 bytes. A Java broker updates only the
-// original, so a different copy shows that a Java broker has used the store in the meantime.
+// The checkpoint file has two sections (checkpoint_file.go). The first is RocketMQ's checkpoint of 48 bytes. The second
+// is Goddard's own data, which lets recovery read only the end of the log. The second section also repeats the 48
+// bytes. A Java broker updates only the first section. So if the two versions of these bytes differ, a Java broker has
+// used the store since Goddard last ran.
 //
 // Recovery continues after a damaged record (recovery.afterBadRecord), because one wrong bit must not remove all later
 // messages.
@@ -164,16 +169,17 @@
 // The hash slots of the current key index file are kept in memory, and are written after the index entries to which
 // they refer. So a slot on disk never refers to a missing entry (keyindex/file.go).
 //
-// A query by key first indexes up to 64 MiB of records that the index still lacks (indexer.catchUp). So a message can
-// be found immediately after it was sent, although the indexer works in the background.
+// The key index is built in the background, so it may lack the newest records. A query by key first adds these records
+// (indexer.catchUp), so that a message can be found immediately after it was sent. If the index is more than 64 MiB
+// behind the log, the query skips this step.
 //
 // The broker does not start if log files are missing, or if the log is empty although queues exist
 // (recovery.checkFiles). The likely cause is a disk that is not mounted, and the broker would otherwise run without the
 // messages on that disk.
 //
-// Deleter.DeleteTopic waits until the topic's pending messages are written, and then writes a checkpoint. The aim
-// is that the checkpoint covers all records of the deleted topic. Recovery dispatches the records after the checkpoint
-// again, and could add such old records to a new topic with the same name.
+// After a crash, recovery adds all records after the last checkpoint to their queues again. If records of a deleted
+// topic were among them, they could get into a new topic with the same name. To prevent that, Deleter.DeleteTopic waits
+// until the topic's pending messages are written, and then writes a checkpoint.
 //
 // After a replicated store restarts, its newest records must stay unreadable until the followers confirm them. These
 // are the records after the last known confirm offset. The log already makes every newly appended record wait for the

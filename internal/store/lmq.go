@@ -62,8 +62,9 @@ func splitLMQs(names []byte) []string {
 	return strings.Split(strings.TrimRight(string(names), lmqSeparator), lmqSeparator)
 }
 
-// CheckLMQs returns an error if list, the value of the property INNER_MULTI_DISPATCH, is not a valid list of light
-// message queues (LMQs) for a message in the given topic.
+// CheckLMQs validates the names of the light message queues (LMQs) of a message in the given topic. The argument list
+// is the value of the property INNER_MULTI_DISPATCH. Each name must be a valid topic name that starts with %LMQ%, must
+// appear only once, and must differ from the message's own topic.
 //
 // The store itself does not refuse a message with an invalid list: it stores the message, but adds it to no LMQ. A Java
 // broker accepts some invalid lists too, but then stops adding messages to its queues.
@@ -112,8 +113,9 @@ func lmqNames(topic, properties []byte) []string {
 	return names
 }
 
-// draftForLMQs adds a draft (a record that is not yet in the log) to b, for a message with light message queues (LMQs).
-// q is the message's own queue, and the slice "names" lists the LMQs in which the message will also appear.
+// draftForLMQs prepares the record for a message that also appears in light message queues (LMQs). It adds this draft
+// to b, the list of records to be appended to the log. q is the message's own queue, and the argument names lists its
+// LMQs. If seal is true, the record gets a property for a checksum of the record.
 func (a *appender) draftForLMQs(b *draftList, q *queue, m *Message, names []string, seal bool) (Status, error) {
 	lmqs := make(commitlog.LMQs, len(names)) // The log keeps this slice, so it cannot come from a pool.
 	for i, name := range names {
@@ -220,8 +222,9 @@ func (d *dispatcher) reportLMQArrivals(e *commitlog.Entry) {
 	}
 }
 
-// addToLMQs adds a record to the light message queues (LMQs) that the record's properties list. The argument fill is
-// true during recovery.fillGaps, the second pass over the log, which adds the units that queues still lack.
+// addToLMQs adds a record to its light message queues (LMQs) during recovery. It takes their names from the record's
+// properties. The argument fill is true in recovery's second pass over the log (fillGaps), which adds older entries
+// that are still missing from queues.
 func (r *recovery) addToLMQs(rec *message.Record, fill bool) error {
 	if !r.cfg.dispatchesLMQs() {
 		return nil
@@ -265,7 +268,8 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 // store normally sets. But while LMQs are disabled, a sender can set it to any value, such as one billion. The store
 // would then have to fill the queue with a billion placeholders.
 func (q *queue) canBeLMQ(physicalOffset, offset int64) bool {
-	// A rebuild after a crash adds the newest records first, so an offset may lie before the start of the queue.
+	// Accept any offset before the start of the queue. After a crash, recovery adds the newest records first, and the
+	// older records in a second pass. For example, offset 3 can arrive when the queue starts at 100.
 	return q.Layout() == consumequeue.Simple && (offset < q.Start() || q.canLack(physicalOffset, offset))
 }
 

@@ -34,7 +34,7 @@ type QueryResult struct {
 	// stopped at a limit.
 	AllFrom int64
 	Topics  int  // is the number of topics that were searched
-	More    bool // is true if the query has stopped at a limit, so there may be older matches
+	More    bool // is true if matches may be missing, because the query hit a limit or an unreadable record
 }
 
 // These constants limit one query. A query finds the newest messages first, so a limit cuts off the oldest messages.
@@ -94,10 +94,12 @@ func (k *keySearch) QueryTags(
 	return k.query(ctx, []string{topic}, q)
 }
 
-// maxQueryAttempts is how often a query starts again because damage was found or repaired while the query ran.
+// maxQueryAttempts limits how many times one query searches the key index. A search is repeated if it finds the index
+// damaged, or if the index is rebuilt during the search.
 const maxQueryAttempts = 8
 
-// query searches until it has a result that no damage has left incomplete.
+// query searches the given topics. A search can miss messages if the key index is damaged or is being rebuilt. So query
+// rebuilds a damaged index, and repeats the search after any rebuild. It fails after maxQueryAttempts searches.
 func (k *keySearch) query(ctx context.Context, topics []string, q search) (QueryResult, error) {
 	if k.index == nil {
 		return QueryResult{AllFrom: math.MaxInt64}, nil
@@ -119,7 +121,9 @@ func (k *keySearch) query(ctx context.Context, topics []string, q search) (Query
 	return QueryResult{AllFrom: math.MaxInt64}, fmt.Errorf("query by key: %w", errRepairing)
 }
 
-// completeIndex adds all readable records to the index, including those that have to be repaired first.
+// completeIndex brings the key index up to date before a search. It adds the newest readable records, unless the index
+// is far behind the log (see indexer.catchUp). It also tries to repair the records that were skipped because they were
+// damaged, so that the search can find them.
 func (k *keySearch) completeIndex(ctx context.Context) error {
 	if err := k.index.catchUp(); err != nil {
 		return err
@@ -205,8 +209,8 @@ type search struct {
 	before     int64 // is a physical offset; only messages below it are searched
 
 	found []int64 // holds the physical offsets of the matching records
-	// answer is the total size of the records in found, plus the size of a matching record that did not fit into the
-	// result. So a value above queryBytes means that the result is full.
+	// answer is a byte count that shows when the result is full. It adds up the sizes of all matching records,
+	// including a record that no longer fitted into the result. The result is full once answer exceeds queryBytes.
 	answer  int
 	read    int // is the number of bytes that were read from the log
 	size    int // is the total size of the records in found
@@ -222,8 +226,9 @@ func (q *search) topic(topic string) (all bool, err error) {
 	// last is the physical offset of the record that was read last. The index can return a record twice, if two of its
 	// keys have the same hash.
 	last := int64(-1)
-	first := max(k.log.Min(), k.queues.hiddenBelow(topic)) // Messages below this physical offset have expired.
-	// passed becomes true when the search, which goes from new to old messages, finds the first expired message.
+	first := max(k.log.Min(), k.queues.hiddenBelow(topic)) // Messages below it are expired or purged.
+	// passed becomes true when the search reaches an expired or purged message. The search goes from new to old, so it
+	// can stop there and its result is still complete.
 	passed := false
 	unreadable := false // becomes true if a message that may have the key cannot be read
 	var failure error   // is a temporary error of reading the log

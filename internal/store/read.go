@@ -85,8 +85,8 @@ type reading struct {
 	dst      []byte
 	maxBytes int
 	reserved int // is the number of bytes that this read has reserved in r.Memory
-	// recent is the physical offset from which records are assumed to be in memory. A read has separate limits for
-	// these records and for the older records on disk.
+	// recent is the physical offset that separates new records, which are probably in memory, from older records, which
+	// probably need a disk read. The limits on the count and the size of a result differ for the two kinds.
 	recent int64
 	// skipBelow is the end of a log file that this read has found to be missing. The read skips the records below this
 	// physical offset, because they cannot be read.
@@ -100,7 +100,8 @@ type reading struct {
 	ahead     readAhead
 	fromFile  bool   // is true if a record had to be read from a file instead of from memory
 	extBlock  []byte // is the block of ConsumeQueueExt that was read last
-	// extStart is the position of the first byte of extBlock in the queue's extension files (ConsumeQueueExt).
+	// extStart is the position from which extBlock was read in the queue's extension files (ConsumeQueueExt). These
+	// files hold extra data for filtering messages.
 	extStart int64
 	head     [message.PosPhysicalOffset + 8]byte
 	units    [unitBatch * consumequeue.BatchUnitSize]byte
@@ -304,8 +305,9 @@ func (x *reading) full(u consumequeue.Unit, count, bytes int) bool {
 // u is the unit (queue entry) that points to the record, and n is the index of u in its queue. The argument units holds
 // the encoded bytes of u and of the units after it.
 //
-// If u points to a wrong or unreadable record, readRecord tries to repair u. It returns true if u must be read again:
-// either at once because u was repaired, or by a later read because the repair failed temporarily and has set x.fault.
+// If u points to a wrong or unreadable record, u itself may be damaged, so readRecord tries to repair u. It returns
+// true in two cases. Either u was repaired, and the caller must read u again now. Or the repair has failed temporarily
+// and has set x.fault, and a later read must start at u.
 func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTags bool) (again bool) {
 	log := x.local.log
 	had := len(x.dst)
@@ -361,8 +363,8 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTa
 	return false
 }
 
-// longFilter is the time from which the filtering of one message counts as slow. After such a message, the read calls
-// runtime.Gosched, so that a slow filter does not delay other goroutines.
+// longFilter is a threshold for slow filters. If filtering one message takes at least this long, the read calls
+// runtime.Gosched, so that the filter does not delay other goroutines.
 const longFilter = 50 * time.Microsecond
 
 // filtersRecords reports whether the filter has to see the properties of each record.

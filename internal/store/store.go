@@ -190,7 +190,9 @@ func (s *Store) open(ctx context.Context) error {
 	if err := s.checksums.open(cfg, s.handles, s.log, checkpoint, last); err != nil {
 		return err
 	}
-	// Another program does not update the checksums when it changes the queues and the key index.
+	// Keep the saved checksums of the queues and the key index only if they are known to be current. Another program,
+	// such as a Java broker, may have used the store last. It would have changed these files without updating the
+	// checksums, so intact data would look damaged.
 	keepSums := checkpoint.mark.KeepsChecksums && last != otherCrashed
 	if s.queueSums, err = blocksum.Open(s.deps.FS, cfg.queueChecksumDir(), keepSums, s.deps.Logger); err != nil {
 		return err

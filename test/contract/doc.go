@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package contract tests that each stateful part of a broker keeps the contract of package state. It runs whole servers in virtual time.
+// Package contract tests that a broker's state survives events such as a failover, as package state requires. That
+// state consists of tables, such as the topics or the consumer offsets. The tests run whole servers on a simulated
+// clock, and use these terms:
 //
 //	case   a change of one table, and how a client sees that change: cases_test.go
 //	event  what happens to the servers after the changes, such as a failover: events_test.go
 //	rule   a field that a table needs because it has another field: declarations_test.go
 //
-// Every case meets every event. A table without a case fails the test, and each exception states its reason.
+// Each case is run with each event. A case that is exempt from an event must state the reason. The test fails if a
+// table has no case.
 package contract

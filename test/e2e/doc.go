@@ -7,13 +7,15 @@
 // output of its servers is printed. A test also fails if one of its servers panics. Requests are sent with package
 // remoting. Frames that no client would send are written as bytes.
 //
-// Tests that call virtual.Test run the same command lines inside the test process, in virtual time, on a network in memory and on real files.
-// They cannot freeze a server, block it in a system call, or give it environment variables.
+// A test that calls virtual.Test starts no processes. It runs the same command lines inside the test process, with a
+// simulated clock, an in-memory network and real files. So it cannot freeze a server, block a server in a system call,
+// or give a server its own environment variables.
 //
-// TestTutorial belongs to the first level of tests, which go test ./... runs. All other tests have the build tag testall:
+// A plain 'go test ./...' runs only TestTutorial from this package. All other tests need the build tag testall:
 //
 //	go test -tags testall ./test/e2e -run TestKillUnderLoad
 //
-// The binary is built once per run from the source in this repository, or taken from the environment variable
-// E2E_BINARY. The tests with many messages, topics or clients have their full size with GODDARD_LONG=1.
+// The binary is built once per run from the source in this repository. To test another binary, set the environment
+// variable E2E_BINARY to its path. Tests with many messages, topics or clients run at a reduced size unless you set
+// GODDARD_LONG=1.
 package e2e

@@ -9,7 +9,8 @@
 // INTEROP_SERVER=oracle the same tests run against the Java server. This shows that the tests expect only what RocketMQ
 // does.
 //
-// A client fails if a request takes more than 3 s, which happens while many JVMs start. So tests with many peers run beside
-// each other, one for each core, and start their peers again. A test whose JVM cannot start again runs only its own subtests in
-// parallel.
+// While many JVMs start at once, a request can take more than 3 s, which makes a client fail. So the tests that start
+// many client processes (peers) are limited to one running test for each CPU core, and they restart a client that fails
+// during its start. A test that cannot restart its JVM does not run in parallel with other tests; only its own subtests
+// run in parallel.
 package interop

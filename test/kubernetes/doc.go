@@ -3,7 +3,7 @@
 
 // Package kubernetes tests the Helm chart with Kubernetes' own API server and controllers. Run it with make chart.
 //
-// The tests stand in for the rest of a Kubernetes cluster:
+// The other components of a Kubernetes cluster are imitated by test code:
 //
 //   - kubelet_test.go assigns pods to nodes, and pod_test.go runs their containers, probes and preStop hooks.
 //   - container_test.go gives each container the files of its image, its volumes and its user.

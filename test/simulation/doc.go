@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package simulation tests the rules of replication and failover with random histories.
+// Package simulation tests the rules of replication and failover with random sequences of events, called histories.
 //
-// It runs the code that decides in production: controller.State, controller.Liveness, their moves of replicas, replication.Replica and
-// replication.TruncateAt. Everything else is simulated: logs are lists, the network delays, repeats and loses requests, and
-// processes and machines fail at any moment. A history is determined by its seed. Package cluster runs whole servers instead, and so tries
-// far fewer histories in the same time.
+// Only the code that makes the decisions is production code: controller.State and controller.Liveness (including how
+// they move replicas between servers), replication.Replica and replication.TruncateAt. Everything else is simulated. A
+// log is a list in memory. The network delays, repeats and loses requests. Processes and machines fail at any moment.
+//
+// The same seed always produces the same history. Package cluster runs whole servers instead, and so tries far fewer
+// histories in the same time.
 //
 //	go test ./test/simulation                                   3,000 histories
 //	go test ./test/simulation -tags testall                     12,000 histories

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package namespace keeps apart the topics and groups of clients that name different namespaces. It does so at the
-// edge of a server: a request is translated after its signature is verified, and the response is translated back.
-// Rights, quotas, the audit log, forwarding and the handlers see only full names.
+// Package namespace gives each namespace its own topics and groups, by adding the namespace to their names. For
+// example, the topic "orders" of a client in the namespace "test" becomes "test%orders".
+//
+// A server translates the names in a request right after it has verified the signature, and translates the response
+// back. So rights, quotas, the audit log, forwarding and the handlers see only the names that include the namespace.
 //
 // # Terms
 //
@@ -16,12 +18,13 @@
 //
 // # Rules
 //
-//   - requests.go has the table that says where each request and its response have names. If a request about topics,
-//     groups or messages has no entry there, it is refused in a namespace. So a newly added request code cannot mix
-//     namespaces.
+//   - A table in requests.go says which parts of each request and response contain names. If a request about topics,
+//     groups or messages is missing from the table, clients with a namespace cannot use it. So a new request code that
+//     was forgotten in the table cannot reach the data of another namespace.
 //   - Every name gets the namespace, even the name of a system topic. The real system topics hold the messages of all
 //     namespaces, so no namespace may reach them. The only exception is TBW102, the template for auto-created topics.
-//   - The translation never modifies the memory of a request. A listener passes one request to several brokers.
+//   - The translation never overwrites the bytes of the original request, because a listener may pass the same request
+//     to several brokers.
 //
 // The gRPC endpoint translates its own messages with the functions of names.go. RocketMQ ignores the field "ns".
 package namespace

@@ -8,7 +8,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// entry says where a request and its response have names.
+// entry describes where one kind of request and its response contain names of topics and groups. The namespace is added
+// to the names in the request, and removed from the names in the response.
 type entry struct {
 	fields map[string]fieldKind // the header fields of the request that hold names, by key
 	// request translates the body of the request, and anything else that "fields" cannot describe. It may be nil.
@@ -33,8 +34,9 @@ const (
 	properties // of a message
 )
 
-// usualFields are the header fields that hold names, in all requests except those with single-letter keys. Clients
-// differ in which of them they add to a request, so one set serves all requests.
+// usualFields lists the header fields that hold names of topics and groups. Different clients put different fields into
+// the same request, so there is one common list instead of a list for each request code. Send requests with
+// single-letter keys use letterFields instead.
 var usualFields = map[string]fieldKind{
 	"topic":         topicName,
 	"originTopic":   topicName,
@@ -70,7 +72,8 @@ var (
 // requests is the table of the requests that concern topics, groups or messages, by request code. A request whose
 // entry is nil is refused in a namespace.
 var requests = map[int32]*entry{
-	// These are the requests of producers. A recall handle contains the full name, but clients do not interpret it.
+	// These are the requests of producers. The handle for recalling a timed message contains the topic's name with its
+	// namespace. The handle needs no translation, because clients only pass it back to the broker.
 	protocol.SendMessage:        sendV1,
 	protocol.SendReplyMessage:   sendV1,
 	protocol.SendMessageV2:      sendV2,
@@ -80,7 +83,8 @@ var requests = map[int32]*entry{
 	protocol.EndTransaction:     inHeader,
 	protocol.RecallMessage:      inHeader,
 
-	// These are the requests of consumers. A receipt handle contains no name.
+	// These are the requests of consumers. The receipt handle that acknowledges a message needs no translation, because
+	// it contains no topic or group name.
 	protocol.HeartBeat:                  {request: fullHeartbeat},
 	protocol.UnregisterClient:           inHeader,
 	protocol.GetConsumerListByGroup:     inHeader,
@@ -137,8 +141,8 @@ var requests = map[int32]*entry{
 	protocol.GetSystemTopicListFromBroker: listsTopics,
 	protocol.ResumeCheckHalfMessage:       inHeader,
 
-	// These are the requests of administration tools about groups. What a client reports about itself has the names
-	// that the client uses.
+	// These are the requests of administration tools about groups. Some of them return a client's report about itself.
+	// That report is not translated: it shows the names as the client uses them.
 	protocol.UpdateAndCreateSubscriptionGroup:     {request: inRequest(fullGroupConfig)},
 	protocol.UpdateAndCreateSubscriptionGroupList: {request: inRequest(fullGroupConfigs)},
 	protocol.DeleteSubscriptionGroup:              inHeader,

@@ -159,11 +159,12 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 		}
 	}
 	x.User = k.User()
-	// The signature covers the names as the client has written them, but rights apply to full names. No work is spent
-	// on translating the request of an unknown caller, which the check below refuses.
+	// Add the namespace to the names in the request. This must come after the signature check, because the client has
+	// signed the original names. It must come before the rights check, because rights refer to names that include the
+	// namespace. Skip this work for an unknown caller, whose request is refused below anyway.
 	if !k.Anonymous() {
 		if err := g.translate(x, r); err != nil {
-			_ = k.End() // no right was asked for
+			_ = k.End() // ignore the result, because no right has been checked yet
 			return err
 		}
 	}

@@ -1,35 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package broadcast gives each member of a consumer group with the attribute deliver.to=all its own progress. See
-// docs/develop/broadcasting.md.
+// Package broadcast supports consumer groups with the attribute deliver.to=all, in which every consumer receives every
+// message. For that, the broker tracks the progress of each consumer separately. See docs/develop/broadcasting.md.
 //
 // # Terms
 //
 //   - A member is the progress of one consumer in the topics of a group. It is stored as a subgroup.Subgroup, and
 //     package pop keeps its offsets and leases under an internal name (protocol.MemberGroup).
-//   - The client of a member is the process that receives for it now. Client ids change with each start, so a member
-//     can pass from one client to another one on the same host. The new client then adopts the member.
+//   - The client of a member is the process that currently receives the member's messages. A restarted process has a
+//     new client id, but should continue where it has stopped. So a new client can take over (adopt) the member of an
+//     earlier client on the same host.
 //   - A member is present while its client is connected or has recently asked for messages. Otherwise it has departed.
 //
 // # Rules
 //
-//   - A client that has no member yet adopts a departed member of its host, if that member has made no request since
-//     the first receive of the client. Otherwise the client gets a new member.
-//   - When a machine fails, its connections stay open for a while. So the restarted client gets a new member at first.
-//     When the old member has departed, the client adopts the old member and gives up the new one.
-//   - An adoption never skips messages. If the member has read messages that were stored after the first receive of its
-//     new client, the member goes back to the time of that receive. So a wrong guess about a departure causes
-//     duplicates, but no loss.
-//   - All members share the retry and dead-letter topics of the group. A retry names its member in a property.
-//   - The offsets of the group itself follow the slowest present member that reads the topic (progress.go). So lag,
-//     drain and retention need not know about members, and departed members hold nothing back.
-//   - When a group gets deliver.to=all, it keeps its offsets in a topic until a member reads that topic. That member
-//     starts at these offsets. So the backlog goes to one member, as it would without the attribute. Setting the
-//     attribute therefore needs no extra state and no time limit.
+//   - A new client adopts a departed member of the same host, provided that the member's old client has made no request
+//     since the new client first asked for messages. If there is no such member, the client gets a new member.
+//   - When a machine fails, the broker still sees its connections as open for a while, so its old member cannot be
+//     adopted yet. The restarted client therefore gets a new member at first. Once the old member counts as departed,
+//     the client adopts the old member and gives up the new one.
+//   - An adoption never skips messages. Suppose that the new client first asked for messages at 10:00, and the adopted
+//     member has already read messages that were stored after 10:00. The member's offsets then go back to 10:00. So if
+//     the broker wrongly takes a client for departed, messages may be delivered twice, but none is lost.
+//   - All members share the retry and dead-letter topics of the group. The property ORIGIN_MEMBER of a retried message
+//     says which member must receive it.
+//   - The group also has offsets under its own name. They are copied from the slowest present member that reads the
+//     topic (progress.go). So the code for lag, for draining a broker and for retention need not know about members.
+//     Departed members are left out, so that they cannot keep the group's offsets from advancing.
+//   - A group may have unread messages when an operator sets deliver.to=all. The group's offsets in a topic then stay
+//     unchanged until the first member reads that topic, and that member starts at these offsets. So one member gets
+//     the unread messages, as it would without the attribute. This needs no extra state and no time limit.
 //
-// The number, the client and the start time of each member are replicated, but not whether the member is present. So a
-// new master gives all members time to connect, and restarts their expiry times.
+// The master replicates each member's identifying number, client id and start time. It does not replicate which members
+// are present. So after a failover, the new master gives all clients time to connect, and restarts the timeout after
+// which a departed member is deleted.
 //
 // Lock order: Service.changing, then Service.mu, then the locks of group.Members.
 //

@@ -7,13 +7,15 @@
 // # Terms
 //
 //   - A lane is a consumer group that takes some of the messages of another group, its base.
-//   - A family is a base with its lanes. The base and the lanes are the sides of the family.
-//   - A definition is what the user wants: the attributes of the lane's group, see protocol.LaneDefinition.
+//   - A family consists of a base group and all its lanes. Each consumer group in a family is called a side.
+//   - A definition is the configuration of a lane that the user has asked for. It is stored in the attributes of the
+//     lane's consumer group (see protocol.LaneDefinition).
 //   - A rule says which messages a lane takes. A period is a range of the log in which one rule applies.
-//   - A cut-over ends a period, begins a period, or both. It is one physical offset, and so applies to all queues.
-//     The manual calls it a switch point. It has nothing to do with the cut-over to a mirror.
+//   - A cut-over is the point in the log at which a lane's rule starts to apply, is replaced, or stops applying. It is
+//     a physical offset, so one value serves all queues. The manual calls it a switch point. It has nothing to do with
+//     the cut-over to a mirror.
 //   - To roll back means to give an active lane a share of 0 percent.
-//   - To fall back means to end the period of a lane that has no member.
+//   - To fall back means to end the rule of a lane that has no consumers, so that the lane takes no new messages.
 //   - To return messages means to copy the unfinished messages of a lane to the retry topic of its base.
 //
 // # The states of a lane
@@ -24,17 +26,23 @@
 //	                        └─────────────────cut-over────────────────────────┘
 //	                                 a member is back, or created again
 //
-// Each master compares the definitions with its entries in the table of subgroups, and takes the next step for each
-// lane (reconcile.go). One goroutine makes all changes. The only exception is the deletion of a base, which drops the
-// old rules of that base at once. All progress is in the table of subgroups and in the consumer offsets, so a new
-// master continues where the previous master has stopped.
+// Each master stores the actual state of its lanes in a subgroup.Table. It compares that state with what the user has
+// configured, and moves each lane to its next state (reconcile.go). One goroutine makes all changes. The only exception
+// is the deletion of a base group, which drops the old rules of that group at once. All progress is stored in the
+// subgroup.Table and in the consumer offsets, so a new master continues where the previous master has stopped.
 //
-// During a cut-over, the family gets no messages (cutover.go). Otherwise the base could skip a message that a new rule
-// gives to a lane. If a failover then lost the rule but kept the message, no side would get that message.
+// While a rule is being changed, the base group and its lanes get no messages until the new rule is committed
+// (cutover.go). Without this pause, a message could be lost. Suppose that the base group skips a message because the
+// new rule gives it to a lane, and a failover then loses the rule but keeps the message. The message belongs to the
+// base group again, but that group has already moved past it.
 //
-// An orderly family returns no messages, because retries arrive out of order. Its lanes fall back, and may be deleted,
-// only when they have no unread message. At any other cut-over of an orderly family, delivery stops in each queue until
-// all sides have finished the messages before the cut-over (order.go).
+// If the base group or one of its lanes consumes in order, a lane cannot pass its unfinished messages to the base
+// group's retry topic, because retries arrive out of order. So the lane must have read all its messages before it can
+// fall back or be deleted.
+//
+// Any other change of a rule can move a message key from one of these groups to another. To keep the key's messages in
+// order, delivery stops in each queue until all the groups have finished the messages from before the change
+// (order.go).
 //
 // Package split applies the rules to the reads of consumers. RocketMQ has no counterpart of either package.
 package canary

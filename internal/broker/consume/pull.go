@@ -84,8 +84,9 @@ type pulling struct {
 	cold    bool
 	read    store.ReadRequest
 	limited bool          // true if the consumer group has a rate limit
-	pause   time.Duration // how long the pull must wait because of the rate limit or a paused member, or 0
-	// divided is true if the consumer group has consumer lanes, or is a lane.
+	pause   time.Duration // how long the pull must wait, for example because of the rate limit, or 0
+	// divided is true if the messages are divided between this consumer group and others, as in a canary release. The
+	// group then either has consumer lanes or is a lane itself (see package canary).
 	divided bool
 	// wasRead is true if this attempt has called Store.Read, and pulling.result is the outcome of that call.
 	wasRead bool

@@ -95,8 +95,11 @@ func (h *Reader) newHeld(p *pulling) *heldPull {
 //
 // The caller passes wait = true if this attempt has found no message and the client has asked for long polling.
 //
-// A pull that has already waited once is normally answered. It waits again only if its consumer group has reached its
-// rate limit, or if its SQL92 filter has matched no message.
+// A pull that has already waited once is normally answered. It waits again in two cases:
+//   - Delivery is paused (p.pause), for example because the consumer group has reached its rate limit, or an operator
+//     has paused the consumer.
+//   - No new message is meant for this pull, according to its SQL92 filter or to the rules that divide messages between
+//     a group and its consumer lanes (see package canary).
 //
 // A held pull does not evaluate its SQL92 filter twice for the same message, because each attempt continues after the
 // messages that were already rejected. The filter runs in these attempts, and never on the goroutine that writes the

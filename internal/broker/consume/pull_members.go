@@ -3,7 +3,8 @@
 
 package consume
 
-// Pulls of members that are paused, and pulls in groups with deliver.to=all.
+// This file handles two special cases of pulls: an operator has paused the consumer, or the consumer group has the
+// attribute deliver.to=all, with which every member must receive every message.
 
 import (
 	"time"
@@ -12,10 +13,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// pausedRecheck is the interval at which the held pull of a paused member looks whether the member was resumed.
+// pausedRecheck is how often the broker checks, for a waiting pull of a paused consumer, whether the pause has ended.
 const pausedRecheck = time.Second
 
-// isPaused reports whether the group has paused the member that sent a pull.
+// isPaused reports whether an operator has paused the consumer that sent the pull. A paused consumer stays connected,
+// but gets no messages.
 func (h *Reader) isPaused(p *pulling) bool {
 	if !p.group.HasPausedMembers() {
 		return false
@@ -35,8 +37,9 @@ func (p *pulling) proxyClient() string {
 	return string(p.req.ProxyClientID)
 }
 
-// checkDeliversToAll refuses a pull in a group with deliver.to=all, unless its sender is in broadcasting mode. Other
-// members that pull would divide the queues among themselves, so each would miss messages.
+// checkDeliversToAll refuses pulls in clustering mode if the consumer group has the attribute deliver.to=all. In such a
+// group, every member must receive every message. But consumers that pull in clustering mode divide the queues among
+// themselves, so each would miss the messages in the others' queues. Only pulls in broadcasting mode are allowed.
 func (h *Reader) checkDeliversToAll(p *pulling, consumers *group.Consumers) *pullRefusal {
 	proxiedBroadcast := p.req.RequestSource == protocol.SourceProxyBroadcast || (p.held != nil && p.held.proxied)
 	if !p.group.DeliversToAll() || proxiedBroadcast {

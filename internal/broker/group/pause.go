@@ -3,7 +3,8 @@
 
 package group
 
-// Paused members. See protocol.AttrPausedMembers.
+// This file lets an operator pause single members of a consumer group. A paused member stays connected, but gets no
+// messages. The group's attribute protocol.AttrPausedMembers lists the paused members.
 
 import (
 	"slices"
@@ -12,7 +13,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Pause pauses or resumes a member of a group. Its errors are those of Update.
+// Pause pauses or resumes a member of a consumer group. If the error is a *protocol.Error, nothing has changed. Any
+// other error means that the change is in effect, but could not be saved or replicated.
 func (t *Table) Pause(h *protocol.PauseMemberHeader) error {
 	t.mu.Lock()
 	next, err := PreviewPause(t.names.Get(h.Group), h)
@@ -26,7 +28,8 @@ func (t *Table) Pause(h *protocol.PauseMemberHeader) error {
 	return t.settle(n, "paused members")
 }
 
-// PreviewPause returns the settings that Pause would give to a group. before is nil if the group does not exist.
+// PreviewPause returns the settings that a consumer group would have after Table.Pause, without storing them. The
+// argument before holds the group's current settings. If it is nil, the error says that the group does not exist.
 func PreviewPause(before *Config, h *protocol.PauseMemberHeader) (*Config, error) {
 	if before == nil {
 		return nil, protocol.Errorf(protocol.SubscriptionGroupNotExist, "group %.255s does not exist", h.Group)
@@ -34,11 +37,12 @@ func PreviewPause(before *Config, h *protocol.PauseMemberHeader) (*Config, error
 	return before.WithPause(h)
 }
 
-// Notify makes the members of a group divide their queues anew. It does not block.
+// Notify asks the members of a consumer group to rebalance their queues. It does not block.
 func (m *Members) Notify(group string) { m.notify.add(group) }
 
-// Active returns the snapshot without the members that the settings g pause. c and g may be nil. The result is nil only
-// if c is nil, so it can have no members.
+// Active returns c without the members that are listed as paused in g, the settings of the group. It does not modify c.
+// If all members are paused, the result has an empty list of members. c and g may be nil, and the result is nil only if
+// c is nil.
 func (c *Consumers) Active(g *Config) *Consumers {
 	if c == nil || !g.HasPausedMembers() {
 		return c
@@ -48,8 +52,8 @@ func (c *Consumers) Active(g *Config) *Consumers {
 	return &active
 }
 
-// Paused reports whether the settings g pause the client with an id, by that id or by the address of its newest
-// connection. c and g may be nil.
+// Paused reports whether the client is listed as paused in g, the settings of its consumer group. The list is matched
+// against both the client id and the address of the client's newest connection. c and g may be nil.
 func (c *Consumers) Paused(g *Config, clientID string) bool {
 	if !g.HasPausedMembers() {
 		return false
@@ -77,8 +81,9 @@ func (c *Consumers) OnConn(conn uint64) string {
 	return ""
 }
 
-// MayRead reports whether a client is a member of a group, and its heartbeats either subscribe to a topic or name no
-// topic at all.
+// MayRead reports whether the client is a member of the consumer group and might be reading the topic. It does not
+// check permissions. A member might be reading the topic if it has subscribed to it, or if its heartbeats list no
+// subscriptions at all.
 func (m *Members) MayRead(group, clientID, topic string) bool {
 	g := m.consumers.Get(group)
 	if g == nil {
@@ -99,8 +104,9 @@ func (m *Members) MayRead(group, clientID, topic string) bool {
 	return len(subs) == 0 || slices.ContainsFunc(subs, named)
 }
 
-// Joined returns when a client has joined a group on its newest connection, and the message model of its heartbeats. ok
-// is false if the client is not a member.
+// Joined returns the time at which a client joined the consumer group, and the client's message model (clustering or
+// broadcasting). If the client has several connections, the newest one counts. ok is false if the client is not a
+// member.
 func (m *Members) Joined(group, clientID string) (at time.Time, model protocol.MessageModel, ok bool) {
 	g := m.consumers.Get(group)
 	if g == nil {

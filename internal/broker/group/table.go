@@ -64,8 +64,9 @@ type Options struct {
 
 	// Changed, if set, is called after a group was created or its settings were changed. It must not block.
 	Changed func(c *Config)
-	// Replaced, if set, is called when a group gets new settings, also at a slave. before is nil for a new group.
-	// Replaced must not block or call methods of the Table that take its lock.
+	// Replaced, if set, is called with a group's old and new settings when they change. It is also called on a slave
+	// that copies the change from its master. For a new group, the old settings are nil. Replaced must not block or
+	// call methods of the Table that take its lock.
 	Replaced func(before, after *Config)
 }
 

@@ -98,8 +98,8 @@ type Table struct {
 	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
 	byTopic, byGroup index
 	deleted          deletedTopics
-	// unsavedMarks holds the names of the topics whose entry in the map t.deleted has changed since it was last saved
-	// to disk.
+	// unsavedMarks holds the names of the deleted topics whose entry in the map t.deleted has changed, and still has to
+	// be saved to disk.
 	unsavedMarks map[string]struct{}
 	version      protocol.DataVersion
 

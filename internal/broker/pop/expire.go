@@ -45,8 +45,9 @@ func (s *Service) Run(ctx context.Context) error {
 	return background.RunAll(ctx, e.run, s.importCheckpoints, s.dropOrphans, s.releaseIdle)
 }
 
-// dropOrphans periodically cancels the long-polling requests that are outdated or whose clients are gone, until ctx
-// ends.
+// dropOrphans periodically cancels the long-polling requests that should no longer wait, until ctx ends. A request is
+// canceled if its client is gone, or if its situation has changed, for example because an operator has paused the
+// client (see Service.outdated).
 func (s *Service) dropOrphans(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if s.polls.count.Load() == 0 {
@@ -76,8 +77,10 @@ type expirer struct {
 	wasReset map[key]bool
 }
 
-// copyQueue is a retry or dead-letter queue, as one group or member sees it. The members of a group with deliver.to=all
-// share these queues, and each of them makes its own copy of a message.
+// copyQueue identifies the messages that were copied to one retry or dead-letter queue for one consumer group.
+//
+// In a group with deliver.to=all, every member receives every message, so the same message can be copied to the queue
+// once for each member. To tell these copies apart, the field group then holds the internal name of the member.
 type copyQueue struct {
 	store.QueueName
 	group string
@@ -318,7 +321,9 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	}
 	last := x.last
 	if group != x.queue.group && !nameMember(&m, s.d.Broadcast.Label(x.queue.group), b.PropertyLimit) {
-		last = true // a retry that names no member would go to all members
+		// The properties have no room for the name of the member that must get the retry. Without that name, all
+		// members of the group would get it. So make the message a dead letter instead.
+		last = true
 	}
 	if last || (!x.uncounted && r.ReconsumeTimes >= s.retries(group)) {
 		dead, err := s.d.Topics.EnsureDLQ(group)

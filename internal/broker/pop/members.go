@@ -3,10 +3,13 @@
 
 package pop
 
-// What depends on the member that sends a request: paused members, and the members of groups with deliver.to=all.
+// This file handles the two cases in which it matters which member of a consumer group has sent a request: an operator
+// has paused the member, or the group has the attribute deliver.to=all, with which every member gets every message.
 //
-// In such a group, name.group is the internal name of a member, see package broadcast. Cursors, leases and offsets are
-// kept under that name. Settings, quotas, statistics, traces, and retry and dead-letter topics belong to name.base.
+// With deliver.to=all, each member needs its own cursors, leases and offsets. So the field name.group holds an internal
+// name for the member (see package broadcast) instead of the group's name. The members still share the settings,
+// quotas, statistics, traces, and retry and dead-letter topics. These use the group's real name, which name.base
+// returns.
 
 import (
 	"context"
@@ -20,19 +23,23 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// base returns the consumer group that clients and operators know.
+// base returns the name of the consumer group as clients and operators know it. It differs from n.group only in a group
+// with deliver.to=all, where n.group is the internal name of a single member.
 func (n name) base() string {
 	group, _ := protocol.SplitMemberGroup(n.group)
 	return group
 }
 
-// groupExists reports whether the group of a name exists, and if the name is that of a member, also that member.
+// groupExists reports whether the consumer group of n exists. If n refers to a single member of a group with
+// deliver.to=all, that member must exist too.
 func (s *Service) groupExists(n name) bool {
 	return s.hasGroup(n.base()) && (n.base() == n.group || s.d.Broadcast.Label(n.group) != "")
 }
 
-// isPaused reports whether the group has paused the sender of a request. A proxy sends notifications that name no
-// member for many clients at once, so these are never paused.
+// isPaused reports whether an operator has paused the consumer that sent the request.
+//
+// A notification request, which only asks whether there are messages, is never paused if it has no member id. The
+// reason is that a proxy sends one such request on behalf of many clients.
 func (s *Service) isPaused(r *request) bool {
 	g := s.d.Groups.Get(r.base())
 	if !g.HasPausedMembers() || (r.member.MemberID == "" && !r.takes) {
@@ -46,18 +53,24 @@ func (s *Service) isPaused(r *request) bool {
 }
 
 const (
-	// maxStarting is the number of requests that may wait until a new member is on disk and at the replicas.
-	// Each of them occupies a worker of the pull lane, which all groups share. By default, it has at least 18 workers.
+	// maxStarting limits how many requests may wait at the same time for a new member of a group with deliver.to=all to
+	// be saved and replicated. Each waiting request blocks one of the worker goroutines that serve the pulls and pops
+	// of all groups. By default there are at least 18 workers, so the limit leaves some for other requests.
 	maxStarting = 8
-	// startPause is the time after which a request beyond maxStarting is answered without messages.
+	// startPause is the delay before a new member's request gets an empty response, if maxStarting other requests are
+	// already waiting.
 	startPause = 100 * time.Millisecond
 )
 
-// errNotStarted means that the member of a request is not ready, and that a later request of its client starts it.
+// errNotStarted means that the broker cannot set up the progress of a consumer in a group with deliver.to=all now, for
+// example because too many consumers are starting. The consumer's next request tries again.
 var errNotStarted = errors.New("the member has not started yet")
 
-// admitMember finds out whether the sender of a request is paused. In a group with deliver.to=all, it gives the request
-// the name of its member. It may block.
+// admitMember sets p.paused if an operator has paused the sender of the request.
+//
+// In a group with deliver.to=all, each member has its own progress. admitMember then replaces p.group with the internal
+// name under which the sender's progress is stored. For a new member, it blocks until the member and its first offsets
+// are saved.
 func (s *Service) admitMember(p *poll, c settings) error {
 	p.paused = s.isPaused(p.request)
 	if !c.group.DeliversToAll() {
@@ -95,9 +108,12 @@ func (s *Service) admitMember(p *poll, c settings) error {
 	return s.startMember(p.name, a.Since)
 }
 
-// startMember gives a member its offsets in all queues of a topic and of its retry topics, at a time in Unix
-// milliseconds. The first reader of a topic starts at the offsets that the group has from before deliver.to=all, where
-// there are any. startMember blocks until the start is committed.
+// startMember sets the first offsets of a member of a group with deliver.to=all, in all queues of a topic and of its
+// retry topics. It blocks until these offsets are committed.
+//
+// Normally the member starts at the time given by the argument since, in Unix milliseconds. The exception is the first
+// member that reads the topic. If the group has offsets from before deliver.to=all was set, this member starts at those
+// offsets, so that the group's unread messages are not skipped.
 func (s *Service) startMember(n name, since int64) error {
 	continues := !s.d.Broadcast.HasReader(n.base(), n.topic)
 	starts := map[key]int64{}
@@ -124,8 +140,8 @@ func (s *Service) startMember(n name, since int64) error {
 	return s.commit()
 }
 
-// StartMember is called when a client begins to receive, before it pops at any broker. In a group with deliver.to=all,
-// it starts the client's member as a pop would. It may block.
+// StartMember sets the first offsets of a new consumer in a group with deliver.to=all, as the consumer's first pop
+// would do. It is called when a client begins to receive, before the client sends a pop to any broker. It may block.
 func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader) error {
 	p := &poll{request: &request{
 		name:   name{h.Group, h.Topic},
@@ -138,14 +154,19 @@ func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader
 		return err
 	}
 	err = s.admitMember(p, c)
-	if errors.Is(err, errNotStarted) { // the first pop starts the member, at the same time in the topic
+	// If the offsets cannot be set now, the client's first pop sets them. It uses the same start time, so the client
+	// misses no message.
+	if errors.Is(err, errNotStarted) {
 		return nil
 	}
 	return err
 }
 
-// outdated reports whether a waiting request has to be answered without messages, so that its client asks again. That
-// is so if its sender was paused or resumed, if the group has changed deliver.to, or if its member has another client.
+// outdated reports whether a long-polling request must be answered without messages, so that its client sends a new
+// request. This is needed if one of the following has happened while the request was waiting:
+//   - An operator has paused or resumed the client.
+//   - The group's attribute deliver.to has changed.
+//   - In a group with deliver.to=all, the member whose offsets the request uses no longer belongs to this client.
 func (s *Service) outdated(p *poll) bool {
 	isMember := p.label != ""
 	return p.paused != s.isPaused(p.request) ||
@@ -153,7 +174,9 @@ func (s *Service) outdated(p *poll) bool {
 		(isMember && !s.d.Broadcast.Serves(p.group, p.member.MemberID))
 }
 
-// reviveQueue returns the ReviveQueue in the receipt handles of a pop.
+// reviveQueue returns the value for the field ReviveQueue in the receipt handles of a pop. The value encodes whether
+// the pop is ordered and, in a group with deliver.to=all, which member has sent it. Clients send the field back
+// unchanged, so the broker can tell to which member an acknowledgement belongs.
 func (r *request) reviveQueue() int32 {
 	_, member := protocol.SplitMemberGroup(r.group)
 	switch {
@@ -165,8 +188,10 @@ func (r *request) reviveQueue() int32 {
 	return 0
 }
 
-// groupOfHandle returns the name under which the lease of a receipt handle is kept. group is the name that the client
-// has sent, and for which its rights were checked.
+// groupOfHandle returns the group name under which to look up the lease of a receipt handle. Usually that is the
+// argument group: the name that the client has sent, and on which its rights were checked. If the handle's reviveQueue
+// identifies a member of a group with deliver.to=all, the result is that member's internal name. A client that sends an
+// internal name itself gets an error.
 func groupOfHandle(group string, reviveQueue int32) (string, error) {
 	if protocol.IsMemberGroup(group) {
 		return "", groupMissing(group)
@@ -180,8 +205,10 @@ func groupOfHandle(group string, reviveQueue int32) (string, error) {
 // maxMemberProperty is an upper bound for the bytes of the property ORIGIN_MEMBER, with its name and separators.
 const maxMemberProperty = 100
 
-// nameMember adds the property ORIGIN_MEMBER to a copy of a message, if necessary in place of expendable properties. If
-// the properties would still exceed limit bytes, it returns false and leaves the copy unchanged.
+// nameMember marks the retry or dead letter m as belonging to one member of a group with deliver.to=all, by setting the
+// property ORIGIN_MEMBER to label. To stay within the size limit for properties, given in bytes, it may remove
+// properties that the broker or a client library has added. If that is not enough, it returns false and leaves m
+// unchanged.
 func nameMember(m *store.Message, label string, limit int) bool {
 	named := store.Message{
 		Properties: message.AppendProperty(slices.Clone(m.Properties), message.PropOriginMember, label),
@@ -193,10 +220,11 @@ func nameMember(m *store.Message, label string, limit int) bool {
 	return true
 }
 
-// memberFilter selects the retries of one member. Retries that name no member, such as resent dead letters, are for all
-// members.
+// memberFilter selects one member's messages from the retry topic that all members of a group with deliver.to=all
+// share. The property ORIGIN_MEMBER says whose retry a message is. A message without that property, such as a resent
+// dead letter, goes to all members.
 type memberFilter struct {
-	store.Filter // a retry.Filter, so it needs properties
+	store.Filter // always a retry.Filter, which makes the store call MatchProperties
 	label        string
 }
 
@@ -205,7 +233,9 @@ func (f memberFilter) MatchProperties(properties []byte) bool {
 	return (!named || string(member) == f.label) && f.Filter.MatchProperties(properties)
 }
 
-// RemoveMember drops the cursors and leases of a member that was removed. A slave gets the same change from its master.
+// RemoveMember deletes the cursors and leases of a member that was removed from a group with deliver.to=all. The
+// argument is the member's internal name. On a slave, RemoveMember does nothing, because the slave copies the deletion
+// from its master.
 func (s *Service) RemoveMember(member string) {
 	s.mu.Lock()
 	defer s.unlock()

@@ -3,9 +3,10 @@
 
 package produce
 
-// This file stores the messages of a merged request (see package multisend). Each message passes the checks of a single
-// send, gets the same record, and has a result of its own. The role and the topic are checked once for the request, and
-// the messages for one queue are appended with one call of the store.
+// This file handles merged requests, in which a client combines several independent sends to one topic (see package
+// multisend). Each message is checked and stored as if it had been sent alone, and gets its own result. Some work is
+// shared: the broker checks only once that it is the master and that the topic accepts sends, and it appends the
+// messages for one queue with one call of the store.
 
 import (
 	"cmp"
@@ -24,20 +25,21 @@ type MergedRequest struct {
 	multisend.Header
 	Origin
 	Messages []multisend.Message
-	// Quota counts a message with the given number of bytes, or returns the error that refuses the message. It is nil
-	// if there are no quotas.
+	// Quota charges one message of the given size to the quotas. If it returns an error, the message is refused with
+	// that error. Quota is nil if there are no quotas.
 	Quota func(bytes int) error
-	// Refund undoes Quota for a declined message, which is counted when the client sends it again. It is nil if there
-	// are no quotas.
+	// Refund takes back what Quota has charged for a message that is then refused with ErrDeclined. The client will
+	// send that message again, so without the refund it would be charged twice. Refund is nil if there are no quotas.
 	Refund func(bytes int)
 }
 
-// ErrDeclined asks the client to send messages in requests of their own. A merged request never waits for anything but
-// the store, because the wait of one message would delay the results of all others.
+// ErrDeclined tells the client to send the affected messages of a merged request again, each in a separate request. The
+// broker declines, for example, a message that would have to wait for anything other than the store, such as the
+// creation of its topic. All messages of the request share one response, so that wait would delay them all.
 var ErrDeclined = &protocol.Error{Code: multisend.Declined, Remark: "send each message in a request of its own"}
 
 // StartMerged checks the messages of a request, and appends them to the log. It does not block, and keeps no reference
-// to req. As after an inline request, the caller must call Store.Commit.
+// to req. The caller must call Store.Commit afterwards, which starts writing the appended messages.
 //
 // If StartMerged returns nil, it calls reply once, when all messages have their results. That may happen before
 // StartMerged returns. If it returns an error, it has stored nothing and never calls reply.
@@ -90,7 +92,8 @@ func (h *Sender) StartMerged(req *MergedRequest, reply MergedReply) error {
 	return nil
 }
 
-// admitMerged returns an error if the message m of a merged request is refused before its content is checked.
+// admitMerged makes the first checks on one message of a merged request. It returns an error if this kind of message
+// must be sent alone, if a quota is exceeded, or if the broker is overloaded.
 func (h *Sender) admitMerged(req *MergedRequest, m *multisend.Message) error {
 	if !m.Mergeable() {
 		return ErrDeclined
@@ -106,8 +109,9 @@ func (h *Sender) admitMerged(req *MergedRequest, m *multisend.Message) error {
 // quotaBytes returns the size with which a message counts against quotas.
 func quotaBytes(m *multisend.Message) int { return len(m.Body) + len(m.Properties) }
 
-// startSlot checks one message for the topic t. It then refuses the message, appends it, or adds it to held. It
-// reports whether it has refused the message with ErrDeclined.
+// startSlot checks one message of a merged request for the topic t. A valid message is either appended at once, or
+// collected in the argument held, to be appended later together with others. The message's result, which may be a
+// refusal, goes to the argument slot. startSlot returns true if it has refused the message with ErrDeclined.
 func (h *Sender) startSlot(req *Request, t *topic.Config, slot *mergedSlot, held *heldAppends) (declined bool) {
 	s := newSending(h, req)
 	defer s.done()
@@ -141,9 +145,12 @@ func (h *Sender) startSlot(req *Request, t *topic.Config, slot *mergedSlot, held
 	return declined
 }
 
-// sharesAppend reports whether the message may be appended together with others. The store accepts or refuses such
-// messages together, and reports only the first queue offset. So the message must be a plain one, which the store has
-// no reason of its own to refuse, and which takes the next offset of its queue.
+// sharesAppend reports whether the message may be appended together with others, in one call of the store. Only
+// ordinary messages may, for two reasons:
+//   - The store accepts or refuses all messages of a call together. A message that the store might refuse individually
+//     would make the others fail too.
+//   - The store reports only the queue offset of the first message. The other offsets can be computed only if each
+//     message takes the next offset of the same queue.
 func (s *sending) sharesAppend() bool {
 	m := &s.message
 	redirected := m.Topic != s.topic.TopicName
@@ -165,10 +172,11 @@ type heldAppends struct {
 
 var heldAppendsPool = sync.Pool{New: func() any { return new(heldAppends) }}
 
-// add holds a copy of m. The body of m must stay valid until appendAll is called.
+// add saves m for the next call of appendAll. It copies the message and its properties, but not its body. So the body
+// must stay valid until appendAll is called.
 func (a *heldAppends) add(m *store.Message, slot *mergedSlot) {
 	if len(a.messages) > 0 && a.messages[0].NoWait != m.NoWait {
-		a.appendAll() // NoWait applies to a whole append
+		a.appendAll() // messages that are appended together must have the same value of NoWait
 	}
 	from := len(a.properties)
 	a.properties = append(a.properties, m.Properties...)
@@ -177,7 +185,8 @@ func (a *heldAppends) add(m *store.Message, slot *mergedSlot) {
 	a.slots = append(a.slots, slot)
 }
 
-// appendAll appends the held messages. Within each queue they keep their order.
+// appendAll appends to the log all messages that the method add has collected. Messages for the same queue keep their
+// order.
 func (a *heldAppends) appendAll() {
 	if len(a.messages) == 0 {
 		return
@@ -201,7 +210,9 @@ func (a *heldAppends) appendAll() {
 	a.properties = a.properties[:0]
 }
 
-// runLength returns how many of the messages with the given indexes, from the first on, go into one append.
+// runLength returns how many messages can be appended in the next call of the store. The argument lists the remaining
+// messages, as indexes into a.messages, sorted by queue. runLength counts from the start of that list until the queue
+// changes or the total size gets too large. The result is at least 1.
 func (a *heldAppends) runLength(indexes []int) int {
 	// The records of an append must fit into one log file. If the files are small, a long append would be refused, or
 	// would leave much of the previous file empty.
@@ -216,7 +227,9 @@ func (a *heldAppends) runLength(indexes []int) int {
 	return len(indexes)
 }
 
-// appendRun appends the messages with the given indexes together. The slot of the first message waits for all.
+// appendRun appends the messages with the given indexes in one call of the store. The store reports the outcome only to
+// the mergedSlot of the first message. So the slots are linked into a list, through which the other messages get their
+// results.
 func (a *heldAppends) appendRun(indexes []int) {
 	for n, i := range indexes {
 		a.run = append(a.run, a.messages[i])

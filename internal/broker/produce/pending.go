@@ -77,8 +77,10 @@ func (p *Pending) Finish(a *store.Appended, r *Result) {
 	}
 	r.Code, r.Remark = h.outcome(a)
 	if p.returned && stored && a.Unconfirmed() {
-		// A failover can still remove this copy. Java consumers take FLUSH_SLAVE_TIMEOUT for a success, and would
-		// commit the original message. So they get an error, as they do for an unconfirmed send-back.
+		// A consumer has sent this message to retry it. The slaves have not confirmed the retry, so a failover can
+		// still lose it. Java consumers treat the usual response, FLUSH_SLAVE_TIMEOUT, as a success. They would commit
+		// an offset past the original message, which might then never be retried. So return an error, as SendBack does
+		// in the same situation.
 		stored = false
 		r.Code = protocol.SystemError
 		r.Remark = a.Status.String() + ": " + a.Err.Error()

@@ -43,8 +43,10 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	if err != nil {
 		return protocol.Errorf(protocol.SystemError, "delay level %.64q is not a number", p.delay)
 	}
-	// A send to a retry topic always waits for the disk and the slaves, because the consumer then commits the original
-	// message. Clients copy the properties of that message, which has WAIT=false if it is itself a retry.
+	// A send to a retry topic always waits for the disk and the slaves, even if it has the property WAIT=false. After
+	// the response, the consumer commits an offset past the original message, so the retry must not be lost. The
+	// property can be there by accident: clients copy the properties of the failed message, and that message has
+	// WAIT=false if it was already a retry.
 	s.message.NoWait = p.noWait && !s.topic.IsRetry()
 	s.half = p.transaction && !(s.req.ReconsumeTimes > 0 && level > 0)
 	if s.half {

@@ -315,8 +315,8 @@ func (f *failover) epoch() int32 {
 	return f.replica.Epoch()
 }
 
-// join is called when the controllers have admitted the broker. From then on, the broker follows their decisions. d is
-// the first decision.
+// join makes the broker start to follow the controllers' decisions on who is the master and which replicas are in sync.
+// It is called when the controllers have admitted the broker to its replica group. d is their first decision.
 func (f *failover) join(d replication.Decision, masterAddr string) {
 	f.mu.Lock()
 	f.replica = replication.NewReplica(f.identity.ID, f.identity.Epoch)
@@ -324,7 +324,9 @@ func (f *failover) join(d replication.Decision, masterAddr string) {
 	f.learn(d, masterAddr)
 }
 
-// learn accepts a decision of the controllers. A decision that is older than the known one has no effect.
+// learn records the controllers' decision on who is the master and which replicas are in sync. If this broker's role
+// changes, learn wakes followDecisions, which makes the switch. A master that has been replaced stops accepting
+// messages at once. A decision that is older than the known one has no effect.
 func (f *failover) learn(d replication.Decision, masterAddr string) {
 	f.mu.Lock()
 	if f.replica == nil {

@@ -82,7 +82,8 @@ type Deps struct {
 	// Subscription returns a client's subscription to a topic. The argument conn identifies the client's connection.
 	// The result is nil if the broker knows no such subscription, or if the consumer group must not read the topic.
 	Subscription func(conn uint64, group, topic string) *protocol.SubscriptionData
-	// MemberID returns the client id of the member of a consumer group that has sent heartbeats on a connection, or "".
+	// MemberID returns the client id of the consumer that has joined the group through the connection with the id conn.
+	// It returns "" if there is no such consumer.
 	MemberID func(conn uint64, group string) string
 	// Reopened says why the broker was closed and is now being opened again. It is the error that the previous Role.Run
 	// returned. It is nil when the process opens the broker for the first time.
@@ -383,7 +384,9 @@ func (r *Role) Leave() { r.mode.leave() }
 // ReopenError is returned by Role.Run if the broker must be closed and opened again.
 type ReopenError struct {
 	Reason string
-	// UseEdits is true if the broker must be opened with the edits of its state files, see inventory.Options.
+	// UseEdits is true if an operator has edited the broker's state files while it was stopped, and the broker group
+	// has now accepted these edits. The broker has started with the unedited content, so it must be opened again to
+	// load the edited files. See inventory.Options.
 	UseEdits bool
 	// truncate is true if the log has to be cut at the offset in the field end.
 	truncate bool

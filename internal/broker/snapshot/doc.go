@@ -12,6 +12,6 @@
 // of the snapshot.
 //
 // The log of a snapshot may contain changes, such as a new topic, that the snapshot's state files do not contain yet.
-// That does no harm, because a slave that has lost its master is in the same situation. A restored store recovers like
-// such a slave: it applies the missing changes from the log.
+// These changes are not lost: a restored broker reads them from the log and applies them. A slave that has lost its
+// master recovers in the same way.
 package snapshot

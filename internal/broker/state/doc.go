@@ -39,7 +39,8 @@
 //
 // First, a missing file must not be treated as an empty table, because the broker would silently lose the content. A
 // replica whose file is lost or outdated must copy the tables from another broker before it can become the master. If
-// there is no other broker, it rebuilds the table, or reports the file and the remedy. See lost_files.go.
+// there is no broker to copy from, the replica rebuilds the table, or tells the operator which file is affected and
+// what to do. See lost_files.go.
 //
 // Second, a deletion is recorded before it is carried out. If a crash or a failover interrupts the deletion, the
 // restarted broker or the next master can then finish it. See deletion.go.

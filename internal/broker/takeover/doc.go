@@ -5,7 +5,8 @@
 // planned switch makes the replica or mirror the new master.
 //
 // The check is registered as a state.Table, so State.Compare runs it together with the checks of the broker's other
-// data. It sends only requests that Java brokers and earlier releases also serve.
+// data. The master may be a Java broker or run an earlier release of Goddard: the check sends only requests that these
+// brokers also serve.
 //
 // RocketMQ has no counterpart.
 package takeover

@@ -20,8 +20,9 @@
 //
 // # Progress
 //
-// Messages are delivered in the order of slot, due time and position in the index. The progress is the position of the
-// last delivered message in that order. These cases need special handling:
+// Messages are delivered slot by slot. Within a slot, they are sorted by due time, and then by their position in the
+// Index. The Scheduler records its progress by remembering the last message that it has delivered in this order. These
+// cases need special handling:
 //
 //   - A message can be cancelled. Scheduler.Cancel stores the cancellation in the slot of that message. The Scheduler
 //     reads the cancellations of a slot first, and then skips the cancelled messages.

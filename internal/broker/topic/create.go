@@ -58,7 +58,8 @@ func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 		return nil, err
 	}
 	template := t.names.Get(s.Template)
-	// An operator may have created a template with the old name. Otherwise that name stands for TBW102.
+	// The Java client 4.3.0 calls the default template AUTO_CREATE_TOPIC_KEY instead of TBW102. Use TBW102 for it,
+	// unless an operator has created a template topic that really has the name AUTO_CREATE_TOPIC_KEY.
 	if s.Template == protocol.TopicOldDefault && (template == nil || !protocol.CanInherit(template.Perm)) {
 		s.Template = protocol.TopicDefault
 		template = t.names.Get(s.Template)

@@ -18,10 +18,11 @@
 //   - A new master without controllers also starts with a finished upgrade. But it keeps the older data format until a
 //     record needs the newer one, because Java slaves can copy only the older format.
 //
-//   - Copied data keeps the state of its upgrade (finished or not). A slave takes the state from its master, a mirror
-//     from its source, and a restored store from its backup.
+//   - A broker that copies its data from elsewhere also copies whether the upgrade is finished. A slave takes this from
+//     its master, a mirror from its source cluster, and a restored store from its backup.
 //
-//   - A cluster that is made from an existing broker group takes the state of the upgrade from that group.
+//   - If an existing broker group is turned into a cluster, the cluster's upgrade counts as finished if the group's
+//     upgrade was finished.
 //
 // In a cluster with controllers, the controllers finish the upgrade for all broker groups at once. Each master then
 // raises the data format of its group.
@@ -29,10 +30,10 @@
 // The delay before an upgrade finishes automatically (Config.Delay) counts only the time for which the broker runs. So
 // a wrong clock cannot shorten the delay. The count restarts from zero when a server with an older version is seen.
 //
-// The waiting time for an automatic finish also starts again from zero after a crash, and after the previous version
-// has run on the same data. To detect these two cases, the broker saves the end of the log together with the time that
-// it has waited. It does so at every clean stop. If the log is longer at the next start, one of the two cases has
-// happened.
+// The wait for Config.Delay also restarts from zero after a crash, and after the previous version has run on the same
+// data. To detect both cases, the broker saves two values at every clean stop: how long it has waited, and where its
+// log ends. If the log is longer at the next start, some process has written to it without saving these values. That
+// process has either crashed or run the previous version.
 //
 // RocketMQ has no counterpart. See docs/operate/upgrade.md.
 package upgrade

@@ -5,8 +5,8 @@
 // consists of a counter and a timestamp. Each change advances the version. Name servers and clients compare versions to
 // notice changes.
 //
-// [Table] holds what the tables of topics and of consumer groups have in common: loading, recording changes, and
-// listing entries. Tables of other shapes use [Read], [Replay] and [WriteTable] directly.
+// [Table] implements what the tables of topics and of consumer groups have in common: loading, recording changes, and
+// listing entries. Code whose data does not fit the type Table calls [Read], [Replay] and [WriteTable] directly.
 //
 // The corresponding classes of RocketMQ are ConfigManager and DataVersion.
 package versioned

@@ -3,11 +3,12 @@
 
 // Package command holds the code that all commands of the goddard program share, apart from the formatting of output.
 //
-//   - Connection and ClusterFlags are the flags that select a cluster. They open the connection, and their Explain
-//     methods add a remedy to an error.
+//   - Connection and ClusterFlags hold the flags that select a cluster, and connect to that cluster. Their Explain
+//     methods extend an error with advice on how to fix the problem.
 //   - A context holds the address and the credentials of a cluster. A user saves it with a name. See ReadContexts.
 //   - Confirmation, Watching and Settling are the flags --yes, --watch and --settle.
 //   - CheckArgs and ParseValues set up argument checks, shell completion and the syntax of values for a whole command
 //     tree.
-//   - Attempt and UsageError tell invalid arguments from other errors, so that the program exits with code 2 for them.
+//   - Attempt and UsageError distinguish invalid arguments from other errors. The program exits with code 2 if the
+//     arguments were invalid.
 package command

@@ -10,8 +10,8 @@
 //
 // The consume queues and the key index are derived from the commit log, so Rebuild can create them again.
 //
-// A finding describes a fault, with its position and its remedy. A note is a finding that needs no action, for example
-// because the next start of a broker repairs the fault.
+// Each problem in the files is reported as a finding, which says what is wrong, where it is, and how to fix it. A
+// finding that needs no action is called a note. For example, a broker repairs some problems itself at its next start.
 //
 // The file formats are described in docs/internals/formats. The decoders are those of package store.
 //

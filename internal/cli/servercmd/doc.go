@@ -2,7 +2,7 @@
 // Copyright The Goddard Authors
 
 // Package servercmd implements the commands that start servers: server, nameserver, broker, controller, proxy and
-// console. It also implements the commands "doctor" and "config", which check and change the settings of servers.
+// console. It also implements "doctor" and "config", which check and change the settings of servers, and "health".
 //
 // The files run_*.go declare the commands that start servers, and run.go runs all of them. The files server_*.go merge
 // defaults, configuration files, environment variables and flags into the configuration that package node starts.

@@ -66,8 +66,8 @@ type serverFlags struct {
 	envNames []string        // envNames lists the environment variables that can set flags.
 }
 
-// These are the addresses on which servers listen by default. The ports are those of RocketMQ. The method defaultHost
-// supplies the host.
+// These are the addresses on which servers listen by default. The ports are those of RocketMQ. The host is left empty
+// here, because it depends on how the server is started: serverFlags.defaultHost chooses 127.0.0.1 or 0.0.0.0.
 const (
 	defaultNameServerListen = ":9876"
 	defaultBrokerListen     = ":10911"
@@ -75,7 +75,8 @@ const (
 	defaultControllerListen = ":9878"
 )
 
-// addTo adds the flags that apply to the roles r to a command.
+// addTo defines the flags of a command that starts a server. The argument r says which components the command runs,
+// such as a broker or a name server, and only the flags of these components are added.
 func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
@@ -193,9 +194,8 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 	}
 }
 
-// canJoin reports whether a process with these roles can join a cluster with --join. To join, the process must run a
-// controller. The command "controller" runs one alone, and a process with a name server can run one next to the name
-// server.
+// canJoin reports whether a process with these roles can join a cluster with --join. To join, the process must be able
+// to run a controller. That is true for the command "controller", and for every process with a name server.
 func (r roles) canJoin() bool { return r.nameServer || r.controller }
 
 // hasData reports whether a process with these roles needs a data directory. Every process needs a data directory,
@@ -314,8 +314,8 @@ func ParseSetFlags(values []string) (config.Layer, error) {
 	return layer, nil
 }
 
-// listenLayer returns the setting that --listen stands for. Flags for a single port, such as --broker-listen, override
-// that setting.
+// listenLayer converts the flag --listen into the setting bindAddress. The layer is empty if the flag is not set. Flags
+// for a single port, such as --broker-listen, override this setting.
 func (f *serverFlags) listenLayer(flags *pflag.FlagSet) (config.Layer, error) {
 	layer := config.Layer{Source: config.FromFlag}
 	where := "--listen"

@@ -48,9 +48,10 @@ type settings struct {
 	// starting server refuses to start, but a running server must still be able to reload its settings.
 	accessFault error
 
-	// bootLines is true if the startup banner must end with the lines that RocketMQ's servers print after a start.
+	// bootLines is true if the startup banner must end with the "boot success" lines that RocketMQ's servers print.
 	bootLines bool
-	// findsAddress is true if no setting names the address for clients, so that the server chooses the address.
+	// findsAddress is true if the server must choose the address that it advertises to clients, because the user has
+	// configured none.
 	findsAddress bool
 }
 
@@ -155,8 +156,9 @@ func (f *serverFlags) setRoleDefaults(s *settings, r roles) {
 	s.targets = append(s.node.Targets(), s.extras.targets(r)...)
 }
 
-// layers returns the sources of settings, one config.Layer for each source, in two lists. The first list has a lower
-// priority than the changes that requests have made at run time, and the second list has a higher priority.
+// layers returns one config.Layer for each source of settings. It splits the sources by how they rank against the
+// changes that admin requests have made at run time. These changes override the sources in the result "below", such as
+// the configuration file. The sources in the result "above", the environment and the flags, override these changes.
 //
 // On a server that runs several brokers, the argument "own" holds the settings in which this broker differs from the
 // first broker. These settings override all other sources.
@@ -285,8 +287,8 @@ func (f *serverFlags) warnOfCombinations(s *settings, flags *pflag.FlagSet, r ro
 // auditDir returns the directory of the audit log. The directory depends on the roles of the process, so that a broker
 // and a name server, for example, can share a data directory.
 //
-// If the process runs a console, the audit log is in the console's directory. This exception keeps the audit log of
-// existing installations in its place.
+// If the process runs a console, the audit log is in the console's directory, whatever other roles the process has.
+// Existing installations already have their audit log there, and it should not move.
 func (s *settings) auditDir() string {
 	switch {
 	case s.node.Console != nil:
@@ -460,9 +462,10 @@ func nameServersOf(environ []string, java config.JavaOptions, r roles) config.La
 	return layer
 }
 
-// checkReach returns an error if the broker listens on the loopback address by default while its name server is on
-// another machine. That name server would give clients the address 127.0.0.1, and they would connect to their own
-// machine instead of the broker.
+// checkReach returns an error if the broker would register an address that remote clients cannot reach. This happens if
+// the user has configured a name server on another machine, but has left the broker on its default address, 127.0.0.1.
+// The name server would pass that address to clients, and they would connect to their own machine instead of the
+// broker.
 func (s *settings) checkReach() error {
 	b := s.node.Broker
 	if b == nil || b.Identity.IP != "" || !isLocal(b.Identity.Bind) {

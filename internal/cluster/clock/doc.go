@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package clock provides the time of day that a server trusts.
+// Package clock provides a time of day on which the servers of a cluster agree, even if the clocks of a minority of
+// their machines are wrong.
 //
 // # Terms
 //

@@ -8,8 +8,8 @@
 //
 //   - A format is a number that increases with each new kind of record. This binary understands all formats up to
 //     the constant Current.
-//   - The stored format is the format of a data directory. It rises just before the first record of a new kind is
-//     written or copied, and it never falls.
+//   - The stored format is the format that a program must understand to read a data directory. The broker raises it
+//     just before it writes or copies the first record of a new kind, and never lowers it.
 //   - The finished format is the newest format that the broker may write. Package broker/upgrade raises it only when an
 //     upgrade is finished. So during an upgrade, the previous version of Goddard can still open the data directory.
 //   - A member is another broker of the replica group. A member that reports no format, such as a RocketMQ broker, is

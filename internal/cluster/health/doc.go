@@ -30,7 +30,7 @@
 //   - The Meter times the real writes to the log, and makes no test writes. Reason: only a server without traffic
 //     would need test writes, and there a slow disk delays no client. Test writes would also keep the disk from being
 //     idle.
-//   - Lagging followers normally point to a slow network link at their master. But if the followers of a second master
-//     lag soon afterwards, Judge does not rate that master as impaired. Reason: the cause is then high load, and
-//     replacing masters would not help.
+//   - If a master's followers lag, the usual cause is a slow network link on the master's server. But if the followers
+//     of a second master begin to lag soon afterwards, Judge does not rate the second master as impaired. Reason: lag
+//     behind two different masters points to high load, and replacing masters would not help.
 package health

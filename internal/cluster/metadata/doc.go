@@ -13,7 +13,7 @@
 //   - The revision of a table counts its changes. Each entry has the revision of its last change.
 //   - A recorded deletion is an entry without a value (a tombstone). It lets a server that was offline tell a deleted
 //     entry from an entry that the cluster never had.
-//   - Each table has an id. A Store records the id of the table that it copies. This id is the Store's source.
+//   - The source of a Store is the id of the Table of which the Store is a copy. Each Table has such an id.
 //   - An import adds a server's own entries to the cluster's table, if that table lacks them. For example, a server
 //     that ran alone before it joined the cluster imports the topics that it created during that time.
 //

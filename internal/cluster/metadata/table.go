@@ -34,7 +34,8 @@ type Table struct {
 // Revision returns the revision of the last change.
 func (t *Table) Revision() int64 { return t.revision }
 
-// Apply makes a change either completely or not at all. The error wraps ErrConflict or ErrInvalid.
+// Apply makes a change either completely or not at all. The error wraps ErrConflict if an entry does not have the
+// revision that the change expects. It wraps ErrInvalid if the change is malformed or exceeds a limit.
 func (t *Table) Apply(c *Change) error {
 	changed, err := t.decide(c)
 	if len(changed) > 0 {
@@ -154,7 +155,7 @@ func (t *Table) merge(revision int64, changed []Entry) {
 	}
 }
 
-// remove drops an entry from the table, without recording a deletion.
+// remove drops an entry from the table. It leaves no tombstone (an entry that records a deletion) in its place.
 func (t *Table) remove(n name) {
 	if old := t.entries[n]; old != nil {
 		delete(t.entries, n)

@@ -9,8 +9,9 @@
 //   - A source holds the facts about a Java broker. They come from the broker's responses, or from its data directory.
 //   - A way is one of the three methods of migration that docs/start/migration.md describes: in place, live, or by a
 //     mirror.
-//   - A finding is a problem that a rule has found at a Java broker. It is either a warning, or a loss that an operator
-//     can accept, or an obstacle that rules out some methods of migration.
+//   - A finding is a problem that a rule has found in a Java broker's data or features. There are three kinds: a
+//     warning, a loss that an operator can choose to accept, and an obstacle that makes some methods of migration
+//     impossible.
 //   - A plan holds the chosen method of migration and the commands for one broker group.
 //
 // The commands 'migrate check', 'broker promote', 'mirror promote' and 'doctor' all call Check, and so does a broker

@@ -13,9 +13,9 @@
 //     later Datasync or Sync of the file has returned nil.
 //   - After a power cut, a 512-byte sector that was not synced holds either its content at the last sync, or any
 //     content that was written to it since then.
-//   - Creating, removing or renaming a file survives a power cut after SyncDir of its directory. Without SyncDir, any
-//     number of the latest changes to a directory may be lost. If a change survives, all earlier changes to that
-//     directory survive too.
+//   - The creation, removal or renaming of a file is certain to survive a power cut only after SyncDir of its
+//     directory. Without SyncDir, the latest changes to a directory may be lost, but the order is kept. For example,
+//     after the changes A, B and C, a power cut may leave nothing, A, A and B, or all three, but never B without A.
 //   - After a failed sync, the data that was written since the last successful sync may be lost, even if a later sync
 //     succeeds.
 package vfs

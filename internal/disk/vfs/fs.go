@@ -61,8 +61,8 @@ type File interface {
 	// another file on the same disk does not have to wait for the whole file. If pause is not nil, it is called after
 	// each part with the time that the part took.
 	//
-	// Each part costs a system call, even if it has no changes. So only [off, off+n) is divided into parts. The rest
-	// of the file is synced too, in one last step.
+	// Each part costs a system call, even if none of its bytes have changed. To limit the number of calls, only the
+	// byte range [off, off+n) is written in small parts. The rest of the file is then synced in a single step.
 	DatasyncInParts(off, n int64, pause func(took time.Duration)) error
 	// Evict removes [off, off+n) from the page cache, if possible. It does not change the content.
 	Evict(off, n int64)

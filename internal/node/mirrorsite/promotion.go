@@ -27,9 +27,11 @@ type promotion struct {
 	request    protocol.LeadMirrorHeader
 }
 
-// run promotes the broker group g, and blocks until the group has a master. It chooses the first master and stores that
-// decision at the controllers. If a decision is stored already, run only waits, except that --force chooses again for a
-// group that still has no master.
+// run promotes the broker group g, and blocks until the group has a master. It chooses the server that becomes the
+// first master, and stores that choice in the controllers' state.
+//
+// If an earlier promotion has already stored a choice, run only waits for the master. The exception is a promotion with
+// --force while the group still has no master: the chosen server may be lost, so run chooses again.
 func (p *promotion) run(ctx context.Context, g controller.MirroredGroup) error {
 	if g.Phase != protocol.MirrorPromoted || (p.request.Force && p.master() == "") {
 		if !p.request.Force {
@@ -86,8 +88,9 @@ func (p *promotion) leads(ctx context.Context) bool {
 	})
 }
 
-// lastServerWait applies to a promotion without --force. When the first server reports that it has finished copying the
-// source, the promotion waits this long for the reports of the other servers.
+// lastServerWait limits how long a slow server of the mirror can delay a promotion without --force. As soon as one
+// server reports that it has finished copying the source cluster, the other servers have this much time to report too.
+// The first master is then chosen.
 const lastServerWait = 300 * time.Millisecond
 
 // chooseFirst asks all servers of the mirror to finish copying the source, and returns the broker that will become the
@@ -144,8 +147,9 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 	// Prefer this server as the first master, because clients are already connected to it. So if another server was
 	// chosen above, ask this server again to finish copying, and choose it if it succeeds.
 	//
-	// This loses no messages. Without --force, each server that succeeds has all messages of the source. If the other
-	// server's log was longer, it only had a few more records of internal state.
+	// The other server's log may be longer, but choosing this server loses no messages. Without --force, a server
+	// reports success only if it has all messages of the source cluster. So the extra records in a longer log hold only
+	// internal state.
 	if first.Server != self && !p.request.Force {
 		again, cancel := context.WithTimeout(ctx, lastServerWait)
 		defer cancel()

@@ -14,7 +14,7 @@
 //   - Conflict: both sites accept messages for the same broker group. Only an operator can end a conflict, because
 //     two sites cannot form a majority that decides which site is right.
 //
-// Even if the site that --mirror names has been promoted, a leftover flag never demotes a site that has served clients
-// since that promotion. For example, site B is promoted only to test disaster recovery, while site A keeps serving the
-// clients. A then has the real data, so a restart with a leftover flag must not turn A into a mirror of B.
+// A leftover flag never demotes a site that has served clients since the other site was promoted. For example, the
+// servers of site A still have a --mirror flag that names site B. B is promoted only to test disaster recovery, while A
+// keeps serving the clients. A then has the real data, so a restart must not turn A into a mirror of B.
 package siterole

@@ -9,7 +9,8 @@
 //
 // A Reader enforces the memory budget in two steps. Before it reads a request, it reserves the request's size in the
 // budget. Before it decodes the request, it counts the values and nested messages, to limit the memory that decoding
-// needs. A small send with one message is not counted: it has its own decoder, which limits its memory (send.go).
+// needs. The second step is skipped for a small SendMessage request with one message. These requests have a special
+// decoder, which limits their memory itself (send.go).
 //
 // If the memory budget has too few free bytes for a request, the Reader waits before it reads the request. During that
 // wait, the client can still send as many bytes as the HTTP/2 flow control window allows. Package grpc buffers these

@@ -3,9 +3,11 @@
 
 package intake
 
-// This file decodes the usual send: a small request with one message. The generated decoder needs a census first, fills
-// maps by reflection, and allocates each text and each nested message separately. The numbers in the switch statements
-// are the field numbers of apache/rocketmq/v2/definition.proto.
+// This file has a fast decoder for the "usual send", which is a small SendMessage request with one message. The decoder
+// that protobuf generates is slower for three reasons. It needs an extra pass over the request to estimate the memory
+// (see census), it fills maps by reflection, and it allocates each string and each nested message separately.
+//
+// The numbers in the switch statements are the field numbers of apache/rocketmq/v2/definition.proto.
 
 import (
 	"bytes"
@@ -19,14 +21,17 @@ import (
 )
 
 const (
-	// maxUsualBytes is the size of the largest usual send. The cost of a larger request is mostly that of its body.
+	// maxUsualBytes is the size of the largest request that the fast decoder accepts. A larger request would gain
+	// little, because most of its decoding time is spent on the message body.
 	maxUsualBytes = 32 << 10
-	// maxUsualEntries is the most keys, and the most user properties, of a usual send. With this limit, the decoded
-	// request fits into usualOverhead, so it needs no census.
+	// maxUsualEntries is the maximum number of keys that the fast decoder accepts in a message, and also the maximum
+	// number of user properties. With this limit, decoding needs no more than the extra memory that is reserved with
+	// every request (usualOverhead). So the request's values need not be counted before decoding.
 	maxUsualEntries = 24
 )
 
-// usualSend holds the parts of a decoded message in one allocation.
+// usualSend holds a decoded message together with the values that it points to, such as its topic and its system
+// properties. Keeping them in one struct replaces several allocations with one.
 type usualSend struct {
 	list     [1]*pb.Message
 	message  pb.Message
@@ -37,12 +42,13 @@ type usualSend struct {
 	firstKey [1]string
 }
 
-// decodeUsualSend decodes a usual send into the empty request req, with the same result as proto.Unmarshal. It returns
-// false, and leaves req unchanged, for any other request. That includes malformed requests, and those with a field that
-// this file does not know.
+// decodeUsualSend is the fast decoder for a small SendMessage request with one message. It fills req, which must be
+// empty, with the same result as proto.Unmarshal. For any other request, it returns false and leaves req unchanged. It
+// also does so if the request is malformed, or has a field that this decoder does not support.
 //
-// The body and the texts of the message share one copy of encoded, so code that keeps a text also keeps the body. Only
-// the topic has its own memory, because caches use its name as a key.
+// decodeUsualSend copies the input once, and the body and the strings of the message all point into that copy. So code
+// that keeps one string, such as the tag, also keeps the whole body in memory. Only the topic gets a separate copy,
+// because caches keep its name as a key.
 func decodeUsualSend(encoded []byte, req *pb.SendMessageRequest) bool {
 	if len(encoded) > maxUsualBytes {
 		return false
@@ -120,7 +126,9 @@ func (s *usualSend) decodeUserProperty(encoded []byte) bool {
 	return !f.unusual && len(s.message.UserProperties) <= maxUsualEntries
 }
 
-// decodeSystemProperties decodes the fields that producers set, except the digest and a transaction's recovery time.
+// decodeSystemProperties decodes the system properties that producers set, and reports whether it has succeeded. It
+// does not support the digest of the body or the recovery time of a transaction. For a message with either field, it
+// returns false, and the generated decoder is used instead.
 func (s *usualSend) decodeSystemProperties(encoded []byte) bool {
 	p := &s.system
 	f := fields{rest: encoded}
@@ -183,8 +191,9 @@ func decodeTimestamp(encoded []byte, t *timestamppb.Timestamp) bool {
 	return !f.unusual
 }
 
-// fields reads the fields of one encoded protobuf message. After next, the caller reads the value of the field with
-// number, bytes or text. If the input is malformed, these methods set unusual, and their results have no meaning.
+// fields reads the fields of one encoded protobuf message. For each field, call f.next to get the field number, and
+// then f.number, f.bytes or f.text to get the value. These methods return no errors. If the input is malformed, they
+// set f.unusual, and their results have no meaning.
 type fields struct {
 	rest    []byte
 	kind    protowire.Type // the wire type of the field that next has found
@@ -194,10 +203,11 @@ type fields struct {
 // more reports whether another field can be read.
 func (f *fields) more() bool { return len(f.rest) > 0 && !f.unusual }
 
-// require marks the message as unusual unless ok is true.
+// require makes the fast decoder give up if ok is false. The message is then left to protobuf's generated decoder.
 func (f *fields) require(ok bool) { f.unusual = f.unusual || !ok }
 
-// skip consumes n bytes. A negative n is an error code of package protowire.
+// skip advances past the n bytes that a function of package protowire has parsed. These functions return a negative n
+// for malformed input, and skip then makes the fast decoder give up.
 func (f *fields) skip(n int) {
 	f.require(n >= 0)
 	f.rest = f.rest[max(n, 0):]
@@ -219,7 +229,8 @@ func (f *fields) number() uint64 {
 	return value
 }
 
-// bytes returns the value of a bytes field or nested message. The result aliases the input, without spare capacity.
+// bytes returns the value of a bytes field or nested message. The result points into the input. Its capacity equals its
+// length, so appending to it cannot overwrite the fields that follow.
 func (f *fields) bytes() []byte {
 	f.require(f.kind == protowire.BytesType)
 	value, n := protowire.ConsumeBytes(f.rest)

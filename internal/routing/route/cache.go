@@ -144,8 +144,9 @@ func (c *Cache) fetchOrTemplate(ctx context.Context, topic, template string, que
 	return asTemplate(topic, data, queues), nil
 }
 
-// get returns the cached route if it is not older than maxAge. A maxAge of 0 accepts any age. Otherwise get calls
-// request. If several callers need the same topic, one of them calls request and the others wait.
+// get returns the cached route of a topic if the route is younger than maxAge. A maxAge of 0 accepts any age. If the
+// route is missing or too old, get fetches it with the function "request", and caches it. If several goroutines need
+// the same topic, only one fetches the route, and the others wait.
 func (c *Cache) get(
 	ctx context.Context, topic string, maxAge time.Duration, request func() (*Route, error),
 ) (*Route, error) {

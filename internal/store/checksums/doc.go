@@ -17,7 +17,9 @@
 //
 // # Locks
 //
-// The lock order is: Table.saving, frame.mu, Table.mu. Only Table.Cut locks several frames, in ascending order. A page
-// is read under the lock of its frame alone, so a reader that waits for the disk rarely delays the writer at the end of
-// the log.
+// A frame is a buffer that holds one page of checksums in memory, and each frame has its own lock. The lock order is:
+// Table.saving, frame.mu, Table.mu. Only Table.Cut locks several frames at once, in ascending order.
+//
+// While a page is read from disk, only its frame is locked. So a reader that waits for the disk rarely delays the
+// goroutine that adds the checksums of new records.
 package checksums

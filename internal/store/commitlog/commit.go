@@ -12,9 +12,9 @@ import (
 	"time"
 )
 
-// commitRounds is the maximum number of writes in one call of Commit. Commit also writes the records that other
-// goroutines append meanwhile, so without a limit it might never return. After the last round, the background goroutine
-// tickLoop writes the remaining records.
+// commitRounds is the maximum number of writes in one call of Commit. While Commit writes, other goroutines may append
+// more records, which Commit then writes too. Under steady load, it would never return without this limit. When the
+// limit is reached, the background goroutine tickLoop writes the remaining records.
 const commitRounds = 8
 
 // Commit starts the writing of the records that were appended so far. Which goroutine writes them depends on the case:
@@ -65,7 +65,8 @@ func (l *Log) writeAndSettle(g *group) error {
 	return nil
 }
 
-// stored calls Config.Stored. The caller holds Log.writing.
+// stored reports to the log's owner that a batch of records is written, and with sync flush also synced. The store uses
+// this callback (Config.Stored) to record the checksums of the records. The caller holds Log.writing.
 func (l *Log) stored(g *group) {
 	if l.cfg.Stored != nil {
 		l.cfg.Stored(g.entries)
@@ -109,8 +110,8 @@ func (l *Log) write(g *group) error {
 		s.chunk.readable.Store(int64(s.to))
 	}
 	l.written.Store(g.end)
-	// Remember the store time of the newest record. Skip this if the last entry has no store time: such an entry stands
-	// for a message that was lost in a damaged part of the master's log.
+	// Remember the store time of the newest record, if it has one. On a follower, the last entry may be only a
+	// placeholder for a message that was lost in a damaged part of the master's log. A placeholder has no store time.
 	if n := len(g.entries); n > 0 && g.entries[n-1].StoreTimestamp > 0 {
 		l.lastTime.Store(g.entries[n-1].StoreTimestamp)
 	}
@@ -148,8 +149,9 @@ func (l *Log) writeFailed(g *group, err error) {
 	l.mu.Unlock()
 	// Erase the bytes that the failed write may have left in the file.
 	//
-	// There is one exception. After a restart, the store writes its newest records again at their old positions, which
-	// end at the offset Log.kept. Erasing a batch in that range would destroy stored messages.
+	// Do not erase them if the batch ends at or below the offset Log.kept. After a restart, the store reads its newest
+	// records from the file, up to that offset, and appends them again at the same offsets. So the bytes in that range
+	// are messages that were stored before the restart, and erasing them would lose these messages.
 	nothingWritten := errors.As(err, new(prepareError))
 	if !nothingWritten && g.end > l.kept {
 		l.rest = g.end
@@ -162,8 +164,9 @@ func (l *Log) writeFailed(g *group, err error) {
 	}
 }
 
-// removeRest removes the bytes that a failed write has left in the file after the end of the log. Otherwise, if the
-// next records were shorter, recovery would find those old bytes after the new records. The caller holds Log.writing.
+// removeRest erases the bytes that a failed write has left in the file after the end of the log. Later writes may not
+// cover all of them. For example, if the failed write left 1,000 bytes and the next write has 300, recovery would find
+// 700 old bytes after the new records. The caller holds Log.writing.
 func (l *Log) removeRest() error {
 	if l.rest == 0 {
 		return nil
@@ -315,8 +318,9 @@ func (l *Log) tickLoop() {
 	}
 }
 
-// Drain blocks until all records that were appended before the call are written, and with sync flush also synced.
-// Records that do not wait for followers are also dispatched by then, and their waiters are notified.
+// Drain blocks until all records that were appended before the call are written, and with sync flush also synced. Drain
+// does not wait for followers. If a record needs no confirmation from followers, it is also readable when Drain
+// returns, and its sender has been notified.
 func (l *Log) Drain() {
 	if l.cfg.Sync {
 		l.syncPending()

@@ -4,9 +4,9 @@
 // Package commitlog implements the log that every message is appended to.
 //
 // Append encodes a record into memory, and assigns its queue offset, its physical offset and its store time. The log
-// writes records in batches, which are called groups. The records that were appended since the last write form the
-// pending group. Commit writes the pending group with one pwrite system call. Which goroutine writes depends on the
-// settings:
+// writes records in batches. The code calls a batch a "group", which has nothing to do with consumer groups or broker
+// groups. The records that were appended since the last write form the pending group. Commit writes them with one
+// pwrite system call for each chunk of memory that they occupy. Which goroutine writes depends on the settings:
 //
 //   - With async flush, the caller of Commit writes the pending records. If another goroutine is already writing, that
 //     goroutine writes them next.
@@ -27,9 +27,9 @@
 // does not stop for that, and writes the next records meanwhile. A follower adds the records of its master with
 // AppendCopies, at the same offsets.
 //
-// Readers see only the part of the log below the confirmed position, and that position never moves back. With sync
-// flush, readers see what is synced. With async flush, they see what is written. With followers, they see the log up to
-// the offset that was passed to Confirm.
+// Readers see the log only up to a physical offset that is called the confirmed position. This offset never decreases.
+// With async flush, it is the end of the written records, and with sync flush the end of the synced records. If the log
+// has followers (replicas that copy it), readers see only the records that the followers have confirmed (Log.Confirm).
 //
 // The newest bytes of the log stay in memory, in chunks. This memory is called the tail. Groups are written from the
 // tail, and consumers without lag read from the tail.

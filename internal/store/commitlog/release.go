@@ -36,12 +36,16 @@ type Release struct {
 	Keep bool
 	// Failed is set to an error when the followers will confirm no more messages, so that waiting is useless. The
 	// senders of all unconfirmed messages, including future ones, then get ServiceNotAvailable with this error at once.
-	// Failed has an effect only if the field Keep is true.
+	// Set Failed only together with Keep.
 	Failed error
 }
 
-// releaser holds the batches of records (groups) that wait for followers. These records are already written, and with
-// sync flush also synced. But readers cannot see them yet, and their senders still wait for the result.
+// releaser holds the batches of records (groups) that wait until the followers confirm that they have copied them.
+// These records are already written, and with sync flush also synced. But readers cannot see them yet, and their
+// senders still wait for the result.
+//
+// In the drawing, Log.settled takes each written batch, releaser.groups is the waiting list, and Log.deliver makes a
+// batch readable. A batch that has nothing to wait for takes the direct path.
 //
 //	write ──> (sync) ──> settled ──> groups ──Confirm, timeout──> deliver
 //	                        └─────────── direct ───────────────────┘
@@ -65,7 +69,8 @@ type releaser struct {
 	policy    Release
 	closed    bool
 	confirmed int64 // is the highest offset that Log.Confirm has received
-	// current returns the confirmed offset at this moment. It is nil until Log.ConfirmWith sets it.
+	// current is a function that returns the physical offset up to which records count as confirmed right now. Unlike
+	// the field "confirmed", its result can decrease. It is nil until Log.ConfirmWith sets it.
 	current  func() int64
 	groups   []heldGroup
 	alarm    *time.Timer // calls Log.alarmed when Release.Timeout may have expired for the first group
@@ -115,8 +120,9 @@ func (l *Log) Confirm(offset int64) {
 	}
 }
 
-// ReleaseTo confirms the messages below a physical offset, and blocks until they are readable and their senders are
-// notified. Confirm, in contrast, may return earlier.
+// ReleaseTo tells the log that the messages below a physical offset no longer have to wait for followers. It blocks
+// until these messages are readable and their senders are notified. Confirm has the same effect, but may return before
+// the work is done.
 func (l *Log) ReleaseTo(offset int64) {
 	l.Confirm(offset)
 	l.Drain()
@@ -394,8 +400,9 @@ func (l *Log) Cut(off int64) error {
 	if err == nil {
 		return nil
 	}
-	// The removed records may still be in the file, so refuse new records. If new records overwrote only a part of the
-	// removed ones, recovery could take the rest for valid records.
+	// Erasing has failed, so the removed records may still be in the file. Refuse all new records from now on. They
+	// might overwrite only some of the removed records, and recovery after a restart could then mistake the others for
+	// valid records.
 	l.refusal = err
 	return err
 }

@@ -16,8 +16,8 @@ import (
 // one batch (a group), and with sync flush it also syncs them. The records that are appended meanwhile form the next
 // batch.
 //
-// With async flush, Commit normally writes the records itself. It wakes this loop only if messages must wait for
-// followers.
+// With async flush, the goroutine that calls Commit normally writes the records itself. Commit leaves the write to
+// writeLoop only if the messages must also wait for followers to copy them.
 func (l *Log) writeLoop() {
 	late := time.AfterFunc(time.Hour, l.expire)
 	late.Stop()
@@ -58,8 +58,8 @@ func (l *Log) writeLoop() {
 	}
 }
 
-// syncPending writes and syncs the records that were appended so far. It then hands them to passOn, which begins to
-// make them readable. It returns how long the write and the sync took.
+// syncPending writes and syncs the records that were appended so far, and returns how long that took. If both steps
+// succeed, it calls passOn. The records then become readable, either at once or after the followers have copied them.
 func (l *Log) syncPending() time.Duration {
 	l.writing.Lock()
 	defer l.writing.Unlock()
@@ -78,8 +78,8 @@ func (l *Log) syncPending() time.Duration {
 	return took
 }
 
-// syncGroup writes and syncs a group of records. If it returns an error, it has already notified the waiters of the
-// group. The caller holds Log.writing.
+// syncGroup writes a batch of records to the log files and syncs it. If that fails, syncGroup itself reports the
+// failure to the senders of the records, and then returns the error. The caller holds Log.writing.
 func (l *Log) syncGroup(g *group) error {
 	if err := l.write(g); err != nil {
 		l.writeFailed(g, err)
@@ -104,8 +104,8 @@ func (l *Log) syncGroup(g *group) error {
 	return nil
 }
 
-// delivery is a request to the goroutine deliverLoop. Usually the field g holds a synced group of records, and
-// deliverLoop passes that group to Log.settled.
+// delivery is a task for the goroutine deliverLoop. Usually the field g holds a batch of records that has just been
+// synced. The task is then to make these records readable, or to let them wait for the followers (Log.settled).
 //
 // awaitDeliveries sends a special delivery that has no records, only a channel in the field "reached". deliverLoop
 // closes that channel, which tells awaitDeliveries that all earlier deliveries have been handled.
@@ -114,18 +114,21 @@ type delivery struct {
 	reached chan struct{}
 }
 
-// largeGroup is the minimum number of records in a large group. Notifying the senders of a large group takes longer
-// than a disk sync. So they may be notified on a second goroutine, in parallel with the next sync (see passOn).
+// largeGroup is the number of records from which a synced batch counts as large. Notifying all senders of a large batch
+// takes longer than a disk sync. So passOn may leave that work to a second goroutine, and the next sync can start at
+// once.
 const largeGroup = 256
 
-// passOn passes a synced group of records to Log.settled, which makes the records readable as soon as they need not
-// wait for followers. The caller holds Log.writing, so groups are passed on in order.
+// passOn takes the next step for a batch of records that has just been synced. That step, Log.settled, makes the
+// records readable and notifies their senders, or first lets the records wait for the followers. The caller holds
+// Log.writing, which keeps the batches in log order.
 //
 // Usually passOn calls Log.settled directly, and the next sync starts only afterwards. This short delay is useful,
 // because more records then share that sync.
 //
-// For a large group, the call takes so long that the disk would be idle. So if other records are waiting for a sync,
-// passOn lets the goroutine deliverLoop make the call.
+// For a large batch, Log.settled takes so long that the disk would be idle. So if other records are waiting for a sync,
+// passOn lets the goroutine deliverLoop make the call. While deliverLoop is busy, it gets all later batches too, so
+// that they cannot overtake the large batch.
 func (l *Log) passOn(g *group) {
 	if l.undelivered.Load() == 0 && (l.waiting.Load() == 0 || len(g.entries) < largeGroup) {
 		l.settled(g)
@@ -150,8 +153,8 @@ func (l *Log) deliverLoop() {
 	}
 }
 
-// awaitDeliveries blocks until the goroutine deliverLoop has called Log.settled for every group of records that was
-// sent to it before this call.
+// awaitDeliveries blocks until the goroutine deliverLoop has handled all synced records that were sent to it before
+// this call. Each of these records is then either readable or waiting for the followers.
 func (l *Log) awaitDeliveries() {
 	d := delivery{reached: make(chan struct{})}
 	l.deliveries <- d
@@ -179,8 +182,9 @@ func (l *Log) SyncTo(off int64) error {
 			return err
 		}
 		l.Stats.Syncs.Observe(SyncBounds, int64(time.Since(began)))
-		// Datasync has synced the whole file, which may be more than the caller asked for. So Log.flushed advances to
-		// the end of this file, or to where the written log ended before the sync, whichever is lower.
+		// Record how far the log is now synced. Datasync syncs a whole file, so this may be further than the caller
+		// asked for. If the file was already full before the sync, it is synced to its end. Otherwise it is synced as
+		// far as it was written before the sync.
 		next := l.files.Start(at) + l.cfg.FileSize
 		// If the file is full, it needs no more writes or syncs. Unpin it, which allows its file handle to be closed.
 		if next <= end {

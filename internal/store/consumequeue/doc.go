@@ -11,9 +11,9 @@
 // minute does not need to keep a file open, or to write for each message. After a crash, the units that were not synced
 // are added again from the log.
 //
-// Saved units are verified when they are read. A block of 256 units has one checksum, which is kept outside the queue's
-// files (checksums.go). The user of this package rebuilds a damaged block from the log (block.go). Recently
-// verified blocks stay in memory (block_cache.go).
+// Units that are read from a file are verified. Each block of 256 units has one checksum, which is kept outside the
+// queue's files (checksums.go). If a block is damaged, this package asks the store to rebuild the block from the log
+// (block.go). Recently verified blocks stay in memory (block_cache.go).
 //
 // A Set holds the resources that the queues of one store share.
 //

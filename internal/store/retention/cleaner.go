@@ -46,8 +46,8 @@ type Options struct {
 	LogDirs   func() []string // returns the directories in which log files are created
 	StatePath string          // is the path of retention.json
 
-	// Refuse is called with an error if messages must be refused because a disk is full, and with nil if the disks have
-	// space.
+	// Refuse tells the store whether to refuse new messages. It is called after each measurement of the disks. Its
+	// argument is the reason for refusing while a disk is full, and nil otherwise.
 	Refuse func(error)
 	// TopicRetention returns the retention time of each topic that has its own. TopicRetention may be nil.
 	TopicRetention func() map[string]time.Duration
@@ -55,9 +55,9 @@ type Options struct {
 	// a delayed message. The file with that message and all later files are not removed because of their age.
 	// Undelivered may be nil if there are no such messages.
 	Undelivered func() int64
-	// Free asks the broker to copy the messages that it still has to deliver, such as delayed messages, to the end of
-	// the log. Only messages below the physical offset end are copied. Free is called before a log file with such
-	// messages is removed.
+	// Free is called before the removal of a log file that holds messages which the broker still has to deliver, such
+	// as delayed messages. It asks the broker to save these messages by copying them to the end of the log. The
+	// argument end is the physical offset at which the file ends.
 	//
 	// The result keep is true if the copying is not finished or has failed. The file then stays, even if the disk is
 	// full. If Free is nil, no messages are copied.
@@ -83,10 +83,11 @@ type Cleaner struct {
 	log    Log
 	queues Queues
 	disks  disks
-	// manual is the number of rounds that may still remove expired files outside the configured hours. CleanSoon sets
-	// it, and each round counts it down.
+	// manual is positive after an operator has requested a cleaning (CleanSoon). It is the number of further calls of
+	// Clean that may remove expired files at any hour of the day.
 	manual atomic.Int32
-	// kept holds the reason why the last round could not remove the oldest log file, although the removal was due.
+	// kept holds the reason why the last call of Clean had to keep a log file that was due for removal. If the disk is
+	// full, this reason is added to the error with which messages are refused.
 	kept atomic.Pointer[error]
 
 	clockMu vsync.Mutex // guards clock
@@ -94,8 +95,8 @@ type Cleaner struct {
 
 	// times maps the start offset of a log file to the store time of its first record, in milliseconds.
 	times map[int64]int64
-	// expiredEnds maps a retention time to a position in the log. The messages below that position are older than the
-	// retention time.
+	// expiredEnds records how far the log has expired for each retention time. For example, the entry for one hour is a
+	// log position below which all messages are more than one hour old.
 	expiredEnds map[time.Duration]timeOffset
 	// state is the content of retention.json as it is on disk.
 	state state
@@ -123,7 +124,8 @@ func New(o Options, log Log, queues Queues) *Cleaner {
 	}
 }
 
-// manualRounds is the number of rounds after a call of CleanSoon that remove expired files at any hour.
+// manualRounds is how long an operator's request for a cleaning (CleanSoon) stays in effect, counted in calls of Clean.
+// These calls may remove expired files at any hour.
 const manualRounds = 20
 
 // CleanSoon allows the next rounds to remove expired log files at any hour of the day. Normally they are removed only
@@ -147,7 +149,8 @@ type round struct {
 	// earlyEnd is the physical offset up to which log files may be removed before they expire. It caches the result of
 	// Options.MayRemoveEarly, and is nil until this round has called that function.
 	earlyEnd *int64
-	// earlyCause is the kind of space shortage (CauseSize or CauseDisk) for which the cached value earlyEnd is valid.
+	// earlyCause is why space was short when earlyEnd was computed: the store was too large (CauseSize), or the disk
+	// was too full (CauseDisk). If the cause changes, earlyEnd is computed again.
 	earlyCause Cause
 }
 
@@ -207,7 +210,8 @@ func (c *Cleaner) Now() time.Time {
 	return now
 }
 
-// removeLogFiles removes log files, oldest first, as long as round.cause finds a reason. The last file always stays.
+// removeLogFiles removes log files, oldest first, that have expired, are in tiered storage, or must go because space is
+// short. It stops at the first file that must stay, or after Config.BatchMax files. The newest file always stays.
 func (r *round) removeLogFiles(ctx context.Context) {
 	c := r.c
 	expire := r.mayExpire()
@@ -302,8 +306,9 @@ func (r *round) cause(next int64, expire bool) Cause {
 	return r.lackOfSpace(next)
 }
 
-// lackOfSpace returns CauseSize or CauseDisk if the first log file must be removed to gain space, and otherwise "".
-// These two causes also remove messages that have not expired or were not delivered yet.
+// lackOfSpace decides whether the oldest log file, which ends at the physical offset next, must be removed to gain
+// space. It returns CauseSize if the store is too large, CauseDisk if the disk is too full, and "" if the file stays. A
+// file that is removed to gain space may still hold unexpired or undelivered messages.
 func (r *round) lackOfSpace(next int64) Cause {
 	c := r.c
 	_, clean, _ := r.cfg.DiskLevels()
@@ -351,8 +356,8 @@ func (r *round) early(next int64, why Cause) Cause {
 	return ""
 }
 
-// delivered reports whether the broker has delivered all of its own pending messages, such as delayed messages, below
-// the given physical offset.
+// delivered reports whether the log below the physical offset next is free of messages that the broker still has to
+// deliver to their real topics, such as delayed messages.
 func (r *round) delivered(next int64) bool {
 	return r.c.o.Undelivered == nil || r.c.o.Undelivered() >= next
 }

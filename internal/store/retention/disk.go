@@ -82,8 +82,8 @@ func (c *Cleaner) MeasureDisks() {
 	c.o.Refuse(c.withKept(d.full))
 }
 
-// roomMargin is the part of the disk, in percent, that Cleaner.RoomFor keeps in reserve when it checks whether more
-// data fits. The reserve covers data that was written since the disk was last measured.
+// roomMargin is the safety margin of Cleaner.RoomFor, in percent of the disk. For example, with a limit of 85 %,
+// RoomFor allows data only up to 83 %. The margin covers data that was written since the disk was last measured.
 const roomMargin = 2
 
 // RoomFor returns an error if adding the given number of bytes to the log would make its disk too full. The disk is too
@@ -157,7 +157,9 @@ func (c *Cleaner) cleaningHelps(level int) bool {
 	return reaches(log, gain, level) && reaches(queues, derived, level)
 }
 
-// reaches reports whether freeing gain bytes would lower the usage of a file system to at most level percent.
+// reaches reports whether freeing some space would bring the usage of a file system down to a limit. The argument gain
+// is the freed space in bytes, and level is the limit in percent. If the usage u is unknown (nil), reaches returns
+// true.
 func reaches(u *vfs.Usage, gain int64, level int) bool {
 	if u == nil {
 		return true

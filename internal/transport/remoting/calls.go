@@ -24,9 +24,9 @@ type callTable struct {
 
 	retired bool // new calls are refused, and the connection closes when the pending calls have ended
 
-	// single is a counter that detects a client with one request at a time. It counts how many calls in a row have
-	// ended while no other call was pending. When it reaches callsBeforePause, callers may read their own responses
-	// from the socket (see readTurn).
+	// single counts how many calls in a row have ended while no other call was pending. A count of callsBeforePause or
+	// more shows that the client sends one request at a time. Each caller may then read its own response from the
+	// socket, which saves waking the reader goroutine (see readTurn).
 	//
 	// The counter single is written under mu, and read without the lock.
 	single atomic.Int64
@@ -314,9 +314,9 @@ const expireGap = time.Millisecond
 
 // expire fails the calls whose deadline has passed, and sets the timer for the next deadline.
 //
-// The timer often fires although no call has timed out. The reason is that a response does not reset the timer, because
-// a reset for every call would be expensive. So the timer stays set for the deadline of an answered call, and fires
-// needlessly about once per timeout period.
+// expire often finds no call that has timed out. When a response arrives, the timer stays set for that call's deadline,
+// because resetting it for every call would be expensive. For example, if all calls have a timeout of 3 s, the timer
+// fires needlessly about every 3 s.
 func (t *callTable) expire(c *Conn) {
 	now := time.Now()
 	var late []call

@@ -55,8 +55,9 @@ type Config struct {
 	// EditRequest, if set, is called for each outgoing request before Sign, and returns the command to send instead. It
 	// must not change its argument.
 	//
-	// A listener uses EditRequest for requests from a broker to a client, such as a transaction check. It replaces the
-	// broker's address in the request, because the client may be unable to reach that address.
+	// Package listener, which lets clients reach all brokers through one port, uses EditRequest. A request from a
+	// broker to a client, such as a transaction check, can contain the broker's own address. The client may be unable
+	// to reach that address, so the listener replaces it.
 	EditRequest func(*Conn, *Command) *Command
 	// ProxyProtocolFrom lists the addresses of the load balancers that may send a PROXY header; see ParseAddresses. If
 	// a connection from another address begins with such a header, the server closes it.
@@ -95,20 +96,21 @@ type Config struct {
 	Silent      func(*Conn)
 	SilentAfter time.Duration
 
-	// FullHold is for clients that do not support the response code GO_AWAY. A stopping server makes such a client stop
-	// sending by delaying its responses. By default, the delay ends as soon as the client pauses. If FullHold is set
-	// and the client has sent a request in the last 5 s, the delay lasts for FullHold.
+	// FullHold is how long a stopping server delays its responses to a client that does not support the response code
+	// GO_AWAY. The delay makes the client stop sending, because its threads wait for the responses. FullHold applies
+	// only if the client has sent a request in the last 5 s. For other clients, or if FullHold is zero, the delay ends
+	// as soon as the client pauses.
 	//
 	// Set FullHold to protect client threads that sleep between their sends. After a short delay, such a thread might
 	// wake up and send just as the connection closes, and the send would fail. With a long delay, the thread sends
 	// while the connection is still open, and gets its response.
 	FullHold time.Duration
 
-	// callGap is a threshold. If consecutive responses arrive at most callGap apart, the client counts as sending its
-	// requests in quick succession.
+	// callGap is the longest time between two responses for which a client still counts as sending its requests in
+	// quick succession.
 	//
-	// While a client sends in quick succession, each caller reads its own response from the socket. This saves the cost
-	// of waking the connection's reader goroutine (see readTurn).
+	// While a client sends one request at a time in quick succession, each caller reads its own response from the
+	// socket. This saves the cost of waking the connection's reader goroutine (see readTurn).
 	callGap time.Duration
 	// holdLimit is set only by tests. It is how long a stopping server delays its responses to clients that do not
 	// support GO_AWAY. Zero selects the default, which is the package constant of the same name.

@@ -69,7 +69,8 @@ type Conn struct {
 	speaksJSON atomic.Bool   // the peer has sent at least one JSON header
 	received   atomic.Uint64 // the number of bytes received
 	requests   atomic.Int64  // the number of received requests that expect a response
-	// draining is set when the server stops. It tells the reader goroutine to end the connection with Conn.drain.
+	// draining is set when the server stops. It tells the reader goroutine to make the client stop sending, to answer
+	// the remaining requests, and then to close the connection (Conn.drain).
 	draining   atomic.Bool
 	handedOver atomic.Bool // Config.HTTP2 has taken over the socket, so this Conn must not close it
 	// refusing is a flag that a stopping server sets. If the client supports the response code GO_AWAY, the server then
@@ -86,7 +87,9 @@ type Conn struct {
 type remoteAddr struct {
 	text string
 	port netip.AddrPort
-	// origin describes the real client if the client has connected through a listener. Otherwise it is nil.
+	// origin describes the client if it has connected through package listener, which serves all brokers on one port.
+	// The peer of this connection may then be a server that only relays the client's requests. For all other
+	// connections, origin is nil.
 	origin *Origin
 }
 

@@ -86,9 +86,9 @@ func (c *Conn) framesAndFlush() (slow bool, err error) {
 // If the peer reads so slowly that the unsent responses reach Config.OutgoingLimit, frames leaves the remaining input
 // in the buffer and returns slow = true.
 //
-// An application goroutine can run frames while it reads the response to its own request (see readTurn). Request
-// handlers must not run on that goroutine. So if a request from the peer arrives, frames stops, and the connection's
-// reader goroutine handles the request.
+// On the client side, the goroutine that has sent a request may call frames itself to read its response (see readTurn).
+// That goroutine belongs to the application, so it must not run request handlers. If it finds a request from the
+// server, frames stops and leaves the request to the connection's reader goroutine.
 func (c *Conn) frames() (handled, slow bool, err error) {
 	c.x.Arrived = time.Now()
 	c.memory.setAwaitsInput(false)
@@ -214,8 +214,9 @@ const (
 	// lingerTime is how long a stopping server waits, after its last response, for the client to close the connection.
 	// After that time, the server closes the connection itself.
 	lingerTime = 200 * time.Millisecond
-	// activeTime is how long a client counts as active after its last request. A stopping server assumes that an active
-	// client may send another request just as the connection closes. Conn.drain protects such a request.
+	// activeTime is how long a client counts as active after its last request. An active client may send another
+	// request just as a stopping server closes the connection. So Conn.drain takes two extra steps for active clients:
+	// it applies Config.FullHold, and it makes Java clients repeat their unanswered requests at another broker.
 	activeTime = 5 * time.Second
 )
 

@@ -17,8 +17,9 @@ const (
 	// MaxDepth limits how deeply parentheses and operators, including unary + and -, may be nested. A chain such as
 	// "a AND b AND c" counts as one level, and so does a chain of ORs.
 	MaxDepth = 200
-	// MaxCost limits the work of evaluating an expression. Each comparison, such as "a > 3", adds 1 to the cost of the
-	// expression. Each CONTAINS adds searchCost.
+	// MaxCost limits the work of evaluating an expression for one message. Each operator, such as the ">" in "a > 3",
+	// adds 1 to the cost of the expression. The exceptions are AND and OR, which are free, and CONTAINS, which adds
+	// searchCost.
 	MaxCost = 4096
 )
 

@@ -59,9 +59,10 @@ type Record struct {
 // PosQueueID is the byte position of the queue ID in an encoded record.
 const PosQueueID = 12
 
-// These are the byte positions, in an encoded record, of the fields that the commit log fills in after encoding. The
-// constants posStoreTimestamp and posBody assume IPv4 addresses. The functions StoreTimestampPos and BodyPos handle
-// IPv6, too.
+// These are the byte positions of fields in an encoded record. They allow a field to be read or set without decoding
+// the record. For example, the commit log fills in the offsets and the store time after encoding. posStoreTimestamp and
+// posBody are right only for records with IPv4 addresses; the functions StoreTimestampPos and BodyPos work for all
+// records.
 const (
 	PosQueueOffset    = 20
 	PosPhysicalOffset = 28

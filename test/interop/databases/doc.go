@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package databases tests client/clientsql with real databases: make databases. It is outside the main module, so that Goddard depends on no driver.
+// Package databases tests client/clientsql with real databases. Run the tests with 'make databases'. The package is
+// outside the main Go module, so that Goddard itself depends on no database driver.
 //
 // The tests start PostgreSQL and MariaDB themselves, on Unix sockets in temporary directories, and fail if these programs are missing.
 package databases

@@ -5,19 +5,23 @@
 // one process, in the virtual time of testing/synctest. Their disks, network and object store are in memory (see
 // package virtual).
 //
-// A seed chooses the shape of the cluster and a subset of the features. A feature is a setting, a kind of traffic, an
-// operation or a fault. Auto-creation and forced cleaning are on. Operations pick from all topics and groups, and
-// overlap with faults for about a minute. Then everything is repaired.
+// Each run has a random seed, which determines the layout of the cluster and the features to test. A feature is a
+// setting, a kind of client traffic, an operator's task (an operation) or a fault. Auto-creation is enabled, and so is
+// the removal of unexpired messages from a full disk. For about a minute, faults are injected while operations act on
+// any of the topics and consumer groups. Then all faults are repaired.
 //
-// The model records what the clients and the operator were told, and checks these promises:
+// A checker, called the model, records the results that the clients and the simulated operator have received. It
+// verifies these guarantees:
 //
-//   - Each acknowledged message reaches each group, and stays at its place. No message is stored or handled twice.
+//   - Each message whose send was acknowledged reaches each consumer group, and keeps its queue and offset. No message
+//     is stored or handled twice.
 //   - The offsets of a queue never go back.
-//   - A consumer that pulls begins at the last commit of its group (model_commits_test.go).
+//   - A pull consumer starts at the offset that its group has committed last (model_commits_test.go).
 //   - A key stays in one queue of its topic, and ordered groups get the messages of a key in order.
-//   - A consumer group and its lane together handle each message, on one side (operation_lanes_test.go).
+//   - If a consumer group has a lane, which takes over some of the group's messages, each message is handled by either
+//     the group or the lane, never by both (operation_lanes_test.go).
 //   - No message arrives before it is due.
-//   - Nothing returns that was deleted, purged, recalled or rolled back.
+//   - Anything that was deleted, purged, recalled or rolled back never reappears.
 //   - An operation that has reported success has had its effect.
 //   - After the repair, all servers, producers, consumers and operations make progress, and all reserved memory is
 //     released.
@@ -25,8 +29,10 @@
 //   - With three replicas, a flipped bit in any file of one server changes nothing for clients (fault_flip_test.go).
 //   - In a rolling restart, no send fails and no delivery takes more than 5 s (rolling_restart_test.go).
 //
-// Each exception needs a rule that quotes the manual (model_rules_test.go), and an event at the right time to which
-// that rule applies. The last line of the history counts the messages for each rule.
+// The manual allows exceptions to these guarantees. For example, compaction removes the older messages of a key. The
+// model accepts an exception only under a rule that quotes the manual (model_rules_test.go), and only if the event that
+// the rule describes has happened at the right time. The last line of the run's event log (its history) shows how many
+// messages each rule has excused.
 //
 // A seed fixes the schedule, but not the order of goroutines, so a failure may need several runs to appear again.
 // A failed run prints its history, and saves the logs of all servers and clients in a file.
@@ -41,6 +47,7 @@
 // To add a feature, write a file without a build tag that calls register. See feature_test.go for the hooks, and
 // traffic_basic_test.go for examples.
 //
-// Code that runs in the simulation must not wait for time, the disk or the network while another goroutine waits for
-// its sync.Mutex: see package vsync.
+// Code that runs in the simulation must not hold a contended sync.Mutex while it waits for a timer, the disk or the
+// network. A goroutine that waits for the mutex stops the simulated clock, so the test would hang. Use the locks of
+// package vsync in such code.
 package cluster

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package split decides which side gets a message: a consumer group, or one of its consumer lanes. Pulls and pops read
-// their queues through Sides.Read. Package canary stores the rules, changes them, and defines the terms.
+// Package split divides messages between a consumer group and its consumer lanes. A lane is another consumer group that
+// takes some of the messages, for example for a canary release. The original group and each lane are called sides.
+// Pulls and pops read their queues through Sides.Read. Package canary stores and changes the rules that say which
+// messages a lane takes, and defines the other terms.
 //
-// The owner of a message is the side that gets it. With given rules, the owner depends only on the message and on its
-// physical offset. So all readers find the same owner without knowing each other's progress. That is true even in
-// topics that did not exist when a rule was made.
+// The owner of a message is the consumer group that gets it. Each rule applies to a range of physical offsets, so the
+// owner can be computed from the rules, the message and its physical offset alone. All readers therefore find the same
+// owner without knowing each other's progress. That is true even in topics that did not exist when a rule was made.
 //
 //	physical offset   0 ────────── 4000 ────────── 9000 ────────── 12000 ──────────>
 //	billing-canary                  [ env='canary' ) [ 5 percent     )

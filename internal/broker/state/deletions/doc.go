@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package deletions records the deletions of topics and consumer groups, so that a deletion can resume after a crash or
-// at another master.
+// Package deletions records the deletions of topics and consumer groups. If a crash or a failover interrupts a
+// deletion, the restarted broker or the new master uses the record to finish it.
 //
 // The package stores two kinds of entries:
 //   - A pending deletion is a deletion that has begun and has not finished yet.

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package inventory detects state files of a store that are damaged, lost or edited, and repairs damaged files. Without
-// this package, a wrong digit would look like a right one, and a missing file would look like an empty table.
+// Package inventory detects state files, such as topics.json, that are damaged, lost or edited, and repairs damaged
+// files. Without this package, a broker would not notice damage that leaves the JSON valid, such as a changed digit in
+// an offset. It would also mistake a missing file for an empty table.
 //
 // The file named "inventory" in the store's directory has a line with the checksum of each state file (line.go). The
 // directory "duplicates" has a second copy of each state file (duplicate.go). The checksum shows which of the two
@@ -16,8 +17,8 @@
 //	rename the new file, sync its directory       any content is accepted
 //	write the duplicate and the checksum, sync    only this content is accepted
 //
-// A line can be missing or damaged. Any content of that line's state file is then accepted. Otherwise a fault of the
-// inventory would make an intact file unusable.
+// The file "inventory" can itself be damaged. If the checksum of a state file is missing or unreadable there, the state
+// file is accepted with any content. So damage to the inventory cannot make an intact state file unusable.
 //
 // The files are checked at four times:
 //   - at the start, which also has to tell damage from edits and from the work of other programs (verdict.go, start.go)
@@ -27,7 +28,8 @@
 //
 // A file that cannot be repaired is a Fault. Package state then copies the table from the master, or rebuilds it.
 //
-// The journals of state files also have lines and duplicates. See journal.go.
+// A state file can have a journal, which holds its latest changes. Each journal also has a line in the file "inventory"
+// and a second copy in the directory "duplicates". See journal.go.
 //
 // RocketMQ has no counterpart, and ignores these files.
 package inventory
