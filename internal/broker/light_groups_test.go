@@ -6,6 +6,7 @@ package broker
 import (
 	"fmt"
 	"maps"
+	"strings"
 	"testing"
 	"time"
 
@@ -44,6 +45,26 @@ func TestLagOfLightGroups(t *testing.T) {
 	r.success(protocol.DeleteSubscriptionGroup, ext{"groupName": "%LMQ%g", "cleanOffset": true})
 	delete(want, summed)
 	check(want)
+}
+
+func TestOrdinaryGroupKeepsItsRowsOfLightQueues(t *testing.T) {
+	t.Parallel()
+	const queues = protocol.FewLightQueues + 2
+	r := start(t, lightQueues, func(c *Config) { c.Metrics.MaxSeries = 1 })
+	group := r.group()
+	for i := range queues {
+		r.offsets.Commit(fmt.Sprint("%LMQ%q", i), group, 0, 0)
+	}
+	r.commit("%LMQ%q0", "%LMQ%g", 0, 0)
+	report := r.success(protocol.GetBrokerConsumeStats, ext{"committed": true})
+	if rows := strings.Count(string(report.Body), "%LMQ%q"); rows != queues {
+		t.Errorf("%d rows, want %d", rows, queues)
+	}
+	if limit := r.view.OverviewLimit(queues - 1); limit != protocol.FewLightQueues {
+		t.Errorf("a report without room for all rows sums above %d queues", limit)
+	}
+	want := map[string]float64{"consumer_group=" + group + " topic=%LMQ%q0": 0}
+	r.untilSeries("rocketmq_consumer_lag_messages", "consumer_group topic", want)
 }
 
 func TestLightGroupWithUnreadMessagesIsListedAmongMany(t *testing.T) {

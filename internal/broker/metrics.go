@@ -196,6 +196,11 @@ type seriesLimit struct {
 // atMost returns as many elements of all as l allows. If there are too many, it sorts them by topicRank and name, and
 // keeps the first. So each scrape selects the same series. name returns the topic and the group of an element.
 func atMost[E any](l *seriesLimit, all []E, name func(E) [2]string) []E {
+	return atMostRanked(l, all, name, func(E) int { return 0 })
+}
+
+// atMostRanked is atMost with a rank that takes precedence over the names. Elements with a lower rank are kept first.
+func atMostRanked[E any](l *seriesLimit, all []E, name func(E) [2]string, rank func(E) int) []E {
 	limit := l.max()
 	if len(all) <= limit {
 		return all
@@ -204,6 +209,9 @@ func atMost[E any](l *seriesLimit, all []E, name func(E) [2]string) []E {
 		"metrics do not contain all topics and groups: there are more than metricsOtelCardinalityLimit", "limit", limit,
 		"count", len(all))
 	slices.SortFunc(all, func(a, b E) int {
+		if order := cmp.Compare(rank(a), rank(b)); order != 0 {
+			return order
+		}
 		x, y := name(a), name(b)
 		return cmp.Or(cmp.Compare(topicRank(x[0]), topicRank(y[0])), cmp.Compare(x[0], y[0]), cmp.Compare(x[1], y[1]))
 	})

@@ -74,7 +74,8 @@ func (m *lagMetrics) read(out chan<- prometheus.Metric) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	pairs := atMost(m.limit, m.consumed(), func(c consumed) [2]string { return [2]string{c.topic, c.group} })
+	name := func(c consumed) [2]string { return [2]string{c.topic, c.group} }
+	pairs := atMostRanked(m.limit, m.consumed(), name, lightGroupsLast)
 	r := &lagReader{lagMetrics: m, now: time.Now(), seen: map[position]int64{},
 		estimator: m.b.view.Backlog, sides: estimateTime}
 	for _, c := range pairs {
@@ -107,6 +108,14 @@ func age(now time.Time, ms int64) int64 {
 	return max(now.UnixMilli()-ms, 0)
 }
 
+// lightGroupsLast ranks the series of the lag. LMQ groups can be numerous, and must not displace ordinary groups.
+func lightGroupsLast(c consumed) int {
+	if protocol.IsLMQ(c.group) {
+		return 1
+	}
+	return 0
+}
+
 // consumed returns all pairs of topic and group for which this broker stores offsets.
 func (m *lagMetrics) consumed() []consumed {
 	var all []consumed
@@ -116,7 +125,7 @@ func (m *lagMetrics) consumed() []consumed {
 		if broadcasting || isBrokerGroup(group) {
 			continue // broadcasting clients store their own offsets, and the broker's own group has no lag
 		}
-		topics := m.b.view.OverviewTopicsOf(group, m.limit.max())
+		topics := m.b.view.OverviewTopicsOf(group, max(m.limit.max(), protocol.MaxProgressRows))
 		if members != nil { // a subscribed topic gets a series even before its first commit
 			for topic := range members.Subscriptions {
 				if !m.b.view.InLightSum(group, topic) {

@@ -136,7 +136,7 @@ func (h *statsHandler) addEstimates(s *protocol.ConsumeStats, group string) {
 }
 
 // maxQueuesShown is the maximum number of queues in a response. More do not fit into a frame.
-const maxQueuesShown = 150_000
+const maxQueuesShown = protocol.MaxProgressRows
 
 func tooManyQueues(remedy string) error {
 	return protocol.Errorf(protocol.InvalidParameter, "the answer would show more than %d queues and not fit into a frame: %s", maxQueuesShown, remedy)
@@ -175,12 +175,13 @@ func (h *statsHandler) broker(x *remoting.Exchange) (*remoting.Command, error) {
 	body := protocol.ConsumeStatsList{BrokerAddr: h.cfg.Load().Identity.addr(), ConsumeStatsList: []map[string][]protocol.ConsumeStats{}}
 	ctx, queues := x.Context(), 0
 	budget := estimateTime
+	maxLight := h.progress.OverviewLimit(maxQueuesShown)
 	for _, group := range h.progress.GroupNames(req.Committed) {
 		if ctx.Err() != nil {
 			return nil, errClientGone
 		}
 		list := []protocol.ConsumeStats{}
-		for _, name := range h.topicsOf(group, req.Committed) {
+		for _, name := range h.topicsOf(group, req.Committed, maxLight) {
 			t := h.topics.Get(name)
 			if t == nil || req.IsOrder && !t.Order {
 				continue
@@ -209,9 +210,9 @@ func (h *statsHandler) broker(x *remoting.Exchange) (*remoting.Command, error) {
 }
 
 // topicsOf returns the topics of a group for GET_BROKER_CONSUME_STATS. Only Goddard's tools understand sums.
-func (h *statsHandler) topicsOf(group string, forGoddard bool) []string {
+func (h *statsHandler) topicsOf(group string, forGoddard bool, maxLight int) []string {
 	if forGoddard {
-		return h.progress.OverviewTopicsOf(group, protocol.FewLightQueues)
+		return h.progress.OverviewTopicsOf(group, maxLight)
 	}
 	return h.progress.TopicsOf(group, false)
 }

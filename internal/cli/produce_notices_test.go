@@ -33,11 +33,11 @@ func TestProduceSaysWhenItCreatesATopic(t *testing.T) {
 	}
 }
 
-func TestProduceStopsWithoutTheRight(t *testing.T) {
+func TestProduceContinuesWithoutTheRight(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t, "--auth")
 	g.do("topic create orders")
-	g.expect(g.keys("user create shop"), "produce orders a b c", false, "1 of 1 messages were not sent")
+	g.expect(g.keys("user create shop"), "produce orders a b c", false, "3 of 3 messages were not sent")
 }
 
 func TestProduceReportsARefusalOnce(t *testing.T) {
@@ -45,7 +45,7 @@ func TestProduceReportsARefusalOnce(t *testing.T) {
 	c := testcluster.Start(t, testcluster.Config{})
 	must(t, c, "", "topic", "create", "orders")
 	for args, want := range map[string]string{
-		"orders --delay 400d": "goddard: 1 of 1 messages were not sent\n",
+		"orders --delay 400d": "messages 2 to 4: the same error\ngoddard: 4 of 4 messages were not sent\n",
 		"SCHEDULE_TOPIC_XXXX": "messages 2 to 4: the same error\ngoddard: 4 of 4 messages were not sent\n",
 		"orders --key-separator :": "message 2: the same error\n" +
 			`message 4: message "a" has no key: it does not contain the separator ":"` +

@@ -68,19 +68,23 @@ func TestExitCodesOfInvalidArguments(t *testing.T) {
 		"dlq show g --offset x",
 		"dump index . --key k",
 		"group create a.b",
+		"group create g --lane-of base --lane-filter env=",
 		"group create g --lane-percent abc",
 		"group create g --retry-max -1",
 		"group update g",
+		"health 127.0.0.1:0 --timeout -1s",
 		"message browse t --limit -1",
 		"message consume id",
 		"message get",
 		"message trace",
+		"mirror promote --settle -1s",
 		"offset reset g t --to -2 --queue a:0",
 		"offset reset g t --to yesterday",
 		"offset skip g t --count 1",
 		"produce a.b m",
 		"produce orders m --count 0",
 		"produce orders m --group a.b",
+		"produce orders m --timeout -1s",
 		"produce orders m -p foo",
 		"quota set --messages 1",
 		"quota set --topic orders --connections 1",
@@ -94,7 +98,7 @@ func TestExitCodesOfInvalidArguments(t *testing.T) {
 		"topic create t --queues 0",
 		"topic expand t --queues -1",
 		"topic export t --from never",
-		"topic list --timeout -1s",
+		"topic list --timeout soon",
 		"topic list -n nowhere:port",
 		"topic lite t --limit 0",
 		"topic shrink t --queues 0",
@@ -153,6 +157,13 @@ func TestAllFlagsRefuseMalformedValues(t *testing.T) {
 			text, found := malformed[f.Value.Type()]
 			if !found {
 				return
+			}
+			switch f.Name {
+			case "timeout", "watch", "progress", "settle": // Scripts for 1.0.0 may pass negative durations.
+				if err := f.Value.Set("-1s"); err != nil {
+					t.Errorf("%s --%s -1s: %v", cmd.CommandPath(), f.Name, err)
+				}
+				text = "soon"
 			}
 			if err := f.Value.Set(text); err == nil || strings.Contains(err.Error(), "1000") {
 				t.Errorf("%s --%s %s: %v", cmd.CommandPath(), f.Name, text, err)

@@ -160,7 +160,11 @@ func showGroup(ctx context.Context, c *call, in *groupQuery) (*groupPage, error)
 }
 
 func (p *groupPage) setQueues(ctx context.Context, c *call, consumers []groupadmin.Consumer) error {
-	stats, err := groupadmin.Backlog(ctx, c.admin, c.target, p.Name)
+	maxLight := int32(protocol.MaxProgressRows)
+	if c.forPage {
+		maxLight = protocol.FewLightQueues
+	}
+	stats, err := groupadmin.Backlog(ctx, c.admin, c.target, p.Name, maxLight)
 	if err = c.partial(err); err != nil {
 		return err
 	}

@@ -33,6 +33,11 @@ func TestGroupOfManyLightQueues(t *testing.T) {
 		r.must("GET", "/overview", nil, &page)
 		return page.Unread == 1 && page.Behind[0].Name == "%LMQ%g" && page.Behind[0].Behind > 0
 	})
+	var group groupPage
+	r.must("GET", "/groups/%25LMQ%25g", nil, &group)
+	if len(group.Queues) < 2 || group.Queues[0].SumsLight() {
+		t.Errorf("the API has no row for each queue: %+v", group.Queues)
+	}
 	if text := r.page("/groups/%25LMQ%25g"); !strings.Contains(text, "Light message queues") {
 		t.Errorf("the page of the group has no sum:\n%s", text)
 	}

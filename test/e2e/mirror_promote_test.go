@@ -138,6 +138,7 @@ func TestPromotionNeedsTheKeysOfBothSites(t *testing.T) {
 	run(true, "", "context", "set", "west", "-n", west.nameServer, "--cluster-key-file", westKey)
 	run(true, "", "context", "set", "east", "-n", east.nameServer, "--cluster-key-file", eastKey)
 	run(false, "key", "mirror", "promote", "--force", "-y", "-n", west.nameServer)
+	run(false, "--help", "mirror", "promote", "--settle", "0", "--source-context", "unknown") // an invalid argument
 	run(false, "--source-context", "mirror", "promote", "--settle", "0")
 	run(true, "the mirror follows", "mirror", "promote", "--settle", "0", "--source-context", "east", "--undo")
 	west.awaitOutput(false, "is a mirror", "topic", "create", "orders")

@@ -226,9 +226,11 @@ func ConsumeStats(ctx context.Context, a *admin.Conn, t admin.Target, group, top
 }
 
 // Backlog is ConsumeStats for all topics, with estimates of the unread messages that the filters of the group select. Only Goddard's
-// brokers estimate, and only while the group has members. Many light message queues are summed, see SummedProgress.
-func Backlog(ctx context.Context, a *admin.Conn, t admin.Target, group string) (*protocol.ConsumeStats, error) {
-	h := protocol.ConsumeStatsHeader{ConsumerGroup: group, Estimate: true, MaxLight: protocol.FewLightQueues}
+// brokers estimate, and only while the group has members. For maxLight, see SummedProgress.
+func Backlog(
+	ctx context.Context, a *admin.Conn, t admin.Target, group string, maxLight int32,
+) (*protocol.ConsumeStats, error) {
+	h := protocol.ConsumeStatsHeader{ConsumerGroup: group, Estimate: true, MaxLight: maxLight}
 	return consumeStats(ctx, a, t, &h)
 }
 

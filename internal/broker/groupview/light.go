@@ -99,6 +99,24 @@ func (v *View) OverviewTopicsOf(group string, maxLight int) []string {
 	return v.SummedTopicsOf(group, maxLight)
 }
 
+// OverviewLimit returns the argument maxLight of OverviewTopicsOf for a report with room for a number of rows. The
+// light message queues of ordinary groups are summed only if these groups together have more such queues than rows.
+func (v *View) OverviewLimit(rows int) int {
+	queues := 0
+	_, stored := v.Groups.All()
+	for _, g := range stored {
+		if g.LiteParent() != "" { // All lite topics of the group share one row.
+			continue
+		}
+		for range v.Offsets.LightQueuesOf(g.GroupName) {
+			if queues++; queues > rows {
+				return protocol.FewLightQueues
+			}
+		}
+	}
+	return rows
+}
+
 // InLightSum reports whether LightSum includes the progress of a group in a topic.
 func (v *View) InLightSum(group, topic string) bool {
 	return protocol.IsPlainLMQ(topic) && v.Offsets.Offsets(topic, group) != nil

@@ -50,6 +50,9 @@ func newMirrorPromote() *cobra.Command {
 			if f.force && f.undo {
 				return command.Usagef("--force and --undo exclude each other: a promotion cannot be undone")
 			}
+			if f.cutover.Settle < 0 {
+				return command.Usagef("--settle is %v: want 0 or more", f.cutover.Settle)
+			}
 			a, done, err := f.Open()
 			if err != nil {
 				return err
@@ -110,10 +113,10 @@ func (f *mirrorPromoteFlags) openSource(cmd *cobra.Command, nameServers []string
 			return nil, err
 		}
 		named, err := all.Get(f.sourceContext)
-		if err == nil {
-			err = source.Use(named)
-		}
 		if err != nil {
+			return nil, command.Usagef("--source-context: %w", err)
+		}
+		if err := source.Use(named); err != nil {
 			return nil, fmt.Errorf("--source-context: %w", err)
 		}
 		theirs, _ := os.ReadFile(source.KeyFile) // an unreadable key is reported when it is used

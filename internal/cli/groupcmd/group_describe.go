@@ -112,10 +112,6 @@ type progressLine struct {
 	InFlight *int64 `json:"inFlight,omitempty"` // popped and not acknowledged; nil if the group does not pop
 }
 
-// maxLightRows is the number of light message queues at a broker above which one row shows their sum. Many more rows
-// would not fit into a response.
-const maxLightRows = 100_000
-
 // describeGroup queries the cluster. If some queries failed, it returns an error and the rest of the description; nil
 // if the group does not exist.
 func describeGroup(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, group string) (*groupDescription, error) {
@@ -136,7 +132,7 @@ func describeGroup(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, g
 	if members != nil {
 		d.addMembers(members, configs.PausedMembers())
 	}
-	progress, progressErr := groupadmin.SummedProgress(ctx, a, f.Target, group, maxLightRows)
+	progress, progressErr := groupadmin.SummedProgress(ctx, a, f.Target, group, protocol.MaxProgressRows)
 	d.addProgress(progress)
 	retriesErr := d.addRetries(ctx, a, f.Target)
 	if members != nil {

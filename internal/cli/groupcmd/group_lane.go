@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/wire/filter"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -48,6 +49,11 @@ func (s *laneSettings) addChanges(flags *pflag.FlagSet, changes, before map[stri
 		return command.Usagef("--lane-percent=%d: want a number from 0 to 100", s.percent)
 	case hasFilter || hasPercent:
 		groupadmin.SetLaneRule(changes, before, s.filter, s.percent)
+	}
+	if hasFilter {
+		if _, err := filter.Compile(s.filter); err != nil {
+			return command.Usagef("--lane-filter: %w", err)
+		}
 	}
 	if flags.Changed("lane-of") {
 		changes["+"+protocol.AttrLaneOf] = s.base

@@ -63,8 +63,8 @@ func NewProduce() *cobra.Command {
 			"Each MESSAGE is sent as one message. Without MESSAGE, each line of --file or of standard input is\n" +
 			"sent. Empty lines are skipped, because RocketMQ has no empty messages. Messages are sent one after\n" +
 			"another, so that the order in each queue is that of the input. If a message cannot be sent, the\n" +
-			"command continues with the next one, and the exit code is 1. It stops if no name server responds,\n" +
-			"if the topic has no queue to write to, if the user lacks the right, or if the delay is too long.\n\n" +
+			"command continues with the next one, and the exit code is 1. It stops if no name server responds, or\n" +
+			"if the topic has no queue to write to.\n\n" +
 			"If a broker creates the topic for the first message, the command says so on standard error.\n\n" +
 			"Lines in UTF-16 are sent as UTF-8, and a byte order mark is left out. Use --whole for binary data.",
 		Example: "  goddard produce orders hello\n" +
@@ -235,7 +235,7 @@ func (f *produceFlags) send(cmd *cobra.Command, p *client.Producer, template cli
 		}
 		failed++
 		failures.add(sent+failed, err)
-		return !f.isPermanent(err)
+		return !isPermanent(err)
 	}
 	for text, err := range bodies {
 		if errors.Is(err, errLongLine) {

@@ -9,25 +9,16 @@ import (
 	"io"
 
 	"github.com/goddard-mq/goddard/client"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // isPermanent reports whether all further messages would fail, too.
-func (f *produceFlags) isPermanent(err error) bool {
+//
+// A refusal by a broker is never permanent. The next message may go to a broker with other rights or limits, and an
+// operator may grant a missing right while the command reads its input.
+func isPermanent(err error) bool {
 	switch client.CodeOf(err) {
 	case client.CodeNoNameServer, client.CodeNoRoute:
 		return true
-	}
-	for _, cause := range []error{
-		protocol.ErrUnsigned,
-		protocol.ErrBadSignature,
-		protocol.UnknownUser(f.Credentials.AccessKey),
-		protocol.ErrNoRight,
-		protocol.ErrDelayTooLong,
-	} {
-		if errors.Is(err, cause) {
-			return true
-		}
 	}
 	return false
 }

@@ -46,6 +46,9 @@ func NewHealth() *cobra.Command {
 			if !known {
 				return command.Usagef("--check must be ready, serving or live")
 			}
+			if timeout <= 0 {
+				return command.Usagef("--timeout=%s: must be above 0", timeout)
+			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 			defer cancel()
 			if err := requestHealth(ctx, "http://"+addr+path); err != nil {

@@ -7,8 +7,12 @@ package protocol
 // queues. The queue id is AllLiteTopics.
 const AllLightQueues = LMQPrefix + "*"
 
-// FewLightQueues is the number of light message queues of a group up to which overviews show each queue separately.
+// FewLightQueues is the number of light message queues of a group up to which a web page shows each queue separately.
 const FewLightQueues = 100
+
+// MaxProgressRows is the maximum number of queues in a report of progress. More do not fit into a frame. Output that
+// programs read keeps a row for each light message queue of an ordinary group up to this number.
+const MaxProgressRows = 150_000
 
 // MaxLightGroups is the number of groups that a broker lists only because of their offsets in light message queues.
 const MaxLightGroups = 2000
