@@ -15,18 +15,23 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// positionOfTime returns the physical offset of the first message of a topic that was stored at a time in ms or later.
-// If there is no such message, the result is a physical offset behind all messages.
+// positionOfTime returns a physical offset that separates the messages of a topic that were stored before a time in ms
+// from the later messages. The result is not beyond the newest old message, because the log may end with new messages
+// that still wait for the replicas, and that the search therefore does not see.
 func positionOfTime(st *store.Store, topic string, ms int64) (int64, error) {
-	position := st.LogEnd()
+	endOfOld := int64(0)
+	firstKept := int64(math.MaxInt64)
 	for _, id := range st.QueueIDs(topic) {
 		b, err := findBoundary(st, topic, id, func(r *message.Record) bool { return r.StoreTimestamp < ms })
 		if err != nil {
 			return 0, err
 		}
-		position = min(position, b.firstKept)
+		if b.lastPurged != nil {
+			endOfOld = max(endOfOld, b.lastPurged.PhysicalOffset+1)
+		}
+		firstKept = min(firstKept, b.firstKept)
 	}
-	return position, nil
+	return min(endOfOld, firstKept), nil
 }
 
 // planBelow returns the plan that removes the messages of a topic below a physical offset.

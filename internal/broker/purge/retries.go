@@ -13,7 +13,8 @@ const retryBatch = 256 // is the number of retries that are read at a time
 // purgeRetries purges a POP retry topic up to the first retry of a message that the original topic keeps, so that the
 // earlier retries no longer count as lag. Behind that point, package pop passes over the retries of purged messages.
 func (s *Service) purgeRetries(original, retryTopic string) (err error) {
-	end := s.d.Store.Readable()
+	// Store.Readable would include retries that are not in their queues yet. They would be purged without a check.
+	end := s.d.Store.Released()
 	for _, id := range s.d.Store.QueueIDs(retryTopic) {
 		if end, err = s.firstKeptRetry(original, retryTopic, id, end); err != nil {
 			return err
