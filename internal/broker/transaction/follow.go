@@ -61,7 +61,8 @@ func (m *Manager) RunSlave(ctx context.Context) error {
 // endCopied ends the transactions that an op message names. After a commit, the message before it is the one that consumers receive.
 func (m *Manager) endCopied(physicalOffset int64) {
 	r, final := &m.copied.op, int64(-1)
-	memory, err := m.store.ReadRecord(r.memory[:0], m.copied.last, &r.Record)
+	// Unlike ReadRecord, ReadProperties also finds a purged message. A slave can get a purge before its messages.
+	memory, err := m.store.ReadProperties(r.memory[:0], m.copied.last, &r.Record)
 	if err == nil {
 		r.memory = memory
 		if message.Transaction(r.SysFlag) == message.TransactionCommit {
