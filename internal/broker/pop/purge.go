@@ -31,6 +31,11 @@ func (s *Service) RetriesPurged(topic string, r *message.Record) bool {
 		if source < position {
 			return true
 		}
+		// The chain can lead to the retry of a pull consumer, whose PreparedOffset has another meaning. No record starts
+		// at source then, and ReadProperties would ask the replicas for a repair.
+		if s.d.Store.RecordSize(source) == 0 {
+			return false
+		}
 		var err error
 		if buffer, err = s.d.Store.ReadProperties(buffer, source, &earlier); err != nil {
 			return false
