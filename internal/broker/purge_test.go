@@ -212,3 +212,65 @@ func TestPurgeRefusals(t *testing.T) {
 		}
 	})
 }
+
+func TestPurgeWithALane(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		f := start(t).family(false)
+		topic := f.base.topicName
+		f.base.gets("")
+		f.define(nil)
+		f.sends("c-retried c-unread a-unread")
+		request := f.planPurge(topic)
+		f.sends("c-kept a-kept")
+		f.lane.hide(f.lane.gets("c-retried")[0], 0)
+		time.Sleep(time.Second)
+		f.success(protocol.PurgeTopic, request)
+		f.lane.hasLag(1)
+		f.base.hasLag(1)
+		f.lane.ack(f.lane.gets("c-kept")...)
+		f.base.ack(f.base.gets("a-kept")...)
+		f.lane.gets("")
+		f.base.gets("")
+	})
+}
+
+func TestDeletedLaneReturnsNoPurgedMessage(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		f := start(t).family(false)
+		f.offsets.Commit(f.base.topicName, f.base.groupName, 0, 0)
+		f.define(nil)
+		f.sends("c-purged")
+		request := f.planPurge(f.base.topicName)
+		f.sends("c-kept")
+		taken := f.lane.gets("c-purged c-kept")
+		// The retry of the kept message comes first, so the purge leaves both retries in the retry topic.
+		for _, i := range []int{1, 0} {
+			f.lane.hide(taken[i], 0)
+			time.Sleep(time.Second)
+		}
+		f.success(protocol.PurgeTopic, request)
+		f.deleteLane()
+		time.Sleep(3 * time.Second)
+		f.pulls(f.base, protocol.RetryTopic(f.base.groupName), "c-kept")
+	})
+}
+
+func TestPurgeWithDeliveryToAll(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		p := start(t).popper(deliverToAll)
+		behind, holding, failing := p.begins("a@1"), p.begins("b@1"), p.begins("c@1")
+		p.sends("purged")
+		holding.hide(holding.gets("purged")[0], 2000)
+		failing.hide(failing.gets("purged")[0], 1)
+		time.Sleep(time.Second)
+		request := p.planPurge(p.topicName)
+		p.sends("kept")
+		p.success(protocol.PurgeTopic, request)
+		p.hasLag(1)
+		for _, member := range []*popper{behind, holding, failing} {
+			member.ack(member.gets("kept")...)
+			member.gets("")
+		}
+		p.hasLag(0)
+	})
+}

@@ -160,6 +160,9 @@ func (r *reconciler) returnBatch(e *entry, q store.QueueName, from, end int64) (
 		return 0, err
 	}
 	records = slices.DeleteFunc(records, func(m message.Record) bool { return m.QueueOffset >= end })
+	if topic, mark := protocol.SplitPopRetryTopic(e.name(), q.Topic); mark != protocol.NotRetried {
+		records = slices.DeleteFunc(records, func(m message.Record) bool { return r.d.Pop().RetriesPurged(topic, &m) })
+	}
 	if !split.Divides(q.Topic) {
 		records = r.retriesForBase(e, records)
 	}
