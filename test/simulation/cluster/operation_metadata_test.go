@@ -86,6 +86,10 @@ func changeDefinitions(w *world, rng *rand.Rand) {
 	w.toggle("group temporary", func() error {
 		return errOf(groupadmin.SetGroup(w.ctx, w.admin(), everywhere, protocol.NewSubscriptionGroupConfig("temporary")))
 	}, func() error {
+		if w.choosesList() {
+			body := protocol.DeleteGroupListBody{CleanOffset: true, GroupNameList: []string{"temporary", "never-created"}}
+			return w.deleteList(protocol.DeleteSubscriptionGroupList, &body)
+		}
 		return errOf(groupadmin.DeleteGroup(w.ctx, w.admin(), everywhere, "temporary", true))
 	}, func() (bool, error) {
 		all, err := groupadmin.Groups(w.ctx, w.admin(), everywhere)

@@ -164,6 +164,12 @@ func (w *world) recreate(t *topic, between func()) {
 func (w *world) deleteTopic(t *topic) {
 	began := time.Now()
 	w.do("delete topic "+t.name, func() error {
+		if w.choosesList() { // DeleteTopic then removes the route, if a name server still has it.
+			body := protocol.DeleteTopicListBody{TopicList: []string{t.name, "never-created"}}
+			if err := w.deleteList(protocol.DeleteTopicInBrokerList, &body); err != nil {
+				return err
+			}
+		}
 		if _, err := topicadmin.DeleteTopic(w.ctx, w.admin(), everywhere, t.name); !errors.Is(err, admin.ErrNoTopic) {
 			return err
 		}
