@@ -176,7 +176,7 @@ func (a *Admin) received(s *messageadmin.Stored) (*Received, error) {
 
 // Progress describes how far a consumer group has consumed one queue.
 type Progress struct {
-	// Queue is the queue, which may also belong to the group's retry topic. A Queue with the ID -1 stands for all
+	// Queue is a queue of a topic that the group reads, or of the group's retry topic. The ID -1 stands for all
 	// lite topics (lightweight subtopics) of a topic at one broker.
 	Queue Queue
 	// Committed is the offset of the next message that the group will consume.

@@ -201,8 +201,8 @@ func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 		case rec.Size > 0 && size > 0 && c.startsAgain(&rec):
 			return size, nil
 		case rec.Size > 0:
-			// Describe the record in c.entries. The blank record that fills the end of a log file does not reach this
-			// case, because its rec.Size is 0.
+			// Add an entry for this record to c.entries. The blank record that fills the end of a log file gets no
+			// entry, because its rec.Size is 0.
 			e, err := c.copiedEntry(&rec, rest[:n])
 			if err != nil {
 				return 0, err

@@ -86,8 +86,8 @@
 //     not, the bytes were damaged in the network, and the follower must not store them.
 //
 //   - A broker treats a damaged part of its log as lost only after all other brokers of the replica group have answered
-//     that they have no intact copy (failover.copyRecords). Only then does it skip the damaged messages, and send
-//     the damaged bytes to other brokers. Reason: no message may be skipped while any broker still has it.
+//     that they have no intact copy (failover.copyRecords). Until then, neither consumers nor slaves get past the
+//     damaged part. Reason: no message may be skipped while any broker still has it.
 //
 //   - A broker remembers the parts of the log that are lost on all brokers (replication.LostParts). Reason: otherwise
 //     it would have to ask all other brokers again whenever a consumer reaches such a part. If one of them were down,

@@ -96,10 +96,10 @@ type Config struct {
 	Silent      func(*Conn)
 	SilentAfter time.Duration
 
-	// FullHold is how long a stopping server delays its responses to a client that does not support the response code
-	// GO_AWAY. The delay makes the client stop sending, because its threads wait for the responses. FullHold applies
-	// only if the client has sent a request in the last 5 s. For other clients, or if FullHold is zero, the delay ends
-	// as soon as the client pauses.
+	// FullHold concerns clients that do not support the response code GO_AWAY. A stopping server delays its responses
+	// to such a client, so that the client's threads wait and stop sending. Normally, the delay ends as soon as the
+	// client pauses. If FullHold is not zero and the client has sent a request in the last 5 s, the delay lasts for
+	// FullHold instead.
 	//
 	// Set FullHold to protect client threads that sleep between their sends. After a short delay, such a thread might
 	// wake up and send just as the connection closes, and the send would fail. With a long delay, the thread sends

@@ -7,9 +7,9 @@
 // The package sends only admin requests that change nothing, to the broker's main port. It does not use the replication
 // port, because there the master would count the mirror as a slave.
 //
-//	range.go    finds out which part of the log is confirmed
+//	range.go    finds out up to which offset the Java master has confirmed its log
 //	window.go   fetches the bytes of the log
-//	padding.go  turns a DLedger log into an ordinary log
+//	padding.go  replaces DLedger's headers with padding, so that the copy is an ordinary log
 //	resume.go   finds where to continue, and checks that both logs have the same history
 //
 // The package reads the commit log from start to end, not queue by queue. So it cannot miss a record, even in a queue
