@@ -81,9 +81,7 @@ func (s *groupSettings) apply(flags *pflag.FlagSet, cfg *protocol.SubscriptionGr
 		attributes = append(slices.Clip(attributes), protocol.AttrOrderBy+"="+s.orderBy)
 	}
 	changes := map[string]string{}
-	if err := s.lane.addChanges(flags, changes, cfg.Attributes); err != nil {
-		return err
-	}
+	s.lane.addChanges(flags, changes, cfg.Attributes)
 	if len(attributes)+len(changes) > 0 {
 		cfg.Attributes = changes // the others stay
 	}

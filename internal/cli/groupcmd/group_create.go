@@ -32,6 +32,9 @@ func newGroupCreate() *cobra.Command {
 		Example: "  goddard group create billing --retry-max 5\n" +
 			"  goddard group create billing-canary --lane-of billing --lane-filter \"env = 'canary'\"",
 		RunE: func(cmd *cobra.Command, groups []string) error {
+			if err := s.lane.check(cmd.Flags()); err != nil {
+				return err
+			}
 			a, done, err := f.Open()
 			if err != nil {
 				return err

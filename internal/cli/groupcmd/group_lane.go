@@ -37,34 +37,40 @@ func (s *laneSettings) addTo(flags *pflag.FlagSet) {
 		"`time` without a member after which the messages of the lane go to the base, or never")
 }
 
-// addChanges adds the given flags to the changes of attributes. before has the attributes of the group, if it exists.
-func (s *laneSettings) addChanges(flags *pflag.FlagSet, changes, before map[string]string) error {
-	hasFilter, hasPercent := flags.Changed("lane-filter"), flags.Changed("lane-percent")
+// check returns an error if the given flags are invalid. It needs no connection to a cluster.
+func (s *laneSettings) check(flags *pflag.FlagSet) error {
+	hasFilter := flags.Changed("lane-filter")
 	switch {
-	case hasFilter && hasPercent:
+	case hasFilter && flags.Changed("lane-percent"):
 		return command.Usagef("--lane-filter and --lane-percent exclude each other: use one of them")
 	case hasFilter && strings.TrimSpace(s.filter) == "":
 		return command.Usagef("--lane-filter is empty: want an SQL92 expression, such as \"env = 'canary'\"")
 	case s.percent < 0 || s.percent > 100:
 		return command.Usagef("--lane-percent=%d: want a number from 0 to 100", s.percent)
-	case hasFilter || hasPercent:
-		groupadmin.SetLaneRule(changes, before, s.filter, s.percent)
-	}
-	if hasFilter {
+	case hasFilter:
 		if _, err := filter.Compile(s.filter); err != nil {
 			return command.Usagef("--lane-filter: %w", err)
 		}
-	}
-	if flags.Changed("lane-of") {
-		changes["+"+protocol.AttrLaneOf] = s.base
 	}
 	if flags.Changed("lane-fallback") {
 		if _, err := protocol.ParseLaneFallback(s.fallback); err != nil {
 			return command.Usagef("--lane-fallback=%.40q: want a time of at least 1s, such as 5m, or never", s.fallback)
 		}
-		changes["+"+protocol.AttrLaneFallback] = s.fallback
 	}
 	return nil
+}
+
+// addChanges adds the given flags to the changes of attributes. before has the attributes of the group, if it exists.
+func (s *laneSettings) addChanges(flags *pflag.FlagSet, changes, before map[string]string) {
+	if flags.Changed("lane-filter") || flags.Changed("lane-percent") {
+		groupadmin.SetLaneRule(changes, before, s.filter, s.percent)
+	}
+	if flags.Changed("lane-of") {
+		changes["+"+protocol.AttrLaneOf] = s.base
+	}
+	if flags.Changed("lane-fallback") {
+		changes["+"+protocol.AttrLaneFallback] = s.fallback
+	}
 }
 
 // laneText returns the part of groupText for the lane that the settings or their changes define.

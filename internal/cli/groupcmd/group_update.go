@@ -26,6 +26,9 @@ func newGroupUpdate() *cobra.Command {
 		Long:    "Change settings of a consumer group at every broker that has it. Settings without a flag stay unchanged.",
 		Example: "  goddard group update billing --enable=false",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := s.lane.check(cmd.Flags()); err != nil {
+				return err
+			}
 			a, done, err := f.Open()
 			if err != nil {
 				return err
