@@ -28,8 +28,8 @@ func newRule(name, page, quote string) *rule {
 var (
 	ruleAge          = newRule("age", "operate/retention.md", "the newest message of the file is older than")
 	ruleFullDisk     = newRule("forced cleaning", "operate/retention.md", "removing messages can bring it below")
-	ruleGivenUp      = newRule("transaction given up", "operate/retention.md", "A transaction that is still pending after `fileReservedTime` is given up")
-	ruleReplaced     = newRule("compaction", "develop/compacted-topics.md", "a message replaces the older ones of its key")
+	ruleGivenUp      = newRule("transaction given up", "operate/retention.md", "neither committed nor rolled back within `fileReservedTime`, the broker stops waiting")
+	ruleReplaced     = newRule("compaction", "develop/compacted-topics.md", "compaction removes all earlier messages with the same key")
 	ruleRecalled     = newRule("recall", "develop/timed-messages.md", "Clients may cancel messages")
 	ruleDeleted      = newRule("deletion", "operate/metadata.md", "Deleting a topic removes its messages")
 	ruleQueueRemoved = newRule("removed queue", "operate/cluster-changes.md", "The command waits until every consumer group has consumed the messages in these queues")
@@ -46,20 +46,20 @@ var (
 	ruleRepeatedSend = newRule("repeated send", "develop/duplicates.md", "the response is lost or late, and the client repeats the request")
 	ruleTimerCrash   = newRule("crash during a timed delivery", "develop/duplicates.md", "a broker crashes while it delivers delayed or timed messages")
 	ruleForgotten    = newRule("first message removed", "develop/duplicates.md", "A message that retention has removed")
-	ruleOnlyTiered   = newRule("first message only tiered", "develop/duplicates.md", "it forgets tiered messages whose log file is removed early")
+	ruleOnlyTiered   = newRule("first message only tiered", "develop/duplicates.md", "forgets the messages in that file, even if the tiered store still has them")
 	ruleResent       = newRule("resent dead letter", "develop/duplicates.md", "are always stored")
 	ruleNoAck        = newRule("no ack in time", "develop/duplicates.md", "a POP message is not acknowledged in time")
-	ruleNoCommit     = newRule("offset not committed", "develop/client.md", "what was done since the last commit")
+	ruleNoCommit     = newRule("offset not committed", "develop/client.md", "the messages again that the crashed member finished after that commit")
 	ruleQueueMoved   = newRule("queue moved to another member", "develop/duplicates.md", "a queue moves to another member, which starts at the committed offset")
 	ruleForcedSite   = newRule("election after a forced promotion", "operate/disaster-drill.md", "If a new master is elected during the 72 hours, the group again goes back to its committed offsets")
-	ruleReset        = newRule("reset", "develop/pop.md", "also acknowledged messages")
+	ruleReset        = newRule("reset", "develop/pop.md", "including those that the group has already acknowledged")
 	ruleResetTwice   = newRule("reset twice", "develop/pop.md", "the command repeats the reset")
 )
 
 // Why a message of a deleted topic may be seen.
 var (
 	ruleNotApplied   = newRule("deletion not applied yet", "operate/metadata.md", "clients with an old route can read a deleted topic")
-	ruleLateDeletion = newRule("late deletion", "operate/metadata.md", "removes only the messages that it had stored before the controllers last confirmed its metadata")
+	ruleLateDeletion = newRule("late deletion", "operate/metadata.md", "removes only the messages that it stored before the last confirmation")
 	ruleLateRest     = newRule("rest of a late deletion", "operate/metadata.md", "Timed messages, open transactions and retries of the old topic stay")
 	ruleGroupsCopy   = newRule("copy of a consumer group", "operate/metadata.md", "stay: dead letters, the retries of consumer groups that pull, and messages that clients have already fetched")
 )
@@ -68,7 +68,7 @@ var (
 var (
 	ruleOtherQueues = newRule("other number of queues", "operate/outages.md", "Changing the number of queues moves keys")
 	ruleDrained     = newRule("drain", "operate/outages.md", "takes the queues of a group away on purpose")
-	ruleLostRoute   = newRule("name server started in an outage", "operate/outages.md", "A name server that starts during such an outage lacks these queues")
+	ruleLostRoute   = newRule("name server started in an outage", "operate/outages.md", "leave these queues out of their routes anyway: a name server that starts during the outage")
 )
 
 func TestRulesAreInTheManual(t *testing.T) {
