@@ -38,6 +38,8 @@ func TestBodiesInAPipe(t *testing.T) {
 		{"message get -t orders -k k -o json" + proto, exitOK, `"decoded":` + testproto.OrderJSON},
 		{"message get -t orders -k k" + proto + " --proto-type google.protobuf.Any", exitOK, "cannot be decoded"},
 		{"consume orders --pretty -o json", exitUsage, "one line for each message"},
+		{"consume orders --proto-descriptors " + set + ".missing", exitFailed, "shop.pb.missing"},
+		{"message search orders --proto-descriptors bodies_test.go", exitFailed, "--proto-descriptors"},
 		{"dlq show g --proto-type a", exitUsage, "requires --proto-descriptors"},
 		{"transaction show 1" + proto + "s", exitUsage, "choose one of"},
 	} {

@@ -63,6 +63,7 @@ func TestConsumeTail(t *testing.T) {
 		{"of all queues", consume + "9", exitOK, `g\nh\ni\nj\nk\nl\nm\nn\no\n`, ""},
 		{"more than there are", consume + "5 --queue broker-a:1", exitOK, `h\no\n`, ""},
 		{"with a filter", consume + "1 --filter rare", exitOK, `b\n`, ""},
+		{"with all tags", consume + "1 --filter *", exitOK, `o\n`, ""},
 		{"none", consume + "0", exitOK, "", ""},
 		{"negative", consume + "-1", exitUsage, "", "want 0 to"},
 		{"with a group", consume + "1 --group g", exitUsage, "", "cannot be used"},
@@ -77,5 +78,34 @@ func TestConsumeTail(t *testing.T) {
 	Run(ctx, strings.Fields(consume+"2 --follow --max 3 -n "+c.NameServerText()), strings.NewReader(""), out, &errOut)
 	if out.String() != "n\no\nnew\n" {
 		t.Errorf("with --follow, printed %q and %q", out.String(), errOut.String())
+	}
+}
+
+func TestRightsOfTailAndPurge(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, "--auth", "--console=false")
+	g.do("topic create orders --queues 1")
+	shop := g.keys("acl grant shop --produce orders --consume orders --group billing")
+	g.do("produce orders a b --tag paid --keys k -p price=5")
+	for _, output := range []string{"text", "json"} {
+		g.expect(shop, "consume orders --tail 2 -o "+output, true, g.do("consume orders -o "+output))
+	}
+	if text := g.do("audit --refused"); strings.Contains(text, "shop") {
+		t.Errorf("--tail has caused refusals:\n%s", text)
+	}
+	const remedy = "acl grant shop --resource Group:TOOLS_CONSUMER --action Sub"
+	g.expect(shop, "consume orders", false, remedy)
+	g.expect(shop, "consume orders --tail 1 --follow", false, remedy)
+	g.do(remedy)
+	g.expect(shop, "consume orders", true, "| b")
+	g.expect(shop, "topic purge orders -y", false, "the right Delete")
+}
+
+func TestMissingTopicsOfAGroup(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, testcluster.Config{})
+	for _, words := range []string{"message search", "message browse", "consume", "consume --tail 1", "topic purge"} {
+		invocation{"dead letters", words + " %DLQ%worker", exitFailed, "", "worker has no dead letters"}.run(t, c, "")
+		invocation{"retries", words + " %RETRY%worker", exitFailed, "", "has no retries"}.run(t, c, "")
 	}
 }

@@ -23,7 +23,7 @@ func TestTopicPurge(t *testing.T) {
 	must(t, c, "", "offset", "skip", "billing", "orders", "--queue", "broker-a:0", "--count", "1")
 	const unread = "includes 2 unread messages"
 	for _, s := range []invocation{
-		{"no answer", "topic purge orders", exitFailed, "", "Remove 3 messages from topic orders?"},
+		{"no answer", "topic purge orders", exitFailed, "", "Remove 3 messages from topic orders? [y/N] \ngoddard: "},
 		{"an empty time", "topic purge orders -y --before=", exitUsage, "", "--before"},
 		{"a future time", "topic purge orders -y --before 2200-01-01", exitUsage, "", "in the future"},
 		{"no such topic", "topic purge orderz -y", exitFailed, "", "does not exist"},

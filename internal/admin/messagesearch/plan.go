@@ -138,6 +138,7 @@ func (c *scan) plan(ctx context.Context) error {
 	if err := cmp.Or(errs...); err != nil {
 		return err
 	}
+	c.planned = slices.Clone(spans)
 	c.spans = slices.DeleteFunc(spans, func(span topicadmin.QueueSpan) bool { return span.Count() == 0 })
 	return nil
 }

@@ -22,6 +22,7 @@ type scan struct {
 	atReplica bool                   // the group has no master, and broker is a replica
 	downloads bool                   // the broker does not know SEARCH_MESSAGES
 	patience  time.Duration          // is how long a failed request is repeated
+	planned   []topicadmin.QueueSpan // holds the offsets that the query selects, also for empty queues
 	spans     []topicadmin.QueueSpan // holds the offsets that remain; no span is empty
 }
 

@@ -88,6 +88,11 @@ func (s *Search) Run(ctx context.Context, a *admin.Conn, t admin.Target, found f
 	if err != nil {
 		return err
 	}
+	return s.runScans(ctx, scans, found)
+}
+
+// runScans searches the remaining spans of the scans.
+func (s *Search) runScans(ctx context.Context, scans []*scan, found func(*messageadmin.Stored) error) error {
 	s.mu.Lock()
 	s.scans = scans
 	s.found = found

@@ -61,7 +61,7 @@ func PlanPurge(ctx context.Context, a *admin.Conn, t admin.Target, topic string,
 		case protocol.HasCode(err, protocol.TopicNotExist):
 			return BrokerPurge{}, nil
 		case protocol.HasCode(err, protocol.RequestCodeNotSupported):
-			return BrokerPurge{}, errors.New("this broker cannot purge topics: upgrade it to Goddard 1.1 or later")
+			return BrokerPurge{}, errCannotPurge
 		case err != nil:
 			return BrokerPurge{}, err
 		}
@@ -69,13 +69,32 @@ func PlanPurge(ctx context.Context, a *admin.Conn, t admin.Target, topic string,
 		return BrokerPurge{b, plan}, err
 	})
 	if err != nil {
-		return nil, err
+		return nil, oldBrokersFirst(err)
 	}
 	all = slices.DeleteFunc(all, BrokerPurge.isZero)
 	if len(all) == 0 {
 		return nil, &admin.MissingError{What: "topic", Name: topic, Err: admin.ErrNoTopic}
 	}
 	return all, nil
+}
+
+var errCannotPurge = errors.New("this version cannot purge topics: upgrade to Goddard 1.1 or later")
+
+// oldBrokersFirst reduces the failure of a plan to the brokers that are too old, if there are any. The other brokers
+// advise finishing the upgrade, which is not possible yet.
+func oldBrokersFirst(err error) error {
+	all, ok := errors.AsType[*admin.PartialError](err)
+	if !ok || !errors.Is(err, errCannotPurge) {
+		return err
+	}
+	old := &admin.PartialError{Op: all.Op}
+	for i, cause := range all.Errs {
+		if errors.Is(cause, errCannotPurge) {
+			old.Failed = append(old.Failed, all.Failed[i])
+			old.Errs = append(old.Errs, cause)
+		}
+	}
+	return old
 }
 
 // Purge removes the messages that PlanPurge has selected, and no others. It returns the parts that are done, also

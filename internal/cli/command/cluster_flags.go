@@ -71,6 +71,9 @@ func (c *Connection) Explain(err error) error {
 		}
 	}
 	if missing != nil && missing.Elsewhere == "" {
+		if reason := whyNoGroupTopic(missing.Name); noTopic && reason != "" {
+			return fmt.Errorf("%w: %s", err, reason)
+		}
 		if names := c.similarTo(missing); len(names) > 0 && !slices.Contains(names, missing.Name) { // it may exist by now
 			return fmt.Errorf("%w: did you mean %s?", err, strings.Join(names, " or "))
 		}
@@ -93,6 +96,9 @@ func (c *Connection) Explain(err error) error {
 			err, AccessKeyVariable, SecretKeyVariable)
 	case errors.Is(err, protocol.ErrNeedsAdmin):
 		return fmt.Errorf("%w An administrator can give it with 'goddard user update --role admin'", err)
+	case errors.Is(err, protocol.ErrNoRight) && strings.Contains(err.Error(), "Group:"+protocol.GroupTools):
+		return fmt.Errorf("%w This command reads as the group %s. An administrator can give the right with "+
+			"'goddard acl grant %s --resource Group:%[2]s --action Sub'", err, protocol.GroupTools, c.Credentials.AccessKey)
 	case errors.Is(err, protocol.ErrNoRight):
 		return fmt.Errorf("%w An administrator can give the right with 'goddard acl grant'", err)
 	case c.Credentials.AccessKey != "" && errors.Is(err, protocol.UnknownUser(c.Credentials.AccessKey)):
@@ -112,6 +118,19 @@ func (c *Connection) Explain(err error) error {
 			strings.Join(c.NameServers, ", "), Cause(err))
 	}
 	return err
+}
+
+// whyNoGroupTopic explains why a dead-letter or retry topic is missing. Brokers create these topics on demand. The
+// result is "" for other topics.
+func whyNoGroupTopic(topic string) string {
+	const orNoGroup = ", or is not in 'goddard group list --all'"
+	if group, ok := strings.CutPrefix(topic, protocol.DeadLetterPrefix); ok {
+		return "group " + group + " has no dead letters" + orNoGroup
+	}
+	if protocol.IsRetryTopic(topic) { // for POP, the name holds more than the group
+		return "the group has no retries in this topic" + orNoGroup
+	}
+	return ""
 }
 
 // Explain also names the remedy for a server that needs longer than --timeout.

@@ -43,7 +43,10 @@ func (c *Confirmation) Ask(cmd *cobra.Command, question string) error {
 	BeginWork(cmd)
 	cmd.PrintErrf("%s [y/N] ", question)
 	answer, err := readLine(cmd.InOrStdin())
-	if err != nil {
+	if err != nil || !render.IsTerminal(cmd.InOrStdin()) { // no terminal has echoed a line break
+		cmd.PrintErrln()
+	}
+	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
 	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
@@ -52,7 +55,8 @@ func (c *Confirmation) Ask(cmd *cobra.Command, question string) error {
 	return nil
 }
 
-// readLine reads one line byte by byte, so that the rest of the input remains for the next question.
+// readLine reads one line byte by byte, so that the rest of the input remains for the next question. If the
+// input ends without a line break, readLine returns the text together with io.EOF.
 func readLine(in io.Reader) (string, error) {
 	var line []byte
 	for b := make([]byte, 1); ; {
@@ -60,10 +64,10 @@ func readLine(in io.Reader) (string, error) {
 		switch {
 		case n == 1 && b[0] != '\n':
 			line = append(line, b[0])
-		case n == 1, errors.Is(err, io.EOF):
+		case n == 1:
 			return string(line), nil
 		case err != nil:
-			return "", err
+			return string(line), err
 		}
 	}
 }

@@ -95,6 +95,14 @@ func (c *Connection) Admin(timeout time.Duration) (*admin.Conn, error) {
 	return admin.New(cfg)
 }
 
+// AdminAsUser is like Admin, but never uses the cluster key. So the connection has the same rights as Option.
+func (c *Connection) AdminAsUser() (*admin.Conn, error) {
+	user := *c
+	user.KeyFile = ""
+	user.variables.ignored = true
+	return user.Admin(0)
+}
+
 // warnOfOverriddenUser warns once if the environment names a user, but the context's cluster key takes precedence.
 func (c *Connection) warnOfOverriddenUser() {
 	user := c.variables.get(AccessKeyVariable)

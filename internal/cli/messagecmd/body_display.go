@@ -68,7 +68,8 @@ func (d *bodyDisplay) prepare(cmd *cobra.Command) error {
 	}
 	schema, err := readSchema(d.descriptors)
 	if err != nil {
-		return command.Usagef("--proto-descriptors %s: %w", d.descriptors, err)
+		command.BeginWork(cmd) // A fault in a file is no invalid argument.
+		return fmt.Errorf("--proto-descriptors %s: %w", d.descriptors, err)
 	}
 	if d.decoder, err = schema.Decoder(d.typeName); err != nil {
 		return command.Usagef("--proto-type: %w", err)

@@ -212,10 +212,10 @@ func (f *consumeFlags) read(cmd *cobra.Command, topic string, start client.Start
 	}
 	more := true
 	if f.hasTail {
-		more, err = f.printTail(cmd, topic, r, options, p)
+		more, err = f.printTail(cmd, topic, r, p)
 	}
 	if more && err == nil {
-		err = f.poll(cmd, r, p, p.print)
+		err = f.poll(cmd, r, p)
 	}
 	if err == nil && cmd.Context().Err() == nil && p.printed == 0 && f.filter+f.sql != "" {
 		cmd.PrintErrf("no message matches the filter %s\n", f.filter+f.sql)
@@ -223,13 +223,8 @@ func (f *consumeFlags) read(cmd *cobra.Command, topic string, start client.Start
 	return err
 }
 
-// errSkipped is wrapped by the error about messages whose bodies cannot be decompressed.
-var errSkipped = errors.New("skipped")
-
-// poll passes the messages of r to handle, until r ends, handle returns false, or the command is interrupted.
-func (f *consumeFlags) poll(
-	cmd *cobra.Command, r *client.Reader, p *printer, handle func(*client.Received) (more bool, err error),
-) error {
+// poll prints the messages of r, until r ends, --max is reached, or the command is interrupted.
+func (f *consumeFlags) poll(cmd *cobra.Command, r *client.Reader, p *printer) error {
 	ctx := cmd.Context()
 	reached := false // the cluster answered
 	unreadable := int64(0)
@@ -238,7 +233,7 @@ func (f *consumeFlags) poll(
 		messages, err := r.Poll(ctx)
 		switch {
 		case (errors.Is(err, io.EOF) || ctx.Err() != nil) && unreadable > 0:
-			return fmt.Errorf("%s %w", render.Counted(unreadable, "message"), errSkipped)
+			return fmt.Errorf("%s skipped", render.Counted(unreadable, "message"))
 		case errors.Is(err, io.EOF), ctx.Err() != nil:
 			return nil
 		case errors.Is(err, client.ErrUnreadable):
@@ -255,7 +250,7 @@ func (f *consumeFlags) poll(
 		}
 		reached = true
 		for _, m := range messages {
-			if more, err := handle(m); err != nil || !more {
+			if more, err := p.print(m); err != nil || !more {
 				return err
 			}
 		}

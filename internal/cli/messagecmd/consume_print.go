@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/goddard-mq/goddard/client"
@@ -28,15 +29,23 @@ type printer struct {
 
 // print prints one message. more is false if it was the last one to print.
 func (p *printer) print(m *client.Received) (more bool, err error) {
+	return p.printLine(MessageLine(m), m.StoredAt)
+}
+
+// printLine is like print, for a message in its JSON form.
+func (p *printer) printLine(line ReceivedLine, storedAt time.Time) (more bool, err error) {
+	body := line.BodyBase64
+	if line.Body != nil {
+		body = []byte(*line.Body)
+	}
 	switch p.format {
 	case "json":
-		line := MessageLine(m)
 		p.bodies.addDecoded(&line)
 		err = render.PrintJSON(p.out, line)
 	case "body":
-		err = p.bodies.printBody(p.out, m.ID, m.Body)
+		err = p.bodies.printBody(p.out, line.ID, body)
 	default:
-		err = p.bodies.printText(p.out, messageText(m), m.Body)
+		err = p.bodies.printText(p.out, messageText(&line, storedAt), body)
 	}
 	p.left--
 	p.printed++
@@ -44,21 +53,20 @@ func (p *printer) print(m *client.Received) (more bool, err error) {
 }
 
 // messageText returns what precedes the body in the line of a message: position, store time, tag, keys, properties.
-func messageText(m *client.Received) string {
+func messageText(m *ReceivedLine, storedAt time.Time) string {
 	var text strings.Builder
-	fmt.Fprintf(&text, "%s:%d@%d  %s", m.Queue.Broker, m.Queue.ID, m.Offset, m.StoredAt.Format("2006-01-02 15:04:05.000"))
+	fmt.Fprintf(&text, "%s:%d@%d  %s", m.Broker, m.Queue, m.Offset, storedAt.Format("2006-01-02 15:04:05.000"))
 	if m.Tag != "" {
 		fmt.Fprintf(&text, "  tag=%s", render.Readable(m.Tag))
 	}
-	if keys := m.Keys(); len(keys) > 0 {
-		fmt.Fprintf(&text, "  keys=%s", render.Readable(strings.Join(keys, ",")))
+	if len(m.Keys) > 0 {
+		fmt.Fprintf(&text, "  keys=%s", render.Readable(strings.Join(m.Keys, ",")))
 	}
-	properties := m.Properties()
-	for _, name := range slices.Sorted(maps.Keys(properties)) {
-		fmt.Fprintf(&text, "  %s=%s", render.Readable(name), render.Readable(properties[name]))
+	for _, name := range slices.Sorted(maps.Keys(m.Properties)) {
+		fmt.Fprintf(&text, "  %s=%s", render.Readable(name), render.Readable(m.Properties[name]))
 	}
-	if m.Attempt > 1 {
-		fmt.Fprintf(&text, "  attempt=%d", m.Attempt)
+	if m.Attempts > 0 {
+		fmt.Fprintf(&text, "  attempt=%d", m.Attempts+1)
 	}
 	text.WriteString("  | ")
 	return text.String()

@@ -186,7 +186,7 @@ func (f *getFlags) find(cmd *cobra.Command, a *admin.Conn, id string, q messagea
 		return nil, fmt.Errorf("%s: %w", id, errNoOffsetID)
 	}
 	if err == nil && len(found) == 0 {
-		err = fmt.Errorf("%s in topic %s: %w", q.Key, q.Topic, messageadmin.ErrNoMessage)
+		err = fmt.Errorf("%w: the search of topic %s for %q has no result", messageadmin.ErrNoMessage, q.Topic, q.Key)
 	}
 	return found, err
 }

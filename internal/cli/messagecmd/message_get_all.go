@@ -31,7 +31,8 @@ func (f *getFlags) findAnywhere(
 	}
 	found, err := f.inAllTopics(cmd, a, q)
 	if err == nil && len(found) == 0 {
-		err = fmt.Errorf("%s in all topics that you may read: %w", q.Key, messageadmin.ErrNoMessage)
+		err = fmt.Errorf("%w: the search of all topics that you may read for %q has no result",
+			messageadmin.ErrNoMessage, q.Key)
 	}
 	slices.SortStableFunc(found, func(m, o *messageadmin.Stored) int {
 		return cmp.Compare(m.StoreTimestamp, o.StoreTimestamp)

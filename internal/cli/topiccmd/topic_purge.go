@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 type purgeFlags struct {
@@ -35,7 +36,13 @@ func newTopicPurge() *cobra.Command {
 			"The command counts the messages and asks for confirmation. Messages that arrive after the count\n" +
 			"are kept. A script needs --yes.",
 		Example: "  goddard topic purge orders\n  goddard topic purge orders --before 2d --dry-run",
-		RunE:    func(cmd *cobra.Command, args []string) error { return f.run(cmd, args[0]) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			err := f.run(cmd, args[0])
+			if errors.Is(err, protocol.ErrNoRight) { // the broker's text names only the resource
+				return fmt.Errorf("%w. This command needs the role admin, or the right Delete on the topic", err)
+			}
+			return err
+		},
 	}
 	f.AddTo(cmd)
 	cmd.Flags().StringVar(&f.before, "before", "",
