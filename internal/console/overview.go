@@ -25,7 +25,8 @@ type chartQuery struct {
 // overviewPage is the state of a cluster at a glance.
 type overviewPage struct {
 	Cluster     string      `json:"cluster" doc:"name of the cluster"`
-	At          time.Time   `json:"at" doc:"time at which the numbers were measured"`
+	At          time.Time   `json:"at" doc:"time at which the numbers of the brokers were measured"`
+	GroupsAt    time.Time   `json:"groupsAt" doc:"time at which lag, dead letters, faults of groups and rates of topics were measured"`
 	Problems    []problem   `json:"problems" doc:"current problems of the cluster, errors first; empty if none were found"`
 	Outage      bool        `json:"outage" doc:"true if servers are down or masters cannot be elected; an entry in problems then gives the cause and the remedy"`
 	In          float64     `json:"messagesInPerSecond" doc:"messages stored per second, added up over all brokers"`
@@ -64,6 +65,7 @@ const (
 func overview(_ context.Context, c *call, in *chartQuery) (*overviewPage, error) {
 	s, part := c.snap, spanOf(in.Range)
 	p := &overviewPage{Cluster: s.Cluster, At: s.At, Problems: c.problems(), Range: part.Name, Brokers: c.brokerRows(), Behind: []groupRow{}, Busiest: []topicRow{}}
+	p.GroupsAt = s.GroupsAt
 	p.Outage, p.Mirror = s.Outage != nil, s.Mirror
 	p.Absent, p.Unknown = append([]string{}, s.absent(c.admin.Silent)...), true
 	for _, b := range p.Brokers {
@@ -193,6 +195,9 @@ func (c *call) problems() []problem {
 		errs = append(errs, *p)
 	} else if p != nil {
 		warnings = append(warnings, *p)
+	}
+	if notice := c.freshnessNotice("overview"); notice != "" {
+		warnings = append(warnings, problem{Level: levelWarning, Text: notice})
 	}
 	stoppedCopies, lateCopies := c.mirrorProblems()
 	brokerErrs, brokerWarnings := c.brokerProblems()

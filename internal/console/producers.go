@@ -23,7 +23,7 @@ type producerList struct {
 }
 
 type producerRow struct {
-	Group    string `json:"group" doc:"name of the producer group"`
+	Group    string `json:"group" doc:"name of the producer group; for a gRPC producer, which has no group, a topic to which it sends"`
 	Client   string `json:"client" doc:"client id of the producer"`
 	Address  string `json:"address" doc:"network address of the producer"`
 	Language string `json:"language" doc:"programming language that the client reports"`

@@ -95,6 +95,8 @@ type view struct {
 	Origin   string // scheme, host and the prefix of a proxy, as in the browser
 	Data     any
 
+	Freshness string // warning about old or incomplete data, or ""
+
 	Confined   string   // the namespace to which the user is confined, or ""
 	Namespace  string   // the selected namespace, or ""
 	Namespaces []string // those that the user can select
@@ -129,6 +131,7 @@ func (p *pages) show(w http.ResponseWriter, r *http.Request, c *call, page strin
 	if c != nil {
 		v.User, v.Cluster, v.Clusters, v.Warnings, v.Absent, print.zone = c.user, c.snap.Cluster, c.clusters, c.warnings, c.absent, c.zone
 		v.Confined, v.Namespace, v.Namespaces = c.user.namespace, c.selected, c.selectable
+		v.Freshness = c.freshnessNotice(page)
 	}
 	var out bytes.Buffer
 	t, err := p.template(page)

@@ -99,6 +99,9 @@ func (c *Console) api(o *operation) http.Handler {
 			writeError(w, r, err)
 			return
 		}
+		if notice := call.freshnessNotice(o.page); notice != "" {
+			call.warnings = append(call.warnings, notice)
+		}
 		for _, warning := range call.warnings {
 			w.Header().Add("Goddard-Warning", strings.ReplaceAll(warning, "\n", " "))
 		}

@@ -20,8 +20,10 @@ func TestPauseBetweenRequestsForAllTopics(t *testing.T) {
 		{"a large cluster that somebody watches", 500 * time.Millisecond, true, 1},
 		{"a large cluster that nobody watches", 500 * time.Millisecond, false, 10},
 		{"a slow cluster", time.Minute, false, slowRounds},
+		{"a slow cluster that somebody watches", time.Minute, true, watchedRounds},
 	} {
-		w := &clusterWatch{interval: defaultInterval, slowTook: tt.took, watched: tt.watched}
+		// The newest reading was slow, which must not lengthen the pause.
+		w := &clusterWatch{interval: defaultInterval, slowTook: [...]time.Duration{time.Minute, tt.took, tt.took}, watched: tt.watched}
 		if got := (w.slowPause() + defaultInterval) / defaultInterval; got != tt.rounds {
 			t.Errorf("%s: every %d rounds, want %d", tt.name, got, tt.rounds)
 		}

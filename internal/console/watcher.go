@@ -70,6 +70,10 @@ type snapshot struct {
 	Drained     map[string]bool            // whether a broker group can be stopped for good
 	State       *clusteradmin.ClusterState // nil: there are no controllers, or none responds
 	Outage      *clusteradmin.Outage       // nil: none, or no State
+
+	// GroupsAt is when the groups, topics and dead letters were read. It is before At if a round has reused them.
+	GroupsAt   time.Time
+	Incomplete bool // the reading at GroupsAt failed in part, or ran out of time
 }
 
 // refusals are the messages that a broker refuses.
@@ -97,9 +101,8 @@ type clusterWatch struct {
 	resets   *resets
 	jobs     *jobs // see watcher
 	last     *snapshot
-	watched  bool      // a request has read a snapshot lately
-	slowAt   time.Time // when it has last asked for all groups and topics
-	slowTook time.Duration
+	watched  bool             // a request has read a snapshot lately
+	slowTook [3]time.Duration // of the last readings of all groups and topics, the newest first
 	stopped  groupadmin.StoppedGroups
 	trends   javaTrends
 	ends     counters           // of topics: sums of the end offsets
@@ -313,13 +316,15 @@ func (w *clusterWatch) ask(ctx context.Context, a *admin.Conn, name string, inte
 	s.Replicas, _ = clusteradmin.Replications(ctx, a, target) // RocketMQ 4 does not know the request; a broken node is reported above
 	s.Mirror, s.Conflicts = askMirror(ctx, a, s.Nodes)
 	s.Backups, _ = clusteradmin.BackupArchives(ctx, a, target)
-	if old := w.last; old != nil && !all && s.At.Sub(w.slowAt) < w.slowPause() && slices.Equal(s.masters(), old.masters()) {
+	if old := w.last; old != nil && !all && s.At.Sub(old.GroupsAt) < w.slowPause() && slices.Equal(s.masters(), old.masters()) {
 		s.Topics, s.TopicRate, s.TopicGroups, s.Groups, s.DeadLetters, s.DeadSpans, s.Faults, s.Drained = old.Topics, old.TopicRate, old.TopicGroups, old.Groups, old.DeadLetters, old.DeadSpans, old.Faults, old.Drained
+		s.GroupsAt, s.Incomplete = old.GroupsAt, old.Incomplete
 		w.last = s
 		return s
 	}
 	began := time.Now()
-	s.Topics, _ = topicadmin.TopicsOf(ctx, a, name)
+	topics, topicsErr := topicadmin.TopicsOf(ctx, a, name)
+	s.Topics = topics
 	progress, err := groupadmin.AllProgress(ctx, a, target)
 	w.progress(s, progress)
 	stopped, _ := w.stopped.Ask(ctx, a, target)
@@ -331,7 +336,7 @@ func (w *clusterWatch) ask(ctx context.Context, a *admin.Conn, name string, inte
 	}
 	w.delays(ctx, a, s)
 	w.deadLetters(ctx, a, s)
-	checks, _ := groupadmin.CheckGroups(ctx, a, target, "") // only Goddard's brokers know it
+	checks, checksErr := groupadmin.CheckGroups(ctx, a, target, "") // only Goddard's brokers know it
 	for broker, c := range checks {
 		for _, f := range c.Faults {
 			s.Faults = append(s.Faults, groupFault{f, broker})
@@ -342,7 +347,9 @@ func (w *clusterWatch) ask(ctx context.Context, a *admin.Conn, name string, inte
 		return cmp.Or(cmp.Compare(a.Rank(), b.Rank()), cmp.Compare(b.Waiting, a.Waiting))
 	})
 	s.Drained, _ = clusteradmin.Drained(ctx, a, target)
-	w.slowAt, w.slowTook = began, time.Since(began)
+	s.GroupsAt = s.At
+	s.Incomplete = cmp.Or(err, topicsErr, ctx.Err()) != nil || errors.Is(checksErr, context.DeadlineExceeded)
+	w.slowTook = [...]time.Duration{time.Since(began), w.slowTook[0], w.slowTook[1]}
 	w.last = s
 	return s
 }
@@ -350,14 +357,18 @@ func (w *clusterWatch) ask(ctx context.Context, a *admin.Conn, name string, inte
 // slowRounds is the number of rounds after which all groups and topics are requested again at the latest.
 const slowRounds = 20
 
+// watchedRounds replaces slowRounds while somebody uses the console.
+const watchedRounds = 6
+
 // slowPause returns the time between two requests for all groups and topics. They take at most a twentieth of the time, and a tenth of that
-// while nobody uses the console.
+// while nobody uses the console. The fastest of the last readings counts, because a single slow reading is a sign of
+// overload, not of a large cluster.
 func (w *clusterWatch) slowPause() time.Duration {
-	pause := 20 * w.slowTook
+	pause, longest := 20*slices.Min(w.slowTook[:]), watchedRounds*w.interval
 	if !w.watched {
-		pause *= 10
+		pause, longest = 10*pause, slowRounds*w.interval
 	}
-	return min(max(pause, w.interval), slowRounds*w.interval) - w.interval/2
+	return min(max(pause, w.interval), longest) - w.interval/2
 }
 
 func (w *clusterWatch) setRefused(s *snapshot) {
@@ -641,6 +652,9 @@ func (w *clusterWatch) store(h *history, s *snapshot) {
 		slow, _ := percentile(times, 0.99)
 		add(seriesHalf, half)
 		add(seriesSlow, slow)
+	}
+	if s.GroupsAt.Before(s.At) || s.Incomplete && len(s.Groups) == 0 {
+		return // this round has not measured the groups and topics
 	}
 	total := int64(0)
 	for name, g := range s.Groups {

@@ -29,6 +29,7 @@ func TestFindAMessageByAField(t *testing.T) {
 	b.login()
 	b.open("/topics/orders")
 	b.find("#newest td", `{"id":4819},"note":"<b>text</b>"`)
+	b.find(".tile", "Still stored from the last 24 hours")
 	b.screenshot("topic-newest", false)
 	b.follow("#newest a", "Search by content")
 	b.find("#scan", "Found: 50. Searched: 50 of 120 messages.")
@@ -48,6 +49,13 @@ func TestFindAMessageByAField(t *testing.T) {
 	b.press("#scan button", "Continue")
 	b.find("#scan", "Found: 100. Searched: 100 of 120 messages.")
 
+	// Each hint fits into its field, beside the padding and the arrow of a list.
+	b.until(`[...document.querySelectorAll("#scan-form [placeholder]")].every(input => {
+		const pen = document.createElement("canvas").getContext("2d"), style = getComputedStyle(input);
+		pen.font = style.fontSize + " " + style.fontFamily;
+		return pen.measureText(input.placeholder).width + 40 <= input.clientWidth;
+	})`)
+
 	b.do(enter("#scan-form [name=field]", "order.id=4711"))
 	b.follow("#scan-form button", "Search")
 	b.find("#scan h2", "The search is complete.")
@@ -56,4 +64,7 @@ func TestFindAMessageByAField(t *testing.T) {
 	b.screenshot("search", false)
 	b.follow("#scan td a", "")
 	b.find("[data-tabs]", "4711")
+
+	b.open("/messages/search?topic=orders&field=a%3E1")
+	b.until(`document.querySelector("#scan .head").innerText.trim() === "This search is not possible."`)
 }

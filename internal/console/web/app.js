@@ -256,7 +256,7 @@ const idle = () => !document.hidden && !document.querySelector("dialog[open]") &
   && !document.activeElement?.closest("[data-live] form");
 function replaceLiveParts(html) {
   const next = new DOMParser().parseFromString(html, "text/html");
-  for (const old of all("[data-live]")) {
+  for (const old of all("[data-live], #freshness")) {
     const part = next.getElementById(old.id);
     if (!part || part.innerHTML === old.innerHTML) continue;
     const focused = old.contains(document.activeElement) ? document.activeElement.getAttribute("href") : null;

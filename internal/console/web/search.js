@@ -22,7 +22,7 @@ async function fetchMessages(path, query, signal) {
   } catch (cause) {
     throw new Error(offline(), { cause });
   }
-  if (!response.ok) throw new Error(result.error);
+  if (!response.ok) throw Object.assign(new Error(result.error), { status: response.status });
   return result;
 }
 
@@ -46,6 +46,7 @@ function appendMessages(card, messages) {
 // MessageSearch runs the search that the address of the page describes, as a series of short requests.
 class MessageSearch {
   static pageSize = 50; // the search pauses after this number of matches
+  static finalStatuses = [400, 403, 404, 413, 414, 431, 501]; // the same request would be refused again
 
   query = new URLSearchParams(location.search);
   found = 0;
@@ -81,6 +82,10 @@ class MessageSearch {
     } catch (error) {
       fault.textContent = error.message;
       fault.hidden = this.request.signal.aborted;
+      if (MessageSearch.finalStatuses.includes(error.status)) {
+        this.showState("refused");
+        return;
+      }
     }
     this.showState("stopped");
   }

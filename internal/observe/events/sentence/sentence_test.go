@@ -31,7 +31,7 @@ func TestSentences(t *testing.T) {
 		want  string
 	}{
 		{event("in-sync set changed", "group", "a", "in_sync", "[1 2 3]", "joined", "[::1]:1"), English,
-			"[::1]:1 joined the in-sync replicas. These brokers of a are now in sync: 1, 2, 3."},
+			"[::1]:1 joined the in-sync replicas. In a, the brokers with these ids are now in sync: 1, 2, 3."},
 		{elected, Chinese, "Broker 1（mq1）当选为 a 的主节点，任期为 2。原因：主节点 3（mq3）发生故障：其进程已结束。"},
 		{event("the cut-over of a group has a new phase", "group", "{phase}", "forced", "true"), English,
 			"The cut-over of {phase} has a new phase. The cut-over was forced."},
