@@ -17,7 +17,7 @@ func setRetention(changes, old map[string]string, text string) (differs bool, er
 	}
 	hours, err := topicadmin.ParseRetention(text)
 	if err != nil {
-		return false, invalid("retention: want a whole number of hours from 1h, such as 36h or 7d, or the word default")
+		return false, invalid("retention: want whole hours from 1h, with a unit, such as 36h or 7d, or the word default")
 	}
 	return topicadmin.SetRetention(changes, old, hours), nil
 }

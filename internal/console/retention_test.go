@@ -23,8 +23,11 @@ func TestRetentionOfATopic(t *testing.T) {
 	}
 	r.must("POST", "/topics", map[string]any{"name": "pay", "retention": "1w"}, nil)
 	shows(">7d<", `value="7d"`, "set for this topic")
-	if status, text := r.call("PUT", "/topics/pay", map[string]any{"retention": "90m"}, nil); status != http.StatusBadRequest {
-		t.Errorf("a part of an hour: %d %s", status, text)
+	for _, invalid := range []string{"90m", "7"} {
+		status, text := r.call("PUT", "/topics/pay", map[string]any{"retention": invalid}, nil)
+		if status != http.StatusBadRequest {
+			t.Errorf("retention %s: %d %s", invalid, status, text)
+		}
 	}
 	var plan warned
 	r.must("GET", "/topics/pay/plan?retention=default", nil, &plan)

@@ -6,6 +6,7 @@ package topicadmin
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -90,7 +91,7 @@ func retentionAt(settings, attributes map[string]string) Retention {
 // DefaultRetention is what a user writes for a topic without a retention time of its own.
 const DefaultRetention = "default"
 
-// ParseRetention reads a duration, a number of hours, or DefaultRetention, and returns the hours. It returns 0 for
+// ParseRetention reads a duration with a unit, or DefaultRetention, and returns the hours. It returns 0 for
 // DefaultRetention. A time of zero is refused, because brokers would not take it to mean "keep nothing".
 func ParseRetention(text string) (hours int64, err error) {
 	if strings.EqualFold(text, DefaultRetention) {
@@ -99,6 +100,9 @@ func ParseRetention(text string) (hours int64, err error) {
 	hours, err = textvalue.Int(attr.WithoutUnit(attr.ReserveTime, text), 64)
 	if err != nil || hours < 1 {
 		return 0, errors.New("want a whole number of hours from 1h, such as 36h or 7d, or the word default")
+	}
+	if _, err := textvalue.Int(text, 64); err == nil {
+		return 0, fmt.Errorf("the unit is missing: write %dh for hours, or %[1]dd for days", hours)
 	}
 	return hours, nil
 }

@@ -28,9 +28,6 @@ func (r *retentionFlag) String() string { return r.text }
 func (r *retentionFlag) Set(text string) (err error) {
 	r.text = text
 	r.hours, err = topicadmin.ParseRetention(text)
-	if _, notNumber := textvalue.Int(text, 64); err == nil && notNumber == nil {
-		return fmt.Errorf("the unit is missing: write %dh for hours, or %[1]dd for days", r.hours)
-	}
 	return err
 }
 
