@@ -53,7 +53,7 @@ func TestOrdinaryGroupKeepsItsRowsOfLightQueues(t *testing.T) {
 	r := start(t, lightQueues, func(c *Config) { c.Metrics.MaxSeries = 1 })
 	group := r.group()
 	for i := range queues {
-		r.offsets.Commit(fmt.Sprint("%LMQ%q", i), group, 0, 0)
+		r.offsets.Commit(fmt.Sprintf("%%LMQ%%q%d", i), group, 0, 0)
 	}
 	r.commit("%LMQ%q0", "%LMQ%g", 0, 0)
 	report := r.success(protocol.GetBrokerConsumeStats, ext{"committed": true})
@@ -71,7 +71,7 @@ func TestLightGroupWithUnreadMessagesIsListedAmongMany(t *testing.T) {
 	t.Parallel()
 	r := start(t, lightQueues)
 	for i := range protocol.MaxLightGroups + 4 {
-		r.offsets.Commit("%LMQ%empty", fmt.Sprint("%LMQ%g", i), 0, 0)
+		r.offsets.Commit("%LMQ%empty", fmt.Sprintf("%%LMQ%%g%d", i), 0, 0)
 	}
 	r.send("%LMQ%a", "m", nil)
 	r.readable("%LMQ%a", 0, 1)

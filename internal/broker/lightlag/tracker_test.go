@@ -28,7 +28,7 @@ func newFixture(queues, groups int) *fixture {
 	for i := range queues {
 		f.offsets = append(f.offsets, offset.LightOffset{
 			Queue:     fmt.Sprintf("%%LMQ%%q%07d", i),
-			Group:     fmt.Sprint("%LMQ%g", i%groups),
+			Group:     fmt.Sprintf("%%LMQ%%g%d", i%groups),
 			Committed: 10,
 		})
 	}
