@@ -45,7 +45,7 @@ func TestStartFails(t *testing.T) {
 		{name: "port for HTTP in use", args: []string{"nameserver", "--http-listen", addr}, code: 1, says: []string{"HTTP server", addr, "in use", "--http-listen"}},
 		{name: "address of another machine", args: []string{"nameserver", "--nameserver-listen", "192.0.2.1:0"}, code: 1, says: []string{"192.0.2.1:0", "assign requested address"}},
 		{name: "data directory in use", args: []string{"server", "--data", locked}, code: 1, says: []string{locked, "another"}},
-		{name: "data directory without a name", args: []string{"server", "--data", ""}, code: 1, says: []string{"--data is empty"}},
+		{name: "data directory without a name", args: []string{"server", "--data", ""}, code: 2, says: []string{"--data is empty"}},
 		{name: "data directory that is a file", args: []string{"server", "--data", file}, code: 1, says: []string{file, "not a directory"}},
 		{name: "data directory of a name server that is a file", args: []string{"nameserver", "--data", file}, code: 1, says: []string{file, "not a directory"}},
 		{name: "no such file of settings", args: []string{"server", "-c", file + ".gone"}, code: 1, says: []string{file + ".gone", "no such file"}},
@@ -53,16 +53,16 @@ func TestStartFails(t *testing.T) {
 		{name: "access control without its file", args: []string{"server", "--set", "aclEnable=true"}, code: 1, says: []string{"aclEnable=true", "plain_acl.yml", "ROCKETMQ_HOME"}},
 		{name: "TLS without its certificate", args: []string{"nameserver", "--set", "tls.server.mode=enforcing", "--set", "tls.server.certPath=gone", "--set", "tls.server.keyPath=gone"}, code: 1, says: []string{"tls.server.certPath", "gone", "no such file"}},
 		{name: "no failover", environ: []string{"GODDARD_ENABLE_SLAVE_ACTING_MASTER=true"}, args: []string{"broker"}, code: 1, says: []string{"GODDARD_ENABLE_SLAVE_ACTING_MASTER", "enableSlaveActingMaster=true", "no slave takes over", "--ignore-setting"}},
-		{name: "bad value", args: []string{"server", "--set", "brokerId=x"}, code: 1, says: []string{"--set", "brokerId=x", "whole number"}},
+		{name: "bad value", args: []string{"server", "--set", "brokerId=x"}, code: 2, says: []string{"--set", "brokerId=x", "whole number"}},
 		{name: "bad value in the environment", environ: []string{"GODDARD_BROKER_ID=x"}, args: []string{"server"}, code: 1, says: []string{"GODDARD_BROKER_ID", "brokerId=x"}},
-		{name: "setting without a value", args: []string{"server", "--set", "brokerId"}, code: 1, says: []string{"--set brokerId", "KEY=VALUE"}},
-		{name: "address without a port", args: []string{"server", "--broker-listen", "localhost"}, code: 1, says: []string{"--broker-listen=localhost", "HOST:PORT"}},
-		{name: "port beyond the last", args: []string{"server", "--nameserver-listen", ":65536"}, code: 1, says: []string{"--nameserver-listen=:65536", "65535"}},
-		{name: "a port where a host is wanted", args: []string{"server", "--listen", "0.0.0.0:9876"}, code: 1, says: []string{"--listen=0.0.0.0:9876", "without a port"}},
-		{name: "several hosts", args: []string{"server", "--listen", "127.0.0.1,127.0.0.2"}, code: 1, says: []string{"--listen=127.0.0.1,127.0.0.2", "one address"}},
-		{name: "clients sent to 0.0.0.0", args: []string{"server", "--advertise", "0.0.0.0"}, code: 1, says: []string{"--advertise=0.0.0.0", "one host"}},
+		{name: "setting without a value", args: []string{"server", "--set", "brokerId"}, code: 2, says: []string{"--set brokerId", "KEY=VALUE"}},
+		{name: "address without a port", args: []string{"server", "--broker-listen", "localhost"}, code: 2, says: []string{"--broker-listen=localhost", "HOST:PORT"}},
+		{name: "port beyond the last", args: []string{"server", "--nameserver-listen", ":65536"}, code: 2, says: []string{"--nameserver-listen=:65536", "65535"}},
+		{name: "a port where a host is wanted", args: []string{"server", "--listen", "0.0.0.0:9876"}, code: 2, says: []string{"--listen=0.0.0.0:9876", "without a port"}},
+		{name: "several hosts", args: []string{"server", "--listen", "127.0.0.1,127.0.0.2"}, code: 2, says: []string{"--listen=127.0.0.1,127.0.0.2", "one address"}},
+		{name: "clients sent to 0.0.0.0", args: []string{"server", "--advertise", "0.0.0.0"}, code: 2, says: []string{"--advertise=0.0.0.0", "one host"}},
 		{name: "clients sent to a port", args: []string{"broker", "--advertise", "mq.example.com:10911"}, code: 1, says: []string{"mq.example.com:10911", "without a port"}},
-		{name: "log level", args: []string{"server", "--log-level", "loud"}, code: 1, says: []string{"--log-level=loud", "debug, info, warn or error"}},
+		{name: "log level", args: []string{"server", "--log-level", "loud"}, code: 2, says: []string{"--log-level=loud", "debug, info, warn or error"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -70,7 +70,10 @@ func TestStartFails(t *testing.T) {
 			if code != tt.code {
 				t.Errorf("exit code %d, want %d", code, tt.code)
 			}
-			// Log lines may come before; the sentence is the last line.
+			// Log lines may come before; the sentence is the last line, apart from a pointer to the help.
+			if tt.code == exitUsage {
+				stderr = strings.TrimSuffix(stderr, "See 'goddard "+tt.args[0]+" --help'.\n")
+			}
 			lines := strings.Split(strings.TrimSpace(stderr), "\n")
 			last := lines[len(lines)-1]
 			for _, want := range append(tt.says, "goddard: ") {

@@ -127,7 +127,7 @@ func TestImportNamesBadLines(t *testing.T) {
 		{packed.String(), "t --dry-run", 1, []string{"line 5:", "would import 2 messages"}, "a a b b y"},
 		{packed.String()[:packed.Len()-4], "t --dry-run", 1, []string{"unexpected EOF"}, "a a b b y"},
 		{two, "missing", 1, []string{"goddard topic create"}, "a a b b y"},
-		{two, "%DLQ%g", 1, []string{"only brokers write"}, "a a b b y"},
+		{two, "%DLQ%g", 2, []string{"only brokers write"}, "a a b b y"},
 	} {
 		s := run(t, c, step.in, append([]string{"topic", "import"}, strings.Fields(step.args)...)...)
 		for _, want := range step.said {

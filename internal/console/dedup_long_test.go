@@ -38,7 +38,7 @@ func TestChangeDeduplicationWindow(t *testing.T) {
 			t.Errorf("%v: %q, %+v", step.change, result.Message, rows)
 		}
 	}
-	if html := r.page("/topics/pay"); !strings.Contains(html, `max="604800" value="600"`) || !strings.Contains(html, `value="key" selected`) {
+	if html := r.page("/topics/pay"); !strings.Contains(html, `such as 10m" value="600"`) || !strings.Contains(html, `value="key" selected`) {
 		t.Errorf("the settings do not show the window:\n%s", html)
 	}
 	var first, second, third sentMessage
