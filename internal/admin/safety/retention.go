@@ -59,7 +59,8 @@ func lowers(key, old, value string) bool {
 func (c *Checker) retention(before, changed Configs) Warnings {
 	for _, broker := range admin.SortedKeys(changed) {
 		old, cfg := before[broker], changed[broker]
-		if old == nil || old.Attributes[attr.ReserveTime] == cfg.Attributes[attr.ReserveTime] && old.Attributes[attr.LocalTime] == cfg.Attributes[attr.LocalTime] {
+		unchanged := func(name string) bool { return old.Attributes[name] == cfg.Attributes[name] }
+		if old == nil || (unchanged(attr.ReserveTime) && unchanged(attr.LocalTime)) {
 			continue
 		}
 		for _, s := range c.settings() {
@@ -88,7 +89,10 @@ func retentionHours(cfg *protocol.TopicConfig, general string) int64 {
 // tier returns a warning if a topic becomes tiered, and some brokers have no tiered store.
 func (c *Checker) tier(before, changed Configs) Warnings {
 	for broker, cfg := range changed {
-		if hours, old := cfg.Attributes[attr.LocalTime], before[broker]; hours == "" || hours == "-1" || old != nil && old.Attributes[attr.LocalTime] == hours {
+		hours := cfg.Attributes[attr.LocalTime]
+		old := before[broker]
+		unchanged := old != nil && old.Attributes[attr.LocalTime] == hours
+		if hours == "" || hours == "-1" || unchanged {
 			continue
 		}
 		var without []string

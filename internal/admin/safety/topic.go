@@ -50,7 +50,8 @@ func (c *Checker) Topic(ctx context.Context, topic string, before, changed Confi
 	after := Configs{}
 	maps.Copy(after, before)
 	maps.Copy(after, changed)
-	warnings := slices.Concat(unreadable(changed), c.removedQueues(ctx, topic, before, changed), c.history(ctx, topic, before, changed), c.retention(before, changed),
+	warnings := slices.Concat(unreadable(changed), c.removedQueues(ctx, topic, before, changed),
+		c.history(ctx, topic, before, changed), c.retention(before, changed),
 		duplicates(topic, before, after), c.reordered(ctx, before, after), c.tier(before, changed), c.lite(before, changed), compacted(topic, before, after))
 	return append(warnings, c.uncheckedSettings(changed)...)
 }

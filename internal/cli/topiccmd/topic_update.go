@@ -50,8 +50,12 @@ func newTopicUpdate() *cobra.Command {
 // updateTopic changes the settings that each broker has, because they may differ.
 func updateTopic(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *topicSettings, topic string, force, dryRun bool) error {
 	flags := cmd.Flags()
-	if !slices.ContainsFunc([]string{"queues", "read-queues", "write-queues", "perm", "order", "retention", "attribute", "dedup-window", "dedup-by"}, flags.Changed) {
-		return errors.New("nothing to change: use --queues, --read-queues, --write-queues, --perm, --order, --retention, --attribute, --dedup-window or --dedup-by")
+	settingFlags := []string{
+		"queues", "read-queues", "write-queues", "perm", "order", "retention", "attribute", "dedup-window", "dedup-by",
+	}
+	if !slices.ContainsFunc(settingFlags, flags.Changed) {
+		return errors.New("nothing to change: use --queues, --read-queues, --write-queues, --perm, --order, " +
+			"--retention, --attribute, --dedup-window or --dedup-by")
 	}
 	configs, err := topicadmin.TopicConfigsToChange(cmd.Context(), a, f.Target, topic)
 	errs := []error{err}
