@@ -40,7 +40,8 @@ func start(t testing.TB, cfg sso.Config, d sso.Deps) *sso.Service {
 		t.Fatal(err)
 	}
 	var running sync.WaitGroup
-	running.Go(func() { s.Run(t.Context()) })
+	ctx := t.Context() // not in the goroutine: F.Context panics once the fuzz target runs
+	running.Go(func() { s.Run(ctx) })
 	t.Cleanup(running.Wait)
 	return s
 }
