@@ -255,6 +255,7 @@ func TestCompletion(t *testing.T) {
 		"broker promote ":           "broker-a\n",
 		"message get --topic=o":     "orders\n",
 		"consume orders --group=b":  "billing\n",
+		"topic list --output=":      "text\njson\n",
 		"topic describe orders too": "",
 	} {
 		got := run(t, c, "", append([]string{"__complete"}, strings.Split(args, " ")...)...)

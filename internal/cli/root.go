@@ -55,6 +55,9 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errOut io.Writer
 	}
 	ctx, attempt := command.NewAttempt(ctx)
 	root := Commands()
+	if command.AsksForCompletion(args) {
+		command.CompleteFlags(root)
+	}
 	root.SetArgs(servercmd.WithProxyOptions(args))
 	root.SetIn(in)
 	root.SetOut(out)

@@ -19,9 +19,6 @@ func CheckArgs(cmd *cobra.Command) {
 		if !sub.HasSubCommands() {
 			sub.Args = matchUsage
 			sub.ValidArgsFunction = completeArgs
-			for flag, name := range map[string]string{"topic": "TOPIC", "group": "GROUP", "to-group": "GROUP", "broker": "BROKER"} {
-				completeFlag(sub, flag, name)
-			}
 			continue
 		}
 		sub.Args = noSubcommand

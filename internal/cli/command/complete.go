@@ -15,6 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -109,6 +110,35 @@ func query(cmd *cobra.Command, f func(ctx context.Context, a *admin.Conn)) {
 	ctx, cancel := context.WithTimeout(cmd.Context(), completeTimeout)
 	defer cancel()
 	f(ctx, a)
+}
+
+// AsksForCompletion reports whether a command line comes from the completion script of a shell.
+func AsksForCompletion(args []string) bool {
+	return slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd)
+}
+
+// CompleteFlags adds shell completion to the flags of cmd and of all commands below cmd.
+//
+// Call CompleteFlags only if a shell asks for completion. Cobra keeps these flags in a global map, so the commands are
+// never freed. A test that runs thousands of commands in one process would need gigabytes.
+func CompleteFlags(cmd *cobra.Command) {
+	for _, sub := range cmd.Commands() {
+		CompleteFlags(sub)
+	}
+	completeFlag(cmd, "topic", "TOPIC")
+	completeFlag(cmd, "group", "GROUP")
+	completeFlag(cmd, "to-group", "GROUP")
+	completeFlag(cmd, "broker", "BROKER")
+	completeFlag(cmd, contextFlag, "NAME")
+
+	output := cmd.Flags().Lookup("output")
+	if output == nil {
+		return
+	}
+	if format, ok := output.Value.(*render.Format); ok {
+		formats := cobra.FixedCompletions(format.Allowed, cobra.ShellCompDirectiveNoFileComp)
+		_ = cmd.RegisterFlagCompletionFunc(output.Name, formats)
+	}
 }
 
 // completeFlag completes the value of a flag as an argument with that name.

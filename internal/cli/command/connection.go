@@ -50,7 +50,6 @@ func (c *Connection) AddTo(cmd *cobra.Command) {
 	cmd.Flags().VarP((*AddrList)(&c.NameServers), "nameserver", "n", "name servers, HOST:PORT separated by ; or , (environment: NAMESRV_ADDR)")
 	cmd.Flags().Lookup("nameserver").DefValue = DefaultNameServer
 	cmd.Flags().String(contextFlag, "", "`name` of the context to use, with only its own addresses, keys and TLS")
-	completeFlag(cmd, contextFlag, "NAME")
 	cmd.Flags().SetNormalizeFunc(RocketMQNames)
 	c.ErrOut = cmd.ErrOrStderr
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {

@@ -24,7 +24,6 @@ type Format struct {
 func (o *Format) AddTo(cmd *cobra.Command, allowed ...string) {
 	o.Value, o.Allowed = allowed[0], allowed
 	cmd.Flags().VarP(o, "output", "o", "output format: "+strings.Join(allowed, ", "))
-	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(allowed, cobra.ShellCompDirectiveNoFileComp))
 }
 
 func (o *Format) Type() string { return strings.Join(o.Allowed, "|") }

@@ -107,8 +107,10 @@ func (f *serverFlags) run(ctx context.Context, s *settings, r *reloader, out, er
 		s.node.Access.FirstKey = func(user, secret string) { _, _ = io.WriteString(out, firstKeyText(user, secret)) }
 	}
 	s.node.Started = func(a node.Addresses) {
-		// Return the memory that only the start has needed. An idle server would keep that memory for minutes.
-		go debug.FreeOSMemory()
+		if command.OwnsProcess(ctx) {
+			// Return the memory that only the start has needed. An idle server would keep that memory for minutes.
+			go debug.FreeOSMemory()
+		}
 		if err := notifySystemd("READY=1"); err != nil {
 			logger.Warn("systemd may stop this server, because it does not know that it has started", "err", err)
 		}
