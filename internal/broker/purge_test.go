@@ -134,6 +134,27 @@ func TestPurgeRemovesPopRetriesOfPurgedMessagesOnly(t *testing.T) {
 	})
 }
 
+func TestPurgedRetryIsNotRedeliveredInOrder(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		p := start(t).popper()
+		p.options["invisibleTime"] = 5000
+		p.sends("purged")
+		p.gets("purged")
+		request := p.planPurge(p.topicName)
+		p.options["invisibleTime"] = 1000
+		p.sends("kept")
+		p.gets("kept")
+		time.Sleep(8 * time.Second) // both messages move to the retry topic, the newer message first
+
+		p.options["order"] = true
+		p.gets("kept purged")
+		p.success(protocol.PurgeTopic, request)
+		time.Sleep(3 * time.Second)
+		p.ack(p.gets("kept")...)
+		p.gets("")
+	})
+}
+
 func TestPurgeUnblocksAnOrderedQueue(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		p := start(t).popper()

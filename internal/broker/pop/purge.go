@@ -45,12 +45,12 @@ func (s *Service) RetriesPurged(topic string, r *message.Record) bool {
 	return false
 }
 
-// skipPurgedRetries removes the retries of purged messages from t.records.
-func (t *taking) skipPurgedRetries(from source) {
+// skipPurgedRetries removes the retries of purged messages from t.records[start:].
+func (t *taking) skipPurgedRetries(from source, start int) {
 	if from.mark == protocol.NotRetried || t.d.Store.Purges()[t.topic].Position == 0 {
 		return
 	}
-	kept, rest := t.records[:0], t.records
+	kept, rest := t.records[:start], t.records[start:]
 	for len(rest) > 0 {
 		var r message.Record
 		size, err := message.DecodeRecord(rest, &r, false)

@@ -309,7 +309,7 @@ func (t *taking) readFresh(from source, cursor int64, count int) (next int64, er
 		var waits bool
 		t.records, res, waits = t.d.Sides.Read(t.d.Store, t.records[:0], t.settings, &r)
 		t.waits = t.waits || waits
-		t.skipPurgedRetries(from)
+		t.skipPurgedRetries(from, 0)
 		switch {
 		case res.Status == store.Unreadable:
 			return r.Offset, unreadable(from.key, r.Offset, res.Err)
@@ -370,6 +370,7 @@ func (t *taking) readAgain(q *queue, from source, planned []lease) (err error) {
 		if err != nil {
 			return err
 		}
+		t.skipPurgedRetries(from, size)
 		if len(t.records) == size {
 			gone = append(gone, l)
 		} else {
