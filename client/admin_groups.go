@@ -23,7 +23,7 @@ type GroupInfo struct {
 	Orderly bool
 	// Disabled reports whether the brokers refuse to deliver messages to the group.
 	Disabled bool
-	// Attributes holds the attributes that are set.
+	// Attributes holds the optional settings of the consumer group, by name. It lists only those that are set.
 	Attributes Attributes
 }
 
@@ -70,7 +70,9 @@ func (a *Admin) groupRequest(
 
 // CreateGroup creates a consumer group on all brokers. If the group already exists, the error wraps [ErrExists].
 //
-// With the attribute "lane.of", the group is a lane, and its defaults are the retries and the order of its base group.
+// To create a consumer lane, set the attribute "lane.of" to the name of an existing group, the base group. A lane is a
+// consumer group that takes over some of the base group's messages, for example for a canary release. By default, the
+// lane gets the base group's settings for retries and for ordered consumption.
 func (a *Admin) CreateGroup(ctx context.Context, group string, settings GroupSettings) (err error) {
 	op := "create group " + group
 	group = a.cfg.cluster.fullName(group)

@@ -14,7 +14,8 @@ import (
 
 // OffsetChange describes how the offset of a consumer group has changed in one queue.
 type OffsetChange struct {
-	// Queue is the queue. The ID -1 stands for all lite topics of a topic at one broker.
+	// Queue is the queue in which the offset has changed. If its ID is -1, this OffsetChange covers all lite topics of
+	// one parent topic at one broker.
 	Queue Queue
 	// From and To are the offsets before and after the change.
 	From, To int64
@@ -31,8 +32,8 @@ func (a *Admin) ResetOffsets(ctx context.Context, group, topic string, to Start)
 	return a.resetOffsets(ctx, group, topic, nil, to)
 }
 
-// ResetQueueOffset is [Admin.ResetOffsets] for one queue. It also accepts [AtOffset], with an offset from the first
-// message of the queue to its end.
+// ResetQueueOffset is like [Admin.ResetOffsets], but for one queue. It also accepts an exact offset, given with
+// [AtOffset]. That offset must lie between the queue's first message and the end of the queue, inclusive.
 func (a *Admin) ResetQueueOffset(ctx context.Context, group string, queue Queue, to Start) (OffsetChange, error) {
 	if err := between("Queue.ID", queue.ID, 0, math.MaxInt32); err != nil {
 		return OffsetChange{}, invalid("reset offsets of group "+group, err)
@@ -71,8 +72,8 @@ func (a *Admin) resetOffsets(
 	return a.setOffsets(ctx, op, plan)
 }
 
-// CopyOffsets gives the consumer group target the offsets that the group source has in a topic. Both groups must exist.
-// The results are those of [Admin.ResetOffsets].
+// CopyOffsets copies the offsets in a topic from the source consumer group to the target consumer group. Both groups
+// must exist. Like [Admin.ResetOffsets], it returns the changes of the offsets.
 func (a *Admin) CopyOffsets(ctx context.Context, source, target, topic string) ([]OffsetChange, error) {
 	op := "copy offsets of group " + source + " to group " + target
 	full := a.cfg.cluster.fullName

@@ -61,9 +61,12 @@ func (a *Admin) Grant(ctx context.Context, user string, rights ...Right) error {
 	return err
 }
 
-// Revoke removes actions from the rights of a user that have exactly the given resources, whatever their sources. A
-// prefix or the user's role may still allow the actions. If the user lacks one of the rights, nothing changes, and the
-// error has the code [CodeNotFound].
+// Revoke takes the given rights away from a user. If the user lacks one of them, nothing changes, and the error has the
+// code [CodeNotFound].
+//
+// Only the listed actions are removed, and only from rights with exactly the same [Right.Resource]. The client
+// addresses in [Right.Sources] are not compared. For example, revoking [ActionPub] on "Topic:orders" does not change a
+// right on "Topic:ord*". That right, or the user's role, may still allow the user to send to the topic.
 func (a *Admin) Revoke(ctx context.Context, user string, rights ...Right) error {
 	op := "revoke rights of user " + user
 	entries, err := a.entriesOf(rights)

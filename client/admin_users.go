@@ -55,8 +55,9 @@ func (a *Admin) CreateUser(ctx context.Context, name string, role Role) (Credent
 	return a.changeUser(ctx, userrequest.Command{Op: "create", Name: name, Role: new(string(role)), Secret: rand.Text()})
 }
 
-// RotateKey gives a user a new random secret key. The old key works for the time grace, so that clients can change one
-// after the other. The results are those of [Admin.CreateUser].
+// RotateKey gives a user a new random secret key, and returns the new credentials. The old key stays valid for the
+// given grace period, so that clients have time to switch to the new key. If only some brokers have made the change,
+// RotateKey returns the credentials together with an error.
 func (a *Admin) RotateKey(ctx context.Context, user string, grace time.Duration) (Credentials, error) {
 	return a.changeUser(ctx, userrequest.Command{Op: "rotate", Name: user, Secret: rand.Text(), Grace: grace})
 }

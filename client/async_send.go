@@ -54,8 +54,8 @@ func (p *Producer) complete(c *asyncCall, res SendResult, err error) {
 		close(c.finished)
 		return
 	}
-	// Stop counting the call before done runs. The done function may send the next message, and that send must not find
-	// the MaxInFlight limit reached because of this finished call.
+	// Stop counting this send towards MaxInFlight before the application's callback runs. The callback may send the
+	// next message, and a send that has already finished must not hold that message up.
 	p.inFlight.end()
 	p.callbacks.add(c)
 }
@@ -103,13 +103,15 @@ type asyncSend struct {
 	noWait          bool // Message.NoWait
 	alone           bool // whether the message must not be merged with others
 	declined        bool // whether the broker has just declined the message in a merged request
-	// timer ends the attempt at attemptDeadline. It is nil if the request of the message times out at that time anyway.
+	// timer makes the attempt fail at attemptDeadline. Several messages can share one request, and this message may
+	// have an earlier deadline than that request. In all other cases the request's own timeout is enough, and timer is
+	// nil.
 	timer *time.Timer
 	// unwatch stops watching the context of the call. It is nil if the context can never be canceled.
 	unwatch func() bool
 
-	// users counts the methods that still use this asyncSend. It starts at 2: one goroutine writes the request, and
-	// asyncSend.answered receives the outcome on another goroutine. The send is completed only when users reaches 0.
+	// users is a reference count. It starts at 2: one for the goroutine that writes the request, and one for the
+	// goroutine that receives the outcome. The send is completed only when the count reaches 0.
 	//
 	// The outcome of the request, such as a timeout, can arrive while the writing goroutine is still reading the message
 	// body. If the send were completed at that moment, the application could overwrite the body too early.
@@ -121,8 +123,8 @@ type asyncSend struct {
 
 var asyncSends sync.Pool
 
-// sendUnbatched begins to send m for the call c at once. Unlike a send with the option Linger, it does not wait for
-// other messages to fill a batch. It does not block. If it returns nil, the result of the send is passed to
+// sendUnbatched starts the asynchronous send of one message at once. Unlike a send with the option Linger, it does not
+// wait for other messages to fill a batch. It does not block. If it returns nil, the result of the send is passed to
 // Producer.complete later.
 func (p *Producer) sendUnbatched(c *asyncCall, m *Message) *Error {
 	a, _ := asyncSends.Get().(*asyncSend)
@@ -204,7 +206,7 @@ func (a *asyncSend) begin(now time.Time) bool {
 }
 
 // write adds a request with only this message to the write buffer of the connection. The caller must flush the
-// connection, and must not use a afterwards.
+// connection, and must not use this asyncSend after write has returned.
 func (a *asyncSend) write() {
 	ctx := a.call.ctx
 	conn := a.trip.conn
@@ -221,7 +223,7 @@ func (a *asyncSend) write() {
 	a.leave()
 }
 
-// message returns the message as a part of a merged request.
+// message converts this send into an entry of a merged request, which carries several sends to a broker at once.
 func (a *asyncSend) message() multisend.Message {
 	h := &a.out.header
 	return multisend.Message{
@@ -275,11 +277,11 @@ func (a *asyncSend) decline() {
 	a.leave()
 }
 
-// leave ends the first attempt of a send, once the request is written and its outcome is known. The writer of the
-// request and the receiver of the outcome each call leave once, in any order, and only the second call acts.
-//
-// If the broker has stored the message, leave completes the send. If the broker has declined the message, leave has it
-// written again. Otherwise leave continues the send on a new goroutine.
+// leave ends the first attempt of a send. It is called twice, in any order: when the request has been written, and when
+// the response or an error has arrived. Only the second call acts, according to the outcome:
+//   - If the broker has stored the message, the send is complete.
+//   - If the broker wants the message in a separate request, the message is sent again on its own.
+//   - Otherwise the send continues on a new goroutine.
 func (a *asyncSend) leave() {
 	if a.users.Add(-1) > 0 {
 		return
@@ -316,7 +318,7 @@ func (a *asyncSend) leave() {
 	asyncSends.Put(a)
 }
 
-// resumeUnsent continues a send whose request could not be written, on a new goroutine.
+// resumeUnsent is called if the request of a send could not be written. It continues the send on a new goroutine.
 func (a *asyncSend) resumeUnsent() {
 	a.trip = trip{}
 	go a.resume()

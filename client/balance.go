@@ -56,10 +56,11 @@ func FixedQueues(queues ...Queue) Balance {
 // AllocateMessageQueueByMachineRoom).
 func MachineRooms(rooms ...string) Balance { return Balance{assign.MachineRoom{Rooms: rooms}} }
 
-// MachineRoomNearby returns a strategy that assigns the queues of each machine room (data center) to the members in
-// the same room. The queues of a room without members are shared by all members. In both cases, the strategy inner
-// divides the queues. roomOfBroker returns the room for a broker name, and roomOfMember returns the room for a
-// client id (RocketMQ: AllocateMachineRoomNearby).
+// MachineRoomNearby returns a strategy that assigns the queues of each machine room (data center) to the members in the
+// same room. The queues of a room without members are shared by all members (RocketMQ: AllocateMachineRoomNearby).
+//
+// The first argument is the strategy that divides the queues of one room among the members that share them.
+// roomOfBroker returns the room for a broker name, and roomOfMember returns the room for a client id.
 func MachineRoomNearby(inner Balance, roomOfBroker, roomOfMember func(string) string) Balance {
 	if inner.strategy == nil {
 		inner = Average

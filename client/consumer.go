@@ -396,8 +396,8 @@ func (c *Consumer) commitLoop() {
 	}
 }
 
-// commitAll stores the consumer offsets of all queues of this member. The argument last is true when the consumer is
-// giving up the queues, see [groupQueue.commit].
+// commitAll stores the consumer offsets of all queues of this member. Pass last = true when the consumer is giving up
+// the queues. Even unchanged offsets are then stored again, see [groupQueue.commit].
 //
 // After a network error at a broker, commitAll skips the remaining queues of that broker. Their requests would probably
 // fail too, and each could take as long as CallTimeout.

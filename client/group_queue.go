@@ -120,12 +120,12 @@ func newGroupQueue(c *Consumer, q Queue, subscription *protocol.SubscriptionData
 // drop begins to give up the queue: it stops pulling, and discards the messages that wait for a handler.
 //
 // If drop returns true, the caller must finish giving up the queue by calling Consumer.release, which stores the
-// consumer offset. If it returns false, the call is left to another goroutine, such as a worker that still runs a
-// handler of this queue.
+// consumer offset. If drop returns false, another goroutine calls Consumer.release, for example a worker that still
+// runs a handler of this queue.
 //
-// A handler that is running during the call of drop may finish its message later. Only an orderly consumer then still
-// advances the consumer offset, because it still has the queue locked at the broker. Any other consumer leaves the
-// offset unchanged, because another member may already be consuming the queue.
+// A running handler may finish its message after drop has returned. In that case:
+//   - An orderly consumer advances the consumer offset, because it still has the queue locked at the broker.
+//   - Any other consumer leaves the offset unchanged, because another member may already be consuming the queue.
 func (q *groupQueue) drop() bool {
 	q.stop()
 	q.c.pool.closeTaskQueue(q.tasks)
@@ -187,9 +187,9 @@ func (q *groupQueue) finalize() (locked bool) {
 	return !q.lost
 }
 
-// releasableLocked reports whether the caller must now finish giving up the queue, by calling Consumer.release. That is
-// the case once groupQueue.drop has stopped the consumption. In an orderly consumer, the queue's running handler must
-// also have returned.
+// releasableLocked reports whether the caller must now call Consumer.release. A consumer gives up a queue in two steps:
+// it first stops consuming the queue, and then releases it. Between these steps, an orderly consumer must wait until
+// the queue's running handler has returned.
 //
 // releasableLocked returns true at most once for a queue, so that Consumer.release is not called twice.
 func (q *groupQueue) releasableLocked() bool {
@@ -322,8 +322,8 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	return true
 }
 
-// skipTo moves the progress forward to the argument oldest, the offset of the oldest message that the broker still has.
-// A new consumer group needs this if it starts at offset 0, but the first messages of the queue have been deleted.
+// skipTo moves the progress forward to the given offset, which is that of the broker's oldest remaining message. A new
+// consumer group needs this if it starts at offset 0, but the first messages of the queue have been deleted.
 //
 // skipTo returns true if it has moved the progress. If the consumer group already has an offset in the queue, skipTo
 // changes nothing and returns false.
@@ -434,7 +434,8 @@ func (q *groupQueue) add(a *pullResult) {
 	q.c.pool.add(q.tasks, tasks...)
 }
 
-// finish marks a task as done and advances the progress. It does nothing if another member may own the queue now.
+// finish marks the message of a task as done, and advances the consumer's progress to the first unfinished message. It
+// does nothing once the progress is frozen, because another member of the group may have taken over the queue.
 func (q *groupQueue) finish(t *task) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -3,15 +3,18 @@
 
 package client
 
-// A producer merges the messages that wait for the same topic at the same broker into one request (SEND_MESSAGES, see
-// package multisend):
+// This file lets a producer send several messages in one request, called a merged request (SEND_MESSAGES, see package
+// multisend). The messages must be for the same topic and the same broker.
 //
-//  1. The producer sends single messages until the broker offers to accept merged requests. An offer is valid for one
-//     connection, because the next connection may lead to another release.
-//  2. From then on, the first attempt of a send goes into its topic's outbox, and the merger's goroutine is started.
-//  3. That goroutine takes all sends that are in the outbox at that moment, and writes those for each broker in
-//     their order. It never waits for further sends or for a response. A single send becomes a normal request.
-//  4. Each send gets its own result. If that is a failure, the send continues alone, like any failed first attempt.
+//  1. At first, each message gets its own request, until the broker announces in a response that it accepts merged
+//     requests. The announcement applies only to that connection, because after a reconnect the broker may be running
+//     another version.
+//  2. From then on, the producer puts new messages into a waiting list for their topic, called the outbox. It starts a
+//     background goroutine to send them.
+//  3. That goroutine takes all messages that are in the outbox, and sends each broker its messages in their original
+//     order. It never waits for more messages or for a response. If there is only one message for a broker, the
+//     goroutine sends a normal request.
+//  4. Each message gets its own result. If a message fails, the normal rules for retries apply. Retries are not merged.
 
 import (
 	"context"
@@ -57,9 +60,9 @@ type outbox struct {
 // a producer that keeps sending to new topics would grow without end.
 const maxOutboxes = 4096
 
-// noteOffer checks resp, the response to an ordinary send to q, for an offer: a header field with which the broker
-// announces that it accepts several sends in one request. If the field is present, later sends for this topic and
-// broker may be merged, as long as they use the connection conn. If conn is nil, noteOffer does nothing.
+// noteOffer remembers that a broker accepts several sends in one request. The broker announces this with a header field
+// in its response to an ordinary send. If resp has that field, later sends for the same topic and broker may be merged,
+// as long as they use the same connection. If conn is nil, noteOffer does nothing.
 func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *remoting.Command) {
 	if _, offers := resp.Fields.Get(multisend.FieldOffer); !offers || conn == nil || !multisend.MergeableTopic(topic) {
 		return
@@ -73,8 +76,9 @@ func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *rem
 	box := m.outboxes[topic]
 	if box == nil {
 		if len(m.outboxes) >= maxOutboxes && !m.running {
-			// No send is lost, because all outboxes are empty while merger.run is not running. A topic that is still in
-			// use gets a new outbox when a response next announces that merged requests are accepted.
+			// Too many topics have an outbox (a list of waiting sends), so delete all outboxes. No send is lost,
+			// because the merger's goroutine stops only when they are all empty. A topic that is still in use gets a
+			// new outbox the next time that a broker announces that it accepts merged requests.
 			clear(m.outboxes)
 		}
 		box = &outbox{offers: map[string]uint64{}}
@@ -83,8 +87,9 @@ func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *rem
 	box.offers[q.Broker] = conn.ID()
 }
 
-// withdrawOffer is called when a broker group has declined a merged request. Later sends from the given outbox to that
-// broker group each get their own request, until a response announces again that merged requests are accepted.
+// withdrawOffer stops combining the sends of one topic to one broker group. It is called when that group has declined a
+// merged request, which carries several sends. Each send then gets its own request, until the group announces in a
+// response that it accepts merged requests again.
 func (m *merger) withdrawOffer(box *outbox, broker string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -123,8 +128,8 @@ func (m *merger) busy() bool {
 	return m.running
 }
 
-// awaitWritten blocks until the sends that are in the outboxes now have been added to the buffers of their connections.
-// A send that bypasses the outboxes calls it first, so that it does not overtake an earlier SendAsync.
+// awaitWritten blocks until all sends that now wait to be merged are in the write buffers of their connections. A send
+// that is written directly must call awaitWritten first, so that it does not overtake an earlier SendAsync.
 //
 // The wait needs no deadline, because merger.run never waits for the network. At most, its loop has to finish the
 // current iteration and one more.
@@ -143,8 +148,8 @@ func (m *merger) awaitWritten() {
 	}
 }
 
-// run writes the sends of the ready outboxes until there are none. A write does not block, so a slow broker delays no
-// other broker.
+// run writes the waiting sends of all topics to their connections, and returns when no send is waiting any more. A
+// write does not block, so a slow broker does not delay the sends to other brokers.
 func (m *merger) run() {
 	var boxes []*outbox
 	var conns []*remoting.Conn
@@ -167,12 +172,12 @@ func (m *merger) run() {
 	}
 }
 
-// takeReady collects the work for one iteration of merger.run. It appends each outbox that has sends to boxes, and
-// moves those sends from outbox.waiting to outbox.writing. If no outbox has sends, takeReady marks the merger as
-// stopped, and merger.run must return.
+// takeReady collects the messages that the merger's goroutine must write next. The messages wait in outboxes, one for
+// each topic. takeReady appends every outbox with waiting messages to the given slice, and moves the messages to
+// outbox.writing. If no message is waiting, takeReady marks the merger as stopped, and the goroutine must end.
 //
-// If the returned channel is not nil, callers of awaitWritten are waiting on it. The caller must close the channel
-// after writing the sends.
+// If the returned channel is not nil, the caller must close it after writing the messages. That wakes the goroutines
+// that are blocked in awaitWritten.
 func (m *merger) takeReady(boxes []*outbox) (ready []*outbox, written chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -226,15 +231,16 @@ func mergeable(sends []*asyncSend) int {
 	return len(sends)
 }
 
-// mergeSendsFrom is the number of concurrent calls of Send from which their messages are merged. With fewer calls, the
-// handover to the merger's goroutine costs more than the merging saves.
+// mergeSendsFrom is how many calls of Send must be in progress before the producer starts to combine their messages
+// into shared requests. With fewer calls, passing the messages to another goroutine costs more than combining saves.
 const mergeSendsFrom = 8
 
 // mergesSend reports whether a call of Send passes its message to the merger, which combines several messages into one
 // request. The argument concurrent is the number of calls of Send that are in progress.
 //
-// Merging is faster only with many concurrent calls. But while the merger still has messages to write, even a single
-// call uses it. A message that was written directly could overtake the message of an earlier SendAsync.
+// Merging is faster only with many concurrent calls. But while the merger still has messages to write, every call must
+// go through the merger. Otherwise the new message could overtake a message of an earlier SendAsync that still waits
+// there.
 func (p *Producer) mergesSend(concurrent int) bool {
 	if p.cfg.selectQueue != nil || !p.merger.offered.Load() {
 		return false

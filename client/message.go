@@ -42,8 +42,10 @@ type Message struct {
 	// Resend marks a message that is sent again on purpose. A topic with a deduplication window stores such a
 	// message even if it already has a message with the same keys. [Received.Message] sets this field.
 	Resend bool
-	// Tombstone marks a message without a body that deletes its Keys from a compacted topic. Other topics refuse a
-	// single tombstone, and store a tombstone in a batch as an empty message.
+	// Tombstone marks a message that deletes its Keys from a compacted topic. Such a message has no body.
+	//
+	// A topic without compaction refuses a tombstone that is sent alone. If the tombstone is part of a batch, that
+	// topic stores it as an empty message.
 	Tombstone bool
 
 	// DelayLevel delays the message by one of the broker's delay levels.

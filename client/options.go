@@ -175,13 +175,13 @@ func CallTimeout(d time.Duration) Option {
 // client reads such a queue from its first message, or with [AtTime] from the given time. With Latest, it skips the
 // messages that were stored more than an hour before the client started.
 //
-// A group also has no progress in queues that were added while none of its members was running. With Latest, the
-// group misses the messages that are already in those queues. So set existing groups to Beginning before you add
-// queues or brokers.
+// If queues are added while no member of a group is running, the group has no progress in them. With Latest, the group
+// then misses the messages that these queues receive before it starts. So give the consumers of existing groups the
+// option StartAt(Beginning()) before you add queues or brokers.
 //
 // A [SimpleConsumer] accepts only Beginning and Latest, and its default is Latest. With Latest, the broker chooses
-// the position in each queue in which the group has no progress: the last message, or the first message if the
-// queue is new.
+// where to start in a queue in which the group has no progress. It normally chooses the last message. But by default it
+// chooses offset 0 if the message at that offset is still recent (broker setting initPopOffsetByCheckMsgInMem).
 func StartAt(s Start) PullOption {
 	return pullOption(func(c *pullConfig) { c.start = s })
 }

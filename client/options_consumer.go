@@ -27,9 +27,9 @@ func Subscribe(topic string, f Filter, h Handler) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.subscriptions = append(c.subscriptions, s) })
 }
 
-// SubscribeBatch is like [Subscribe], but passes up to batch messages to each call of the handler. The messages of
-// one call come from the same queue and are in order. The consumer does not wait until a batch is full (RocketMQ:
-// consumeMessageBatchMaxSize).
+// SubscribeBatch is like [Subscribe], but passes several messages to each call of the handler. The argument batch is
+// their maximum number (RocketMQ: consumeMessageBatchMaxSize). The messages of one call come from the same queue and
+// are in order. The consumer does not wait until a batch is full.
 func SubscribeBatch(topic string, f Filter, batch int, h BatchHandler) ConsumerOption {
 	s := subscription{topic: topic, filter: f, batch: batch, handler: h}
 	return consumerOption(func(c *consumerConfig) { c.subscriptions = append(c.subscriptions, s) })

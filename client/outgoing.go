@@ -30,8 +30,9 @@ type outgoing struct {
 	// to a pool, so that later batches can reuse them.
 	memory *batchMemory
 	async  bool // whether SendAsync sends the message
-	// first describes the first attempt to send the message, if SendAsync has begun that attempt but could not complete
-	// the send. Producer.sendOnce finishes the attempt, and then sets first to nil.
+	// first is set when SendAsync could not complete a send in one attempt, and passes the message to the code that
+	// Send uses. The field holds the queue and the outcome of that attempt. Producer.sendOnce continues from there, and
+	// clears the field.
 	first *firstAttempt
 	half  bool // whether this is a half message: the uncommitted message of a transaction
 	// events holds one trace event for each message. The events are completed and recorded after the send.

@@ -57,8 +57,8 @@ type pool struct {
 
 // poolTopic is the state shared by the queues of one topic.
 type poolTopic struct {
-	// active is the number of this topic's queues that may get a reserved worker (see taskQueue.active). If it is 0,
-	// the pool keeps no worker free for the topic.
+	// active counts the topic's queues, except closed queues and retry queues that have never had a message. The pool
+	// normally keeps a worker free for the next message of an idle topic, but not if this count is 0.
 	active  int
 	workers int
 }
@@ -72,8 +72,9 @@ type taskQueue struct {
 	// turn records when this queue last got a worker, as a value of the rising counter pool.turn. If two queues have
 	// equal priority, the queue with the lower turn has waited longer and is served first.
 	turn uint64
-	// active is true if the pool keeps a free worker in reserve for this queue while no worker serves it. It is false
-	// for a closed queue, and for a queue of a retry topic that has not had a message yet.
+	// active is true if this queue is expected to get messages. The pool keeps free workers in reserve for active
+	// queues that have no worker. A closed queue is not active. A queue of a retry topic becomes active only with its
+	// first message.
 	active bool
 	listed bool // whether the queue is in pool.waiting
 	paused bool // whether the first task has failed and waits for its retry
@@ -371,16 +372,16 @@ func (p *pool) reserved(l *taskQueue) int {
 		// No worker serves the topic of l, so l may take even the last free worker.
 		return 0
 	case 1:
-		// The topic of l has a worker, but l has none. Leave one worker for each topic that has no worker, up to 1/8
-		// of the pool.
+		// This queue has no worker, but another queue of the same topic has one. Topics without any worker come first,
+		// so leave one free worker for each of them, up to 1/8 of the pool in total.
 		return min(p.size/8, p.idleTopics)
 	}
 	// The queue l already has a worker. Leave one worker for each queue that has no worker, up to 1/4 of the pool.
 	return min(p.size/4, p.idleQueues)
 }
 
-// beginLocked gives a worker to the queue p.waiting[i]. It removes as many tasks from the front of the queue as the
-// handler accepts in one call, and returns them.
+// beginLocked assigns the calling worker to the queue p.waiting[i], and returns that queue and the tasks to run. It
+// removes these tasks from the front of the queue, as many as the handler accepts in one call.
 func (p *pool) beginLocked(i int) (*taskQueue, []*task) {
 	l := p.waiting[i]
 	n := batchSize(l.tasks)

@@ -35,8 +35,10 @@ type Producer struct {
 	checks   *checks      // nil unless the option CheckTransaction is set
 	replies  *replies
 
-	// SendAsync uses merger to write to brokers that accept merged requests, and flusher to write to other brokers. It
-	// uses callbacks to call the application's done functions.
+	// SendAsync uses the next three fields:
+	//   - merger combines several sends into one request, for the brokers that support this.
+	//   - flusher writes the requests to the other brokers.
+	//   - callbacks calls the application's functions with the results.
 	merger    merger
 	flusher   flusher
 	callbacks callbackQueue
@@ -385,8 +387,8 @@ func (p *Producer) sendWithRetries(
 		}
 		if err.Result != nil {
 			// The broker has stored the message, but not durably. Normally the send ends here. With the option
-			// RetryNotDurable, the message is sent again, but only until a second copy is stored. That limits the
-			// number of duplicates.
+			// RetryNotDurable, the message is sent again. To limit duplicates, the retries end as soon as a second copy
+			// is stored, even if that copy is not durable either.
 			if !p.cfg.retryNotDurable || o.half || notDurable != nil {
 				return res, err
 			}
@@ -439,8 +441,8 @@ func (p *Producer) tryDeadline(
 	return deadline
 }
 
-// hasOther reports whether the route r has a writable queue at another broker. The given broker and the brokers in
-// the list tried do not count.
+// hasOther reports whether a send can be retried at another broker. That broker must have a writable queue in the
+// route, must differ from the given broker, and must not have been tried yet.
 func hasOther(r *route.Route, tried []string, broker string) bool {
 	for _, q := range r.Write {
 		if q.BrokerName != broker && !slices.Contains(tried, q.BrokerName) {

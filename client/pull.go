@@ -22,7 +22,8 @@ const (
 	pullErrorDelay = time.Second
 	// pullFlowControlDelay is the pause after a broker has responded with FLOW_CONTROL.
 	pullFlowControlDelay = 20 * time.Millisecond
-	// pullFullDelay is the time between checks while too many messages wait for handlers.
+	// pullFullDelay is how often a consumer checks whether it may pull again, after it has stopped pulling because too
+	// many messages wait for handlers.
 	pullFullDelay = 50 * time.Millisecond
 	// firstPullDelay is the pause before the first pull from a newly assigned queue. It gives the queue's previous
 	// owner time to store its consumer offset, at which the new owner continues.
@@ -63,8 +64,8 @@ type pullRequest struct {
 	// from a heartbeat.
 	inline       bool
 	subscription *protocol.SubscriptionData
-	// large raises the number of messages that this pull asks for above the usual batch size, pullConfig.batch. Such a
-	// pull is called a large pull. A value up to the usual batch size has no effect.
+	// large is the number of messages to ask for if this pull should fetch more than the usual batch size. Such a pull
+	// is called a large pull. A value up to the usual batch size, pullConfig.batch, has no effect.
 	//
 	// The value grows with the backlog of the queue, so that a consumer with a lag needs fewer round trips (see
 	// pull_size.go).

@@ -17,9 +17,11 @@ import (
 
 // Received is a message that was read from a broker.
 //
-// The keys, the properties and the offset id are not fields. Methods decode them on each call.
+// To get the message's keys, its properties or its offset id (RocketMQ: offsetMsgId), use the methods of Received. They
+// decode the value again on each call.
 type Received struct {
-	// Topic is the topic of the message. A [Consumer] sets the original topic for a retried message.
+	// Topic is the topic of the message. When a [Consumer] receives a retried message, this is the topic to which the
+	// message was first sent, not the retry topic.
 	Topic string
 	// Body is the content of the message, after decompression.
 	Body []byte
@@ -153,8 +155,8 @@ func (r *Received) FailureReason() string { return r.Property(message.PropFailur
 // new message has the application's properties, and no delay. If r is a dead letter, the new message has the
 // original topic instead of the dead-letter topic.
 //
-// The new message has [Message.Resend] set. Clear that field if you forward messages to a topic whose deduplication
-// window should drop repeated keys.
+// The new message has [Message.Resend] set. So a topic with a deduplication window stores it even if the topic already
+// has a message with the same keys. Clear that field if you want the topic to drop such duplicates.
 func (r *Received) Message() *Message {
 	topic := r.Topic
 	if protocol.IsDeadLetterTopic(topic) {

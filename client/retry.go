@@ -47,9 +47,9 @@ func (e *retryError) Error() string {
 // Unwrap returns the cause.
 func (e *retryError) Unwrap() error { return e.err }
 
-// BatchError is an error that a [BatchHandler] can return if only some messages have failed. It must have one
-// element per message, which is nil if the message is done. If the number of elements is wrong, all messages are
-// delivered again. An [Orderly] consumer also handles all messages after the first failed message again.
+// BatchError is an error that a [BatchHandler] can return if only some messages have failed. It must have one element
+// per message, which is nil if the message is done. If the number of elements is wrong, all messages are delivered
+// again. An [Orderly] consumer retries the first failed message and all messages that follow it in the batch.
 //
 // An empty or nil BatchError names no failure, so all messages are done.
 type BatchError []error

@@ -38,8 +38,8 @@ type SimpleConsumer struct {
 	cancel context.CancelFunc
 }
 
-// NewSimpleConsumer returns a consumer that receives the messages of topic as a member of group. It connects to
-// servers on the first call of Receive. If options are invalid, the error names all of them.
+// NewSimpleConsumer returns a consumer that belongs to the given consumer group and receives the messages of one topic.
+// It connects to servers on the first call of Receive. If options are invalid, the error names all of them.
 func NewSimpleConsumer(group, topic string, options ...SimpleConsumerOption) (*SimpleConsumer, error) {
 	cfg := simpleConfig{cluster: defaultCluster(), pull: defaultPull(Latest())}
 	for _, o := range options {
@@ -74,7 +74,7 @@ func (c *SimpleConsumer) Close() error {
 }
 
 // Receive blocks until messages are available or ctx ends. It returns between 1 and n messages, but never more than
-// 32. For the duration invisible, no other member of the group receives these messages. After that time, the
+// 32. These messages are hidden from the other members of the group for the given invisible time. After that time, the
 // messages that were not acknowledged with [SimpleConsumer.Ack] are delivered again.
 //
 // Receive waits for brokers that are down or busy. It returns an error if the topic does not exist or if a broker

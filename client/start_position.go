@@ -33,9 +33,10 @@ func Latest() Start { return Start{kind: startLatest} }
 
 // AtOffset returns the position of the message with the given queue offset.
 //
-// If a queue does not contain this offset, a Consumer starts at the nearest offset that exists. A Reader does the
-// same, provided that at least one of its queues contains the offset. If none does, reading fails. [Reader.Seek]
-// fails if its queue does not contain the offset.
+// If a queue does not contain this offset:
+//   - A Consumer starts at the nearest offset that exists.
+//   - A Reader also starts at the nearest offset. But if the offset is missing in all of its queues, reading fails.
+//   - [Reader.Seek] fails for that queue.
 func AtOffset(offset int64) Start { return Start{kind: startOffset, offset: offset} }
 
 // AtTime returns the position of the first message that was stored at time t or later.

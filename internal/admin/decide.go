@@ -189,8 +189,9 @@ func (a *Conn) ChangeAll(
 
 // Confirm waits until the masters have applied a change, and returns those that have applied it.
 //
-// Confirm calls the function send for each master, and calls it again for as long as that master is still applying the
-// change. The masters in d.Executed are skipped, because they have already made the change during Decide.
+// The callback "send" must send the admin request to one master. Confirm calls it for each master, and repeats the call
+// while that master is still applying the change. Confirm sends nothing to a master that has already executed the
+// request itself.
 func (a *Conn) Confirm(
 	ctx context.Context, op string, masters []Broker, d *Decision, send func(*Broker) error,
 ) ([]Broker, error) {

@@ -33,8 +33,8 @@ func requestRights() map[int32]router.Rights {
 	group := []string{"group"}
 	consumerGroup := []string{"consumerGroup"}
 
-	// The rights for the requests of producers. Send requests are not listed here. They get their access check,
-	// needSend, in the code that creates their routes.
+	// Requests of producers, except sends. The access check for sends, needSend, is set where their handlers are
+	// registered.
 	set(router.Rights{Stored: true}, protocol.EndTransaction, protocol.ViewMessageByID, protocol.ResumeCheckHalfMessage)
 	set(router.Rights{Topic: topic}, protocol.RecallMessage, protocol.QueryMessage, protocol.SearchMessages)
 	set(router.Rights{Stored: true, Note: "other topics are not searched"}, protocol.QueryAllTopics)
@@ -121,9 +121,9 @@ func requestRights() map[int32]router.Rights {
 	return all
 }
 
-// noteLane documents an extra right that is needed to change a consumer lane. A lane is a consumer group that takes
-// some messages away from another group, its base group. So the caller also needs a right on the base group.
-// laneChanges.checkRights enforces this.
+// noteLane is a remark in the description of the rights that a request needs. A consumer lane is a consumer group that
+// receives some messages in place of another group, its base group. Changing a lane affects what the base group
+// receives, so the caller needs a right on both groups. laneChanges.checkRights enforces this.
 const noteLane = "a consumer lane also needs Create on its base group"
 
 // needs is a helper for building the access check of a request. Each of its methods adds a requirement: the caller must
@@ -139,9 +139,9 @@ func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(n
 
 // both adds two requirements to the access check: the caller needs n.actions on the topic, and on the consumer group.
 //
-// Do not use this method for a request that returns messages. Several consumer groups can share one retry topic, and
-// this method requires no rights on the other groups. So a caller could read the other groups' retried messages without
-// permission. See auth.Check.AsMember.
+// Do not use this method for a request that returns messages. Several consumer groups can share one retry topic. For a
+// shared retry topic, this method checks only the caller's rights on the given group. So the request could return the
+// retried messages of another group, on which the caller has no rights. See auth.Check.AsMember.
 func (n needs) both(topic, group string) {
 	n.check.AsMember([]byte(group))
 	n.topic(topic)
@@ -151,8 +151,8 @@ func (n needs) both(topic, group string) {
 // inBody builds the access check (router.Rights.Find) for a request that names its topics and consumer groups in its
 // JSON body.
 //
-// The check decodes the body into a T, as the handler does, and passes it to the function find. That function adds the
-// required rights to the check.
+// The returned function decodes the body into a T, as the request's handler does. It passes the decoded body to the
+// callback, which lists the rights that the client needs.
 func inBody[T any](find func(needs, *T)) func(*auth.Check, auth.Actions, *remoting.Command) {
 	return func(k *auth.Check, actions auth.Actions, req *remoting.Command) {
 		body := new(T)

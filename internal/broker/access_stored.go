@@ -34,8 +34,8 @@ type storedAccess struct {
 // storedAccesses lists, by request code, the requests that refer to a stored message by its physical offset. Before
 // handling such a request, the broker reads the message and checks the caller's rights on the message's topic.
 //
-// QUERY_ALL_TOPICS is not listed, although it has the flag router.Rights.Stored like the listed requests. It needs no
-// check of a single message, because its handler searches only the topics that the caller may read.
+// The rights for QUERY_ALL_TOPICS also depend on the topics of stored messages (router.Rights.Stored). But that request
+// is not listed, because its handler searches only the topics that the caller may read.
 var storedAccesses = map[int32]storedAccess{
 	protocol.ViewMessageByID: {auth.Sub, func(f header.Fields) (int64, error) {
 		var h protocol.ViewRequest
@@ -63,9 +63,10 @@ var storedAccesses = map[int32]storedAccess{
 	}},
 }
 
-// withRights adds access control to the routes. It sets the Rights of each route. If a request refers to a stored
-// message by its offset, it also wraps the handler, so that the right on the message's topic and the message's
-// namespace are checked first.
+// withRights adds access control to the routes, by setting the rights that each request needs.
+//
+// Some requests refer to a stored message by its offset. withRights wraps their handlers with a check that the caller
+// may access the topic and the namespace of that message.
 func (b *Broker) withRights(routes []router.Route) []router.Route {
 	rights := requestRights()
 	for i := range routes {
@@ -161,8 +162,8 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 		k.Message(c.actions, &record)
 		return k.End()
 	case err != nil && guard.May(caller, c.actions, auth.Topic, ""):
-		// The message cannot be read. This caller has the right on all topics, so the error reveals nothing secret. Let
-		// the handler run and report the exact error.
+		// The message cannot be read. This caller is allowed to make the request for every topic, so the error reveals
+		// nothing secret. Let the handler run and report the exact error.
 		return nil
 	// The message is in the tiered store, and reading it has failed. Return a general error instead of err, whose text
 	// may reveal the name of the archive or of a topic that the caller may not see.
@@ -170,9 +171,9 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 		return protocol.Errorf(protocol.SystemError,
 			"cannot read the message at the offset %d from the tiered store now, try again", offset)
 	}
-	// No stored message starts at this offset, so there is no topic on which to check the caller's rights. Do not leave
-	// the error to the request's handler. A new message could be stored at this offset just before the handler reads
-	// it, and the caller would get that message without any check.
+	// No stored message starts at this offset, so there is no topic on which to check the caller's rights. Refuse the
+	// request here, and do not rely on its handler to find nothing. A new message could be stored at this offset just
+	// before the handler runs, and the caller would get that message without any check.
 	return protocol.Errorf(protocol.SystemError, "can not find message by the offset, %d", offset)
 }
 
@@ -205,5 +206,6 @@ func (b *Broker) mayCheck(producer group.Peer, topic string) bool {
 	return !remote || b.gate.Guard.MayReceive(p.Conn, auth.Pub, topic)
 }
 
-// Routes returns the routes of the main port. The reference documentation is generated from them.
+// Routes returns the request codes that the broker's main port serves, each with its handler. The reference
+// documentation is generated from this list.
 func (b *Broker) Routes() []router.Route { return b.ports.main.Routes() }

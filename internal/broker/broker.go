@@ -91,8 +91,8 @@ type Deps struct {
 	Slaves net.Listener
 	// Server is the id of the server that runs this broker. The broker reports it to the controllers when it registers.
 	Server string
-	// Groups is the minimum number of broker groups in which each server of the cluster should run a broker. The broker
-	// only passes this number on to the controllers when it registers.
+	// Groups is the number of broker groups that this server is configured to run. The broker only reports the number
+	// when it registers. The controllers then use it as the minimum for each server of the cluster.
 	Groups int
 	// ClockOffset, if set, returns how far the clock of this machine is ahead of the clocks of most other servers. The
 	// broker reports a large offset to the controllers.

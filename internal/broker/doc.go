@@ -100,7 +100,8 @@
 //
 // Each generation of consumer offsets has a number, which is the end of the log at the time when the generation began.
 // The log keeps growing across elections, so a later generation has a higher number, and no separate counter is needed.
-// For a re-created topic, the number is the log position that the topic's settings already hold.
+// When a topic is created again, the topic's settings record where the log ends at that moment. That position serves as
+// the number of the new generation.
 //
 // The broker registers with each name server on a separate goroutine (package registration), so that a slow name server
 // does not delay the others. Changes that happen during a registration are sent together in the next one. After a

@@ -96,9 +96,9 @@ func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protoco
 	}
 	done := make(chan outcome, 1)
 	callers := budget.FromContext(ctx)
-	// Give the pop its own memory reservation, and move the bytes to the caller's reservation when the pop has
-	// finished. If the broker stops, popHere returns while the pop still runs. The pop must not then use the caller's
-	// reservation, which may already be released.
+	// Give the pop its own memory reservation, because the pop can outlive this call: if the broker stops, popHere
+	// returns while the pop still runs, and the caller may release its reservation. If the pop finishes normally, its
+	// bytes are moved to the caller's reservation.
 	memory := callers.Account().Reservation()
 	cancel := b.Pop().StartPop(req, callerHere(ctx.Done()), &memory, func(r *protocol.PopResult, err error) {
 		done <- outcome{r, err}

@@ -96,7 +96,7 @@ func flush(reply remoting.ReplyTo, many bool) {
 }
 
 // routerError translates the ErrWouldBlock of package produce or consume to router.ErrWouldBlock, which makes the
-// router run the request again on a lane, where it may block. Other errors are returned unchanged.
+// router run the request again on a worker goroutine, where it may block. Other errors are returned unchanged.
 func routerError(err error) error {
 	if err == produce.ErrWouldBlock || err == consume.ErrWouldBlock {
 		return router.ErrWouldBlock

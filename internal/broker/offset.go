@@ -50,10 +50,12 @@ type offsetHandler struct {
 // that were sent just before its first consumer connected. A queue counts as new if its message at offset 0 still
 // exists and was stored recently (see store.Store.Recent).
 //
-// A consumer lane is a group that takes some of another group's messages (see package canary). If a lane has no
-// committed offset, it starts at the point in the log from which it takes messages. Finding that point in the queue may
-// need a read from disk. So if the argument inline is true, query returns router.ErrWouldBlock, and the router runs the
-// request again on a worker goroutine.
+// A consumer lane is a group that takes some of another group's messages (see package canary). A lane has a start
+// position in the commit log. If the lane has no committed offset, query converts that position to a queue offset,
+// which may need a read from disk.
+//
+// The argument inline is true if query must not block. Instead of doing the conversion, query then returns
+// router.ErrWouldBlock, and the router runs the request again on a worker goroutine.
 func (h *offsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Command, error) {
 	var req protocol.QueryOffsetHeader
 	if err := req.Decode(x.Request.Fields); err != nil {

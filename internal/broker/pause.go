@@ -43,15 +43,15 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	if !req.Resume {
-		// Members can be paused only after the cluster's upgrade is finished. To test that, check sample settings that
-		// have a paused member.
+		// Members can be paused only after the cluster's upgrade is finished. The validation of group settings already
+		// enforces this rule. So build temporary settings in which the member is paused, and validate them.
 		if err := h.check(protocol.NewSubscriptionGroupConfig(req.Group).WithPausedList(req.Member)); err != nil {
 			return nil, err
 		}
 	}
 	pause := func(before *group.Config) (*group.Config, error) {
-		// Another broker group may not have this consumer group yet, and the argument before is then nil. In that case,
-		// create the consumer group there with the settings that it has on this broker.
+		// The pause may also apply to a broker group that does not have this consumer group yet (before == nil). In
+		// that case, create the consumer group there with the settings that it has on this broker.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,

@@ -41,7 +41,7 @@ const (
 	requesterInterval = 50 * time.Millisecond
 )
 
-// replyHandler serves SEND_REPLY_MESSAGE and SEND_REPLY_MESSAGE_V2 on the reply lane.
+// replyHandler serves SEND_REPLY_MESSAGE and SEND_REPLY_MESSAGE_V2. It runs on the worker goroutines for replies.
 type replyHandler struct {
 	clock      store.Clock
 	cfg        *config.Live[Config]
@@ -49,8 +49,8 @@ type replyHandler struct {
 	background *background.Group
 	sender     *produce.Sender
 	producers  *group.Members
-	// pushing counts the replies that were pushed to a client and are not confirmed yet. It counts them by the
-	// connection that sent the reply, so that one sender cannot use up the whole capacity.
+	// pushing counts the replies that were pushed to a client and are not confirmed yet. The number of these replies is
+	// limited. They are counted for each sending connection, so that one sender cannot use up the whole limit.
 	pushing fairshare.Share
 }
 

@@ -434,7 +434,8 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 	return routes
 }
 
-// registerWait is the longest time for which Broker.registered delays a response.
+// registerWait limits how long the response to an admin request waits for the name servers to learn of the change, such
+// as a new topic.
 const registerWait = time.Second
 
 // registered wraps a handler that changes what the broker registers with the name servers, such as its topics. The

@@ -25,7 +25,7 @@ type Target struct {
 	Extra bool
 }
 
-// Source is the kind of source that a value came from.
+// Source describes where the value of a setting came from, such as a file, the environment or a flag.
 type Source string
 
 // These are the sources of settings, from the lowest priority to the highest.
@@ -54,11 +54,10 @@ type Setting struct {
 type Layer struct {
 	Source   Source
 	Settings []Setting
-	// Only points to the one Config struct that receives the settings of this layer. If Only is nil, all Config structs
-	// receive them.
+	// Only, if not nil, restricts this layer to one Config struct, and is a pointer to that struct. If the field is
+	// nil, the settings of this layer apply to all Config structs.
 	//
-	// If Only is set, Target.Except is ignored. So such a layer can set a key that the struct does not accept from
-	// other layers.
+	// A restricted layer can set every key of its struct, even a key that Target.Except excludes for other layers.
 	Only any
 	// Warnings describe problems of the source itself, such as a key that occurs twice.
 	Warnings []string
@@ -67,7 +66,7 @@ type Layer struct {
 	Lost []Lost
 }
 
-// Lost is a setting that the author wrote, but that was not read because of a mistake such as a stray backslash. The
+// Lost is a setting that the user wrote, but that was not read because of a mistake such as a stray backslash. The
 // field Why describes the mistake.
 type Lost struct {
 	Setting
@@ -142,9 +141,9 @@ func (l *Loaded) Lay(layers ...Layer) error {
 		}
 		for _, s := range layer.Settings {
 			taken, extra, err := l.lay(layer, s)
-			// A server normally refuses to start if a setting asks for a safety feature that Goddard lacks. l.protects
-			// records these settings for that check. Do not record a setting that came from an admin request: a request
-			// to a running server must not make the server's next start fail.
+			// Remember the settings that ask for a safety feature that Goddard lacks, because a server normally refuses
+			// to start with these settings. Leave out the settings that came from an admin request: a request to a
+			// running server must not make the server's next start fail.
 			protects := layer.Source != FromRequest && !extra && l.protects(layer.Source, s)
 			if err == nil && !protects && !taken && !l.warned[s.Key] {
 				l.warned[s.Key] = true
@@ -198,8 +197,8 @@ func (l *Loaded) Unsupported() []string {
 
 // lay stores the setting s in each Config struct that has a field for it.
 //
-// The result "taken" is true if there is such a struct. The result "extra" is true if one of these structs has
-// Target.Extra set, which means that it configures the whole process and not one role.
+// The result "taken" is true if at least one struct has a field for the setting. The result "extra" is true if one of
+// these structs configures the whole process (Target.Extra), rather than a single role such as the broker.
 func (l *Loaded) lay(layer Layer, s Setting) (taken, extra bool, err error) {
 	for _, t := range l.targets {
 		forOtherTarget := layer.Only != nil && layer.Only != t.Config
@@ -271,11 +270,11 @@ func (l *Loaded) validate() []error {
 	return faults
 }
 
-// discard resets the setting "at" to its default value if its present value is invalid. The argument "faults" is the
-// error from validating the Config struct. The value counts as invalid if that error mentions the name of the setting.
+// discard resets one setting to its default value if validation has rejected the setting. The caller passes the error
+// from validating the Config struct. The setting counts as rejected if that error mentions its name.
 //
-// discard returns the validation error that remains. If it has reset the setting, it validates the Config struct again
-// to get that error. If it has changed nothing, it returns the argument "faults".
+// After a reset, discard validates the Config struct again and returns the result. Otherwise it returns the caller's
+// error unchanged.
 func (l *Loaded) discard(at place, faults error) error {
 	for fault := range strings.Lines(faults.Error()) {
 		if !strings.Contains(fault, at.key) {

@@ -45,7 +45,8 @@ func newSignOn(c *Console) (*signOn, error) {
 	return s, err
 }
 
-// checkLogoutFormat returns an error if a master may not yet write the data format that has the logouts.
+// checkLogoutFormat returns an error if the cluster cannot store logouts yet. Storing them requires data format V6, so
+// every master must have finished the upgrade to that format.
 func checkLogoutFormat(snaps []*snapshot) error {
 	for _, snap := range snaps {
 		for _, n := range snap.Nodes {
@@ -63,7 +64,8 @@ func userFor(p sso.Person) user { return user{Name: p.Name, Role: role(p.Role), 
 // SingleSignOn reports whether the identity provider has authenticated the user, who then has no password here.
 func (u user) SingleSignOn() bool { return u.person != nil }
 
-// attribute returns a context whose requests name a user of single sign-on in the audit logs of the brokers.
+// attribute adds the user's name to ctx, if the user has logged in through single sign-on. Requests that are sent with
+// the returned context carry that name, and the brokers write it to their audit logs.
 func (u user) attribute(ctx context.Context) context.Context {
 	if !u.SingleSignOn() {
 		return ctx
@@ -71,7 +73,8 @@ func (u user) attribute(ctx context.Context) context.Context {
 	return admin.OnBehalfOf(ctx, u.Name)
 }
 
-// sessionUser returns the user of a request that has a valid session of single sign-on. s may be nil.
+// sessionUser returns the user who has sent r, if the user is logged in through single sign-on and the session is still
+// valid. s may be nil.
 func (s *signOn) sessionUser(r *http.Request) (user, bool) {
 	if s != nil {
 		if p, ok := s.Session(sessionOf(r)); ok {
@@ -87,7 +90,8 @@ func bearerToken(r *http.Request) (string, bool) {
 	return strings.TrimSpace(token), strings.EqualFold(scheme, "Bearer")
 }
 
-// bearerUser returns the user of a bearer token. With an error, it sets the headers of the refusal.
+// bearerUser verifies a bearer token, and returns the user that the token identifies. If the verification fails,
+// bearerUser also sets the HTTP headers that the error response needs, such as WWW-Authenticate.
 func (s *signOn) bearerUser(w http.ResponseWriter, r *http.Request, token string) (user, error) {
 	p, err := s.VerifyBearer(r.Context(), token)
 	if err == nil {
@@ -120,7 +124,9 @@ func signOnRefusal(err error) error {
 
 // addRoutes adds the paths of the login flow, and makes the login page offer that flow.
 func (s *signOn) addRoutes(mux *http.ServeMux, pages *pages) {
-	// The link is absolute, because the cookie of the flow must belong to the host name that gets the callback.
+	// The login must begin at the host name to which the identity provider later sends the browser back. The first step
+	// of the login sets a cookie, and the browser returns that cookie only to the same host name. So use an absolute
+	// link, in case the user has opened the console under another name.
 	pages.signOnURL = s.URL(sso.BeginPath)
 	fail := func(w http.ResponseWriter, r *http.Request, next string, err error) {
 		err = signOnRefusal(err)

@@ -74,10 +74,10 @@
 //   - If the controllers have refused a change of the in-sync set once, they refuse the same request at any later
 //     time (State.alter). Reason: a delayed duplicate of the request may still arrive. If it succeeded, it would change
 //     the set without the master's knowledge.
-//   - A master may ask to remove followers from the in-sync set although they still run. The leader does not refuse
-//     this request. It keeps the followers in the set, and increases the set's version (registry.proposeSet). Reason: a
-//     delayed duplicate of the request then names an old version, and is rejected. If the version stayed the same, the
-//     duplicate could succeed later, once the followers had failed.
+//   - A master may ask to remove followers from the in-sync set although they still run. The leader then answers with
+//     success and increases the set's version, but leaves the followers in the set (registry.proposeSet). Reason: a
+//     refusal would not change the version. A delayed duplicate of the request could then succeed later, once the
+//     followers had failed. With the increased version, the duplicate is outdated and is rejected.
 //   - The requests of brokers contain the id of the cluster (forwarder.ofThisCluster). Reason: otherwise a server that
 //     was started with the wrong data directory could tell these brokers to follow the wrong master.
 //

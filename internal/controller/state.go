@@ -106,8 +106,8 @@ type Group struct {
 type Replica struct {
 	ID   int64  `json:"id"`
 	Addr string `json:"addr"`
-	// Registration counts the starts of the broker's process. It is 0 for a RocketMQ broker, which copies messages but
-	// is never elected.
+	// Registration counts the starts of the broker's process. It is 0 if the replica is one of RocketMQ's Java brokers.
+	// A Java broker can copy the master's messages, but is never elected master.
 	Registration int64 `json:"registration"`
 	// Instance identifies the registered process of the broker. It is a random string that the process generated at its
 	// start. For a RocketMQ broker, it is the check code that the broker sent when it requested its id.
@@ -125,9 +125,9 @@ type Replica struct {
 	// Lease is true if the broker, as master, needs a lease: a permission from the controllers to acknowledge messages
 	// for a limited time. See package lease.
 	Lease bool `json:"lease"`
-	// Since is the last epoch in which the broker must not act as master or follower. For example, if Since is 5, the
+	// Since is an epoch. The broker may act as master or follower only in later epochs. For example, if Since is 5, the
 	// broker may take part from epoch 6 on. Since is set to the group's present epoch when the broker is added to the
-	// group, and when its field Suspect is cleared.
+	// group, and when the broker's field Suspect is cleared.
 	//
 	// In both cases, the broker may have lost data. Its earlier process may have been the master in the present epoch,
 	// and have written messages that the broker now lacks. So the broker must not take part in that epoch again.
@@ -143,7 +143,8 @@ type Node struct {
 	NameServer bool `json:"nameServer"`
 }
 
-// MaxGroups is the highest number of broker groups in a cluster in which every server has every group.
+// MaxGroups is the maximum number of broker groups in a cluster. It applies only to clusters in which each server runs
+// a replica of every group.
 const MaxGroups = 16
 
 // ServerGroups returns the names of the broker groups that have a broker on every server of the cluster: the default
@@ -165,8 +166,9 @@ func (s *State) setNode(n Node) {
 
 // removeNode removes a server from the cluster, and adds its id to State.Removed.
 //
-// The first election of a broker group waits for the servers in Group.Origin and Group.Holders. removeNode deletes the
-// server from these fields too, so that no election waits for it forever.
+// The first election of a broker group waits for the servers that had messages of the group when the cluster was
+// created (Group.Origin and Group.Holders). removeNode deletes the server from these fields too, so that no election
+// waits forever for a removed server.
 func (s *State) removeNode(id uint64) {
 	s.Nodes = slices.DeleteFunc(s.Nodes, func(n Node) bool { return n.ID == id })
 	for _, g := range s.Groups {
@@ -179,9 +181,9 @@ func (s *State) removeNode(id uint64) {
 	s.Removed = s.Removed[max(len(s.Removed)-maxRemoved, 0):]
 }
 
-// ServerOf returns the server on which the broker r runs. It first looks for the server with the id r.Server. That can
-// fail, for example if the broker's process has no controller. ServerOf then looks for a server whose address has the
-// same host as the broker's. It returns nil if there is none, or more than one.
+// ServerOf returns the server on which the broker r runs. Normally it finds the server by the id that the broker has
+// reported. But that id may match no server, for example if the broker runs in a process without a controller. ServerOf
+// then compares the broker's host with the hosts of the servers, and returns nil unless exactly one matches.
 func (s *State) ServerOf(r *Replica) *Node {
 	var onHost []*Node
 	for i := range s.Nodes {
@@ -261,7 +263,7 @@ const (
 	maxReplicas = 1000
 	// maxText is the greatest length of a name, an address or another text, in bytes.
 	maxText = 400
-	// maxPrevious is the highest number of earlier processes that a broker may list in Register.Previous.
+	// maxPrevious limits the length of Register.Previous, in which a broker lists the ids of its earlier runs.
 	maxPrevious = 1000
 )
 
@@ -434,9 +436,10 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	r.Suspect = cmp.Or(r.Suspect, e.Suspect)
 	for _, old := range g.Replicas {
 		if old.Addr == r.Addr {
-			// After a server's disk is replaced, the server has a new id, and its broker registers as a new broker at
-			// the old address. The entry of the old broker still names the old server id. Update that entry, so that
-			// both entries show the same server.
+			// Brokers with the same address run on the same server, so give them the same server id.
+			//
+			// The ids differ after a server's disk is replaced. The server then has a new id, and its broker registers
+			// as a new broker at the old address. The group still lists the old broker too, with the old server id.
 			old.Server = r.Server
 		}
 	}
@@ -515,7 +518,7 @@ func (s *State) applyID(e *ApplyID) error {
 	return nil
 }
 
-// Alter is the event that a master changes the in-sync set (request CONTROLLER_ALTER_SYNC_STATE_SET, 1001).
+// Alter is the event with which a master changes the in-sync set (request CONTROLLER_ALTER_SYNC_STATE_SET, 1001).
 type Alter struct {
 	Group  string
 	Master int64
@@ -629,7 +632,7 @@ func (s *State) elect(e *Elect) (*Group, error) {
 	return g, nil
 }
 
-// Remove is the event that an operator removes brokers from a group (request CLEAN_BROKER_DATA, 1011).
+// Remove is an event that removes brokers from a broker group at an operator's request (CLEAN_BROKER_DATA, 1011).
 type Remove struct {
 	Group string
 	// IDs lists the brokers to remove. If it is empty, the whole group is removed.

@@ -23,9 +23,9 @@ const (
 	// The value must stay below one second. A master that gets no answer for longer assumes that it is cut off from the
 	// cluster.
 	loneRequestWait = 400 * time.Millisecond
-	// loneRequestGap is the longest pause between two requests of a master that belong to the same outage. A master
-	// that has lost its followers asks repeatedly to continue without them. After a longer pause, the controller
-	// assumes that the followers had recovered, and treats the next request as a new outage.
+	// loneRequestGap lets the controller tell one outage from the next. A master that has lost its followers asks
+	// repeatedly to continue without them. If these requests pause for longer than loneRequestGap, the controller
+	// assumes that the followers have recovered. The next request then counts as the start of a new outage.
 	loneRequestGap = 3 * time.Second
 	// strandedAfter is the time after which a master is replaced if its followers still run, but receive nothing from
 	// it. The controllers then assume that the fault is at the master.
@@ -72,8 +72,9 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trust bool) (kept []i
 	if master == nil || e.Epoch != g.Epoch || e.SetEpoch != g.SetEpoch || !slices.Equal(e.InSync, []int64{g.Master}) {
 		return nil
 	}
-	// Keeping followers in the in-sync set protects messages only if the master waits for all in-sync replicas. A
-	// master with a lease (allAckInSyncStateSet=false) does not wait for all of them, so let it remove its followers.
+	// Keeping followers in the in-sync set protects messages only if the master waits for all in-sync replicas. If the
+	// field Lease is true, the master runs with allAckInSyncStateSet=false and does not wait for all of them. So let
+	// this master remove its followers.
 	if master.Lease {
 		return nil
 	}
@@ -143,9 +144,10 @@ func (l *Liveness) stranded(now time.Time, g *Group) bool {
 // proposeSet handles a master's request e to change the in-sync set: it proposes the change to raft, and calls done
 // with the result. The parameter "requested" is the time at which the request arrived.
 //
-// A master may ask to remove all its followers although they still run (Liveness.Keep detects that). proposeSet then
-// adds these followers back to the proposed in-sync set, so that the request succeeds without removing them. This is
-// safe, because a master uses the in-sync set in the response, and not the set that it asked for.
+// A master may ask to remove all its followers although they still run. That would leave only one copy of each new
+// message. So proposeSet adds these followers back to the proposed in-sync set, and the request succeeds without
+// removing them. This is safe, because a master uses the in-sync set in the response, and not the set that it asked
+// for.
 //
 // Refusing a request to remove running followers would be unsafe. A delayed duplicate of the request could succeed
 // later, and change the in-sync set without the master's knowledge. Accepting the request increases the version of the
@@ -160,7 +162,8 @@ func (reg *registry) proposeSet(e *Alter, requested time.Time, done func(Result)
 		reg.view.mu.Unlock()
 	}
 	if len(kept) > 0 && now.Sub(requested) < loneRequestWait {
-		// The master wants to remove followers that still seem to run. They may have crashed a moment ago, so delay the
+		// The master wants to remove followers from the in-sync set, but the controller would keep them, because they
+		// still seem to run. They may have crashed a moment ago, before the controller could notice. So delay the
 		// answer and check again.
 		//
 		// The first pause is only 1 ms, because the controller notices a crashed process within milliseconds, and

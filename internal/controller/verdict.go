@@ -95,19 +95,18 @@ func (l *Liveness) handicapOf(now time.Time, g *Group, r *Replica) handicap {
 	return healthy
 }
 
-// healthier reports whether the broker `to` is clearly healthier than the broker `from`. If `from` is the master, the
-// controllers then replace it with `to`.
+// healthier reports whether the first broker (to) is clearly healthier than the second broker (from). The controllers
+// replace a master if another broker is healthier in this sense.
 //
-// Code that changes the master for a reason other than health, such as balancing, must first check that the present
-// master is not healthier than the new one. Otherwise the controllers would undo the change at once.
+// Code that changes the master for another reason, such as balancing, must also use this check. If the present master
+// is healthier than the new one, skip the change, because the controllers would undo it at once.
 func (l *Liveness) healthier(now time.Time, g *Group, to, from *Replica) bool {
 	next, old := l.handicapOf(now, g, to), l.handicapOf(now, g, from)
 	if next != old || next == disabled {
 		return next < old
 	}
-	// The two brokers have the same health rating, but their free disk space may still differ. The rating can hide a
-	// nearly full disk, because only a minority of the servers can be rated as impaired at a time. So compare the free
-	// disk space directly.
+	// The two brokers have the same health rating, so compare their free disk space. A server with a nearly full disk
+	// can still have a good rating, because only a minority of the servers may be rated as impaired at a time.
 	return health.LacksRoom(&l.contactOf(now, g, from).Health) && health.HasRoom(&l.contactOf(now, g, to).Health)
 }
 
@@ -163,14 +162,13 @@ func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 	return t.relief
 }
 
-// startingSet returns the in-sync set with which a new master begins. It takes the brokers in the parameter live, and
-// leaves out those that would slow the new master down.
+// startingSet returns the in-sync set with which a new master begins. The last argument lists the candidates.
+// startingSet leaves out those that would slow the new master down:
+//   - A broker whose server is slow.
+//   - The old master, if it is unhealthy. It has to reopen its store before it can copy from the new master.
 //
-// A broker is left out of the in-sync set if its server is slow. The old master is left out if it is unhealthy, because
-// it has to reopen its store before it can copy from the new master.
-//
-// The in-sync set must keep at least two members, and at least as many as the new master requires (MinCopies). If
-// leaving brokers out would make the set too small, startingSet returns all brokers of the argument "live".
+// The in-sync set must keep at least two members, and at least as many as the new master requires (MinCopies). If too
+// few brokers would remain, startingSet returns all candidates.
 func (l *Liveness) startingSet(now time.Time, g *Group, master *Replica, live []*Replica) []int64 {
 	prompt := slices.DeleteFunc(slices.Clone(live), func(r *Replica) bool {
 		if r == master {
@@ -184,9 +182,11 @@ func (l *Liveness) startingSet(now time.Time, g *Group, master *Replica, live []
 	return idsOf(prompt)
 }
 
-// advice returns what the leader of the controllers tells the members of a broker group about health: which brokers to
-// keep out of the in-sync set, and whether a follower has enough free disk space to take over. Followers get the
-// advice, too, so that they already have it when they are elected.
+// advice returns the health information that the leading controller sends to the brokers of a group:
+//   - which brokers the master should keep out of the in-sync set, because they are slow,
+//   - whether another broker has enough free disk space to take over as master.
+//
+// Every broker of the group gets this information, so that a newly elected master already has it.
 func (l *Liveness) advice(now time.Time, g *Group) protocol.HealthAdvice {
 	if now.Sub(l.judged) > verdictLifetime {
 		return protocol.HealthAdvice{}
@@ -231,9 +231,10 @@ func (l *Liveness) compareCandidates(now time.Time, g *Group, a, b *Replica) int
 	} else if l.preferable(now, g, b, a) {
 		byHealth = 1
 	}
-	// A master with a lease acknowledges a message before all in-sync replicas have it. So the candidate with the
-	// shorter log may lack acknowledged messages. To avoid losing them, prefer the longer log, and let health decide
-	// only between equal logs.
+	// Replica.Lease is set for brokers that run with allAckInSyncStateSet=false. With that setting, a master may
+	// acknowledge a message before all in-sync replicas have it. So the candidate with the shorter log may lack
+	// acknowledged messages. To avoid losing them, prefer the longer log, and let health decide only between equal
+	// logs.
 	if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Lease }) {
 		return cmp.Or(byLog, byHealth)
 	}

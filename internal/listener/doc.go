@@ -24,9 +24,9 @@
 //
 //   - The client's rights are checked by the server that executes a request. The listener relays the request with all
 //     of its fields, so the client's signature stays valid.
-//   - Brokers must not mistake a relayed request for a request of the listener's own server. So before the listener
-//     relays the first request on a connection, it sends DECLARE_ORIGIN to say who the client is. From then on, the
-//     connection has only the rights of that client.
+//   - To a broker, a relayed request would seem to come from the server that runs the listener, not from the client. So
+//     before the listener relays the first request on a connection, it sends DECLARE_ORIGIN to say who the client is.
+//     From then on, the connection has only the rights of that client.
 //   - A request that may have reached a broker is never sent again, because the broker might execute it twice.
 //     Heartbeats are the exception, since repeating them is harmless (presence.go).
 //   - A request that names no broker either goes to all broker groups (all_groups.go) or is refused.

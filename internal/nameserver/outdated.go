@@ -60,7 +60,8 @@ type masterCheck struct {
 	// set is closed when SetMasters has connected the name server to a controller. watchRoutes waits on this channel,
 	// because it has nothing to check without a controller.
 	set chan struct{}
-	// stopping is true when the name server shuts down. Queries no longer wait then.
+	// stopping is true when the name server shuts down. A query that would have to wait for a master to register then
+	// gets an error instead.
 	stopping atomic.Bool
 
 	// mu guards all following fields.
@@ -153,9 +154,9 @@ type comparison struct {
 	// knows this group, but the group's elected master has not registered as master, or has not registered its topics
 	// yet.
 	noMaster string
-	// absent counts the broker groups of which no broker is registered at this name server. Such a group may never
-	// register here, because it may use other name servers, or may no longer exist. So queries wait for the group only
-	// briefly, and the routes do not count as outdated without it.
+	// absent counts the broker groups that have no broker registered at this name server. An absent group might never
+	// register here, because it may use other name servers, or may no longer exist. So queries wait for an absent group
+	// only briefly, and its absence does not make the routes outdated.
 	absent int
 }
 
@@ -283,8 +284,9 @@ func (s *Server) watchRoutes(ctx context.Context) {
 	}
 }
 
-// closeClients closes the connections of RocketMQ clients, so that they send their next route query to another name
-// server. It skips Go clients, because they switch to another name server by themselves.
+// closeClients is called while this name server's routes are outdated. It closes the connections of RocketMQ clients,
+// so that they send their next route query to another name server. It skips Go clients, because they switch to another
+// name server by themselves.
 //
 // closeClients leaves a connection open for at least 500 ms (clientTime) after it first sees the connection. So a
 // single call is not enough, and the caller must call closeClients repeatedly.

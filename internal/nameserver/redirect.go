@@ -32,9 +32,12 @@ import (
 )
 
 const (
-	// redirectFile is the name of the file that stores where queries are forwarded to (the redirect). The file is in
-	// the same directory as the name server's key-value settings. The redirect is kept out of those settings because
-	// mirrors and backups copy them. If the mirror got a copy of the redirect, it would forward queries to itself.
+	// redirectFile is the name of the file that stores the redirect: the addresses to which this name server forwards
+	// queries when clients are moved to a mirror cluster. The file is in the same directory as the name server's
+	// key-value settings.
+	//
+	// The redirect is kept out of those settings because mirrors and backups copy them. If the mirror got a copy of the
+	// redirect, it would forward queries to itself.
 	redirectFile = "redirect.json"
 	// maxRedirectBytes is the size of the largest body of SET_REDIRECT.
 	maxRedirectBytes = 1 << 20
@@ -66,8 +69,9 @@ type redirect struct {
 	servers *route.NameServers
 }
 
-// openRedirector returns a redirector, and loads the saved redirect if there is one. The redirect is stored in the same
-// directory as kvPath, the file of the key-value settings. If kvPath is "", the redirect is kept only in memory.
+// openRedirector returns the component that forwards clients' queries to the name servers of another cluster. It loads
+// the saved destination, if there is one. The destination is stored in the same directory as kvPath, the file of the
+// key-value settings. If kvPath is "", the destination is kept only in memory.
 func openRedirector(fsys vfs.FS, kvPath string, client *remoting.Client, log *slog.Logger) (*redirector, error) {
 	r := &redirector{fs: fsys, client: client, log: log}
 	var saved protocol.Redirect
@@ -237,8 +241,9 @@ func (r *redirect) ask(req *remoting.Command) *remoting.Command {
 	return &remoting.Command{Code: resp.Code, Remark: resp.Remark, Fields: resp.Fields, Body: body}
 }
 
-// SiteFiles returns the paths of the files that a name server must delete when its cluster restarts as a mirror. These
-// files hold the key-value settings and the redirect.
+// SiteFiles returns the paths of the files that a name server must delete when its cluster restarts as a mirror of
+// another cluster. These files hold the key-value settings, and the instruction to forward the queries of clients to
+// another cluster.
 func SiteFiles(cfg *Config) []string {
 	kv := cfg.Files.KV
 	if kv == "" {

@@ -28,8 +28,8 @@ import (
 type routeTable struct {
 	// writing serializes changes. It is locked before mu.
 	writing vsync.Mutex
-	// steps counts the calls of pauseLocked, which uses the count to decide when to release mu for waiting queries. The
-	// mutex "writing" guards this field.
+	// steps counts the topics that changes of the table have processed. A long change uses the count to release mu at
+	// regular intervals, so that queries can run (pauseLocked). The mutex "writing" guards this field.
 	steps int
 
 	// mu guards all following fields.
@@ -89,7 +89,7 @@ type brokerGroup struct {
 	data protocol.BrokerData
 	// topics holds the topics that have queues in this group, by name.
 	topics map[string]*topic
-	// ordered holds the number of write queues that this group has of each ordered topic, by topic name. A topic is
+	// ordered maps the name of each ordered topic to the number of its write queues in this broker group. A topic is
 	// ordered if each sharding key must stay in the same queue, even during a failover (order.go).
 	ordered map[string]int32
 	// since is the time of the first registration under this broker name.
@@ -306,7 +306,8 @@ func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	}
 }
 
-// registerTopic sets the queues of a topic on the brokers that the argument queues lists.
+// registerTopic sets the queues of a topic in the route table. Each entry of the given list describes the topic's
+// queues on one broker.
 //
 // If the list names a broker that is not registered, a new topic is not created at all, and an existing topic is
 // updated only up to that broker. For example, if the list is A, B, C and B is not registered, only A is updated.

@@ -64,8 +64,9 @@ const (
 // such messages are already stored.
 const finishTime = 700 * time.Millisecond
 
-// furtherRetry is how long a server waits before it retries one of two failed steps: starting the broker of an
-// additional broker group (any group except the server's first), or deleting the store of a group that has moved away.
+// furtherRetry is how long a server waits before it tries again, after one of these steps has failed:
+//   - starting a broker other than the broker of the server's first broker group
+//   - deleting the store of a broker group that has moved to another server
 const furtherRetry = 5 * time.Second
 
 // Addresses holds the HOST:PORT on which each part of a node listens. The address of a part that does not run is "".
@@ -81,7 +82,8 @@ type Addresses struct {
 	// GRPC is the address of the gRPC port. If that port could not be opened, GRPC is the address of the name server,
 	// whose port serves gRPC too.
 	GRPC string
-	// Further lists the brokers of all broker groups on this server except the first, each as "NAME at HOST:PORT".
+	// Further lists the additional brokers of a server that runs several broker groups, each as "NAME at HOST:PORT".
+	// The broker of the first group is not included.
 	Further     []string
 	Groups      []string // the names of the broker groups on this server
 	Advertised  string   // the address of the broker that name servers give to clients
@@ -140,8 +142,8 @@ type node struct {
 
 	// members wakes Run when the cluster has changed: a server has joined or left, or the broker groups have changed.
 	members chan struct{}
-	// grow passes the request of another server that wants to form a cluster with this server, which has run alone so
-	// far. Run receives the request, and turns this server into a member of a cluster.
+	// grow is used while this server runs alone. When another server asks to form a cluster with this server, the
+	// request is sent to this channel. Run receives the request, and turns this server into a member of a cluster.
 	grow chan protocol.ControllerJoinRequest
 	// grown holds the request handlers of the controller that starts when this single server becomes a cluster. It is
 	// nil until then.
@@ -149,8 +151,9 @@ type node struct {
 	// ownID identifies this server to the others. It is the controller's id, or a random number without a controller.
 	ownID  int64
 	member bool // the server already belonged to a cluster when it started
-	// joinedEarlier is true if the server had joined a cluster before this start. Unlike the field "member", it is true
-	// even if the controller's files are damaged, so that the controller has to join again.
+	// joinedEarlier is true if the server had joined a cluster before this start. It differs from node.member when the
+	// controller's files are damaged. The controller must then join again, so node.member is false, but joinedEarlier
+	// is still true.
 	joinedEarlier bool
 	// unjoined rate-limits the log lines about failed attempts of other servers to join this one.
 	unjoined faultlog.Fault
@@ -319,7 +322,7 @@ func (n *node) followChanges(ctx context.Context) {
 	}
 }
 
-// change passes changed settings to the roles.
+// change passes changed settings to the name server and the brokers that run in this process.
 func (n *node) change(c Changes) {
 	n.auditSettings(c)
 	if n.cfg.NameServer != nil {
@@ -509,8 +512,8 @@ type part struct {
 	dropped atomic.Bool
 }
 
-// run starts the goroutines of a role: one for its background work, and one for each port. The caller must stop the
-// returned part.
+// run starts one server within this process, such as a broker or the name server. It starts one goroutine for the
+// server's background work, and one for each port. The caller must stop the server later, using the returned value.
 func (n *node) run(name string, r role, listeners ...net.Listener) *part {
 	n.roles[name] = r
 	ctx, cancel := context.WithCancel(context.Background())
@@ -558,7 +561,8 @@ func (n *node) finishParts(parts []*part) error {
 	return err
 }
 
-// shutdownParts shuts down several roles in parallel. Their requests in progress get the given time.
+// shutdownParts shuts down several roles, such as brokers, in parallel. The timeout limits how long they wait for
+// running requests to finish.
 func shutdownParts(parts []*part, timeout time.Duration) error {
 	finish, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
@@ -581,7 +585,7 @@ func eachPart(parts []*part, do func(i int, p *part)) {
 	running.Wait()
 }
 
-// serve calls the function part on a new goroutine. If that function returns an error, the whole node stops.
+// serve runs the given function on a new goroutine. If that function returns an error, the whole node stops.
 func (n *node) serve(name string, part func() error) {
 	n.running.Go(func() {
 		if err := part(); err != nil {

@@ -182,9 +182,9 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 		root := loaded.Broker.Store.Root
 		var kept []string
-		// Discard keeps the messages that were set aside, and files that do not belong to the broker. List what is
-		// left, for the log line below. Usually Discard has deleted the whole directory, so an error of ReadDir is
-		// expected and ignored.
+		// List what is left of the deleted store, for the log line below. Two kinds of files are not deleted: messages
+		// that were earlier moved out of the commit log and saved, and files that do not belong to the broker. Usually
+		// there are none, and the whole directory is gone. So an error of ReadDir is expected and ignored.
 		entries, _ := n.cfg.Env.FS().ReadDir(root)
 		for _, e := range entries {
 			kept = append(kept, e.Name())

@@ -68,9 +68,10 @@ func (m *masterCalls) begin(r *remote) (abandoned uint32) {
 	return m.abandoned.Load()
 }
 
-// end records that a request to this master is over. Its argument is the value that begin has returned. It reports
-// whether the proxy has closed its connections to the master during the request, because the master hung and was
-// replaced. m may be nil.
+// end records that a request to this master is over. Pass it the value that m.begin returned. m may be nil.
+//
+// If a master hangs and is replaced, the proxy closes its connections to that master. The result is true if that
+// happened during the request.
 func (m *masterCalls) end(abandoned uint32) bool {
 	if m == nil {
 		return false
@@ -107,8 +108,10 @@ func (all *masters) busy() []*masterCalls {
 	})
 }
 
-// followMasters periodically checks whether a master with requests in progress has been replaced and hangs. It sleeps
-// while no master has requests, and returns when ctx ends.
+// followMasters keeps requests from hanging at a former master after a failover. It periodically checks each master
+// that has requests in progress. If that master has been replaced and does not respond, its connections are closed.
+//
+// followMasters sleeps while no master has requests, and returns when ctx ends.
 func (c *cluster) followMasters(ctx context.Context, log *slog.Logger) {
 	for {
 		if len(c.masters.busy()) == 0 {

@@ -242,7 +242,8 @@ func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d deliver
 	return nil
 }
 
-// viewRecord returns the stored message at an offset of the commit log, or the error "missing" if there is none.
+// viewRecord returns the stored message at an offset of the commit log. The last argument is the error to return if
+// there is no message at that offset.
 func viewRecord(ctx context.Context, b *remote, offset int64, missing error) (*message.Record, error) {
 	req := &remoting.Command{Code: protocol.ViewMessageByID}
 	req.Fields.Add("offset", strconv.FormatInt(offset, 10))

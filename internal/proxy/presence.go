@@ -230,8 +230,8 @@ func (p *presence) announceTopics(ctx context.Context, old, a *announcement) err
 	return nil
 }
 
-// consumersPerRequest is the number of clients that one request describes. It is small, so that the request fits into a
-// frame even if each client has the largest allowed settings.
+// consumersPerRequest is the maximum number of clients that the proxy reports to a broker in one request. It is small,
+// so that the request fits into a frame even if each client has the largest allowed settings.
 const consumersPerRequest = 8
 
 func announceClients(ctx context.Context, old, a *announcement, all bool) error {

@@ -29,7 +29,8 @@ import (
 const handOverTime = 2 * time.Second
 
 // noteRenewing records that a client reads a topic as a push consumer. The server then keeps the client's
-// unacknowledged messages invisible, including those that the client got from its previous server.
+// unacknowledged messages invisible. If the client has just moved here from another server, that includes the messages
+// that it received there.
 //
 // The client's telemetry settings also say that it is a push consumer, but they can arrive too late. Some clients take
 // minutes to send their settings to a new server, and their messages would become visible in the meantime.

@@ -25,9 +25,9 @@ type remote struct {
 	bulk       *bulk
 	stopping   context.Context
 	name, addr string
-	// topic and calls let the proxy notice that this master has been replaced (failover.go). topic is a topic whose
-	// route names this broker as a master. calls counts the requests in progress at the broker. Both fields are set
-	// only for a master that was found in a route.
+	// The next two fields let the proxy notice that this master has been replaced (failover.go). While requests to the
+	// master are in progress, the proxy regularly checks whether the route of this topic still names it as a master.
+	// Both fields are set only for a master that was found in a route.
 	topic string
 	calls *masterCalls
 }

@@ -51,8 +51,8 @@ func (h *handles) add(text string, d delivery) {
 	h.resume(text, &renewal{delivered: time.Now(), broker: d.Broker, ordered: d.Ordered(), delivery: d})
 }
 
-// resume adds the entry r to h, so that the proxy renews its message. r is either a new entry, or one that h.take has
-// removed earlier. The argument text is the entry's key: the receipt handle that the client knows.
+// resume makes the proxy keep extending the invisible time of a message. It is used both for a newly delivered message,
+// and to undo handles.take. The string argument is the receipt handle that the client knows.
 func (h *handles) resume(text string, r *renewal) {
 	r.mu.Lock()
 	r.taken = false
@@ -65,11 +65,12 @@ func (h *handles) resume(text string, r *renewal) {
 	h.renewed[text] = r
 }
 
-// take stops renewing a message, and removes its entry from h. The argument text identifies the message: it is the
-// receipt handle that the client knows.
+// take makes the proxy stop extending the invisible time of a message. The string argument is the receipt handle that
+// the client knows.
 //
-// take returns the message's delivery, which has the newest receipt handle, and the removed entry. If h has no entry
-// for the message, take returns the argument "given" and a nil entry.
+// The broker may have issued a newer handle in the meantime. So take returns a delivery with the newest handle, and
+// also the entry that it has removed. If the message has no entry, take returns the caller's delivery unchanged, and
+// nil.
 func (h *handles) take(text string, given delivery) (delivery, *renewal) {
 	h.mu.Lock()
 	r := h.renewed[text]
@@ -104,8 +105,9 @@ func (s *session) deliveredBefore(t time.Time) (list []dueRenewal) {
 	return list
 }
 
-// renewAll renews the handles that expire soon. It also removes the sessions of clients that have stopped making calls,
-// and makes their messages visible to other consumers again.
+// renewAll extends the invisible time of the messages that clients are processing, if that time ends soon. It also
+// removes the sessions of clients that have stopped making calls, and makes their messages visible to other consumers
+// again.
 func (s *service) renewAll(ctx context.Context, now time.Time) {
 	alive, silent := s.sessions.expire(now.Add(-s.cfg.Timings.Expiry))
 	for _, session := range silent {
@@ -127,9 +129,12 @@ func (s *service) renewAll(ctx context.Context, now time.Time) {
 	s.renewDelivered(ctx, alive, now.Add(-s.cfg.Timings.Renewal/60), s.cfg.Timings.Renewal/2)
 }
 
-// renewDelivered extends the invisible time of the messages that the given clients are processing. It skips messages
-// that were delivered after the time "before". The argument "within" says how early to renew. For example, with 30 s, a
-// message is renewed if it would become visible in the next 30 s. For an exception, see renew.
+// renewDelivered extends the invisible time of the messages that the given clients are processing. It renews a message
+// if both of these conditions hold:
+//   - The message was delivered no later than the time in the argument "before".
+//   - Its remaining invisible time is at most the duration in the argument "within".
+//
+// The first renewal of an ordered message needs only the first condition. The comment on renew explains why.
 func (s *service) renewDelivered(ctx context.Context, clients []*session, before time.Time, within time.Duration) {
 	// Each broker gets its own goroutines, so that a broker that hangs does not delay the renewals at the others.
 	byBroker := map[string][]dueRenewal{}
@@ -153,13 +158,15 @@ func (s *service) renewDelivered(ctx context.Context, clients []*session, before
 	running.Wait()
 }
 
-// renew extends the invisible time of a message if at most the duration "within" remains of that time. It returns
-// false if the message no longer belongs to this client, for example because its receipt handle has expired.
+// renew extends the invisible time of a message if that time will end within the given duration. It returns false if
+// the message no longer belongs to this client, for example because its receipt handle has expired.
 //
-// An ordered message gets its first renewal early, however much invisible time remains. The purpose is to store the
-// consumer's client id at the broker, which every renewal does. If this server crashes, the consumer's next server can
-// keep the message invisible only by that id (reconnect.go). Without the id, a second consumer could get the message
-// while the first still processes it, which would break the order.
+// Every renewal also stores the consumer's client id at the broker. That matters if this server crashes: the consumer
+// then connects to another server, which does not know the receipt handle, and can renew the message only by the client
+// id (reconnect.go). Without a stored id, a second consumer could get the message while the first still processes it.
+//
+// For an ordered message, that would break the order. So an ordered message gets its first renewal early, however much
+// invisible time remains.
 func (s *service) renew(ctx context.Context, from caller, r *renewal, within time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

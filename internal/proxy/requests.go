@@ -24,10 +24,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/proxy/intake"
 )
 
-// description returns the gRPC service description, with handlers that authenticate, read and check each request. This
-// work would normally be done in interceptors of the grpc.Server, which do not fit for two reasons. An interceptor runs
-// after the request is decoded, which is too late to limit the request's memory. And an interceptor would also apply to
-// health checks.
+// description returns the gRPC service description, with handlers that authenticate, read and check each request. A
+// grpc.Server normally does this work in interceptors. The proxy cannot, for two reasons:
+//   - An interceptor runs after the request is decoded, which is too late to limit the request's memory.
+//   - An interceptor would also apply to health checks.
 func (s *service) description(c *calls) *grpc.ServiceDesc {
 	desc := pb.MessagingService_ServiceDesc
 	desc.Methods = slices.Clone(desc.Methods)

@@ -35,9 +35,10 @@ type watchKey struct {
 	group, topic string
 	// liteClient is the client id if the ReceiveMessage calls read lite topics, otherwise "".
 	liteClient string
-	// member identifies the client if that client needs a watch of its own, because it does not wait for the same
-	// messages as the rest of its consumer group. That is so if the client is paused, or if the group delivers every
-	// message to all members (deliver.to=all). Otherwise member is zero.
+	// member is usually zero, because all clients with the same subscription wait for the same messages. It identifies
+	// a single client in the two cases in which that client must wait separately:
+	//   - The client is paused.
+	//   - The client's consumer group delivers every message to all members (deliver.to=all).
 	//
 	// since is when the client first received from the topic. It is set only in a group with deliver.to=all.
 	member caller
@@ -120,7 +121,8 @@ type visit struct {
 	tried   []*source
 }
 
-// watches holds the watches of a server. The zero value is empty.
+// watches holds all watches of a server. A watch lets the ReceiveMessage calls that wait for the same messages share
+// their long polls at the brokers. The zero value is empty.
 type watches struct {
 	mu    sync.Mutex
 	byKey map[watchKey]*watch
@@ -172,9 +174,9 @@ func (w *watch) signal() {
 
 // followLocked updates w.sources to the masters in the given route.
 //
-// Normally, a master is asked for messages (a pop) only after it has reported that it has some. A newly added master is
-// allowed one pop at once (a credit of 1). If the consumer group is new, that pop makes the broker set the offsets at
-// which the group starts to read.
+// Normally, the proxy sends a pop request to a master only after the master has reported that it has messages. But the
+// first pop to a newly added master needs no such report. If the consumer group is new, that pop makes the master set
+// the offsets at which the group starts to read.
 func (w *watch) followLocked(route *topicRoute) {
 	if route == w.route {
 		return
@@ -228,7 +230,8 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 			}
 		}
 		// Contact every master at least once, even if this call gets its messages from another master. A broker learns
-		// of a consumer group only from a request. Without one, the broker would not report the group's lag.
+		// of a consumer group only when it gets a request for that group. Until then, the broker does not report the
+		// group's lag.
 		if !s.asked && s != claimed {
 			s.watched = true
 			w.notify(w, s, false, 0)
@@ -273,7 +276,7 @@ func (s *source) refusedSince(t time.Time) bool {
 // failure returns the error to report when a ReceiveMessage call ends without messages, or nil if the call has simply
 // found none. It returns an error in three cases:
 //   - A master has rejected a request since the given time.
-//   - The last request to every master has failed, for example with a timeout.
+//   - All masters are failing: at each master, the most recent request has ended with an error, such as a timeout.
 //   - No broker group of the topic has a master.
 func (w *watch) failure(since time.Time) error {
 	w.mu.Lock()
@@ -291,8 +294,9 @@ func (w *watch) failure(since time.Time) error {
 }
 
 // popped records the result of a request for messages (a pop) to the master s, and wakes a waiting ReceiveMessage call.
-// If the pop has found messages, the master may have more, so two more pops are allowed. Otherwise the calls go back to
-// waiting for a notification from that master.
+//
+// If the pop has found messages, the master may have a backlog. So two more pops are allowed, which lets the number of
+// parallel pops grow. If the pop has found nothing, the calls wait until that master reports a new message.
 func (w *watch) popped(s *source, found bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -308,7 +312,8 @@ func (w *watch) popped(s *source, found bool, err error) {
 	w.signal()
 }
 
-// missed records that a request to this master has failed with err, or, if err is nil, that a pop has found no message.
+// missed records that a request to this master has brought no message. err is the error of a failed request, or nil if
+// a pop has succeeded but found nothing.
 func (s *source) missed(err error) {
 	s.credit = 0
 	s.misses++
@@ -327,8 +332,8 @@ func (w *watch) stalled(s *source) {
 	}
 }
 
-// notified records the result of a notification request, which is a long poll that waits for messages at the master s.
-// err is nil if the master has responded.
+// notified records the result of a notification request to a master. That request is a long poll that asks whether the
+// master has messages. err is nil if the master has responded.
 func (w *watch) notified(s *source, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

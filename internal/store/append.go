@@ -257,7 +257,8 @@ func (a *appender) draft(d *commitlog.Draft, q *queue, m *Message, body, propert
 	d.TagsCode, d.Delay, d.Delayed = a.units.tagsCode(q.topic(), properties)
 }
 
-// draftList holds the records of one append before they get their offsets (drafts), and a buffer for their properties.
+// draftList holds the drafts of one append, and a buffer for their properties. A draft is a record that has no offsets
+// yet.
 type draftList struct {
 	list       []commitlog.Draft
 	properties []byte

@@ -74,10 +74,12 @@ const replayBytes = 1 << 20
 //
 // A crash during the call does no harm, because the same bytes are written to the same place.
 //
-// The argument damaged lists the physical offsets of the records that recovery has found to be damaged, in ascending
-// order. appendAgain keeps their bytes in the log, but adds them to no queue. The list is needed because the checksum
-// inside a record covers only the body. A record with damage in another field would look valid here, so it would be
-// added to a queue, and the store would compute a new checksum over the wrong bytes.
+// The last argument lists the physical offsets of the damaged records that recovery has found, in ascending order.
+// appendAgain keeps their bytes in the log, but adds them to no queue.
+//
+// appendAgain cannot detect all damage itself, because the checksum inside a record covers only the body. Without the
+// list, a record with damage in another field would be added to a queue. The store would also compute a new checksum
+// over the wrong bytes, which would hide the damage.
 func (c *Copier) appendAgain(from, end int64, damaged []int64) error {
 	files := c.log.Files()
 	limit := int64(replayBytes)
@@ -134,9 +136,9 @@ func (c *Copier) appendAgain(from, end int64, damaged []int64) error {
 func (c *Copier) AppendReplicated(offset int64, data []byte) (size int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// Check the offset before parsing the data, because parsing can remove queues. Suppose that data repeats a record
-	// with queue offset 0 that the log already has. parseCopies would conclude that the master has re-created the
-	// queue, and would remove the local queue.
+	// Check the offset before parsing the records, because parsing can remove queues. Suppose that the master sends the
+	// first message of a queue (queue offset 0) a second time. parseCopies would conclude that the master has
+	// re-created the queue, and would remove the local queue.
 	begin, end := c.log.Min(), c.log.Max()
 	startsEmptyLog := begin == end && offset > end
 	if offset != end && !startsEmptyLog {
@@ -371,11 +373,11 @@ func (c *Copier) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	return nil
 }
 
-// removeOldQueuesOf removes the follower's queues of the given topics, which the master has deleted. physicalOffsets
-// maps each topic to the log position of its deletion. A queue with messages after that position stays.
+// removeOldQueuesOf removes this follower's queues of topics that the master has deleted. physicalOffsets maps each
+// topic to the log position of its deletion. A queue with messages after that position stays.
 //
-// removeOldQueuesOf holds Copier.mu, so no records are copied from the master meanwhile. The master disconnects a slave
-// that pauses for too long. RemoveOldQueues therefore passes only some of the topics in each call.
+// Pass only a limited number of topics in each call. Copying from the master pauses while the call holds Copier.mu, and
+// the master disconnects a follower that pauses for too long.
 func (c *Copier) removeOldQueuesOf(topics []string, physicalOffsets map[string]int64) error {
 	find := func() (old []*queue) {
 		for _, topic := range topics {
@@ -422,8 +424,9 @@ func (c *Copier) Continue(topic string, queueID int32, next int64) error {
 		if q.End() != have || q.PhysicalEnd() > begin {
 			return nil
 		}
-		// The local queue is outdated, because it ends before the offset next. Remove it, so that it can be created
-		// again at that offset. No message is lost: all its entries point to messages that the log no longer has.
+		// The local queue is outdated, because it ends before the requested offset. Remove the queue, so that it can be
+		// created again at that offset. No message is lost: all its entries point to messages that the log no longer
+		// has.
 		if err := c.deleter.removeQueues(q); err != nil {
 			return err
 		}

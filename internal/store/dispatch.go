@@ -33,18 +33,18 @@ type dispatched struct {
 	saveBytes int
 }
 
-// These constants are the upper and lower bounds of dispatched.saveBytes. That is how many bytes of new entries a queue
-// collects in memory before they are due to be written to its file.
+// A queue collects its new entries in memory, and they are written to its file together. These constants bound how many
+// bytes the queue collects before that write is due.
 //
-// A queue normally collects maxSaveBytes (8 KiB) of entries before they are written. With many queues, that would take
-// too much memory in total, so each queue collects less, but at least minSaveBytes (see maxUnsavedBytes).
+// Normally a queue collects maxSaveBytes. With many queues, that would take too much memory in total (see
+// maxUnsavedBytes). Each queue then collects less, but at least minSaveBytes.
 const (
 	maxSaveBytes = 8 << 10
 	minSaveBytes = 24 * consumequeue.UnitSize
 )
 
-// scanBack is roughly how many bytes before the last checkpoint recovery starts to scan the log. The records in that
-// range are already in their queues. Recovery reads them again to detect damage.
+// scanBack makes recovery start its scan of the log early: about this many bytes before the last checkpoint. The
+// records in that range are already in their queues. Recovery reads them again to detect damage.
 const scanBack = 16 << 20
 
 // dispatcher adds records that have become readable to their queues, and reports the new messages to the broker.
@@ -175,7 +175,7 @@ func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	}
 }
 
-// fillGap adds placeholder units (fillers) for lost messages, so that the queue continues at the queue offset next.
+// fillGap adds placeholder entries for lost messages, so that the queue continues at the given queue offset.
 func (q *queue) fillGap(logger *slog.Logger, next int64) {
 	q.logLost(logger, q.End(), next-q.End())
 	q.Fill(next)

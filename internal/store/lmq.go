@@ -62,9 +62,9 @@ func splitLMQs(names []byte) []string {
 	return strings.Split(strings.TrimRight(string(names), lmqSeparator), lmqSeparator)
 }
 
-// CheckLMQs validates the names of the light message queues (LMQs) of a message in the given topic. The argument list
-// is the value of the property INNER_MULTI_DISPATCH. Each name must be a valid topic name that starts with %LMQ%, must
-// appear only once, and must differ from the message's own topic.
+// CheckLMQs validates a message's property INNER_MULTI_DISPATCH, which lists the light message queues (LMQs) that the
+// message is added to. Each name in the list must be a valid topic name that starts with %LMQ%, must appear only once,
+// and must differ from the message's own topic.
 //
 // The store itself does not refuse a message with an invalid list: it stores the message, but adds it to no LMQ. A Java
 // broker accepts some invalid lists too, but then stops adding messages to its queues.
@@ -113,9 +113,9 @@ func lmqNames(topic, properties []byte) []string {
 	return names
 }
 
-// draftForLMQs prepares the record for a message that also appears in light message queues (LMQs). It adds this draft
-// to b, the list of records to be appended to the log. q is the message's own queue, and the argument names lists its
-// LMQs. If seal is true, the record gets a property for a checksum of the record.
+// draftForLMQs prepares the log record for a message that appears both in its own queue q and in the light message
+// queues (LMQs) with the given names. It adds the record to b, the list of records to be appended to the log. If seal
+// is true, the record gets a property that will hold its checksum.
 func (a *appender) draftForLMQs(b *draftList, q *queue, m *Message, names []string, seal bool) (Status, error) {
 	lmqs := make(commitlog.LMQs, len(names)) // The log keeps this slice, so it cannot come from a pool.
 	for i, name := range names {
@@ -153,8 +153,8 @@ func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, 
 		digits[i] = commitlog.Digits(a.log.NextOffset(lmqs[i].Counter))
 		space = append(space, bytes.Repeat([]byte{'0'}, digits[i])...)
 	}
-	// Reuse the property map of b, to avoid an allocation for each message. A broker can hold a million LMQs in memory,
-	// which makes each garbage collection expensive.
+	// Reuse the property map, because allocating a map for each message would cause more garbage collections. Each
+	// collection is expensive when the broker holds a million light message queues in memory.
 	all := &b.ordered
 	defer all.Reset()
 	message.EachProperty(m.Properties, func(name, value []byte) bool {
@@ -268,8 +268,8 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 // store normally sets. But while LMQs are disabled, a sender can set it to any value, such as one billion. The store
 // would then have to fill the queue with a billion placeholders.
 func (q *queue) canBeLMQ(physicalOffset, offset int64) bool {
-	// Accept any offset before the start of the queue. After a crash, recovery adds the newest records first, and the
-	// older records in a second pass. For example, offset 3 can arrive when the queue starts at 100.
+	// Accept any offset that is lower than the queue's first offset. After a crash, recovery adds the newest records
+	// first, and the older records in a second pass. For example, offset 3 can arrive when the queue starts at 100.
 	return q.Layout() == consumequeue.Simple && (offset < q.Start() || q.canLack(physicalOffset, offset))
 }
 
@@ -277,8 +277,8 @@ func (q *queue) canBeLMQ(physicalOffset, offset int64) bool {
 // reaches from the end of the queue to the given queue offset. physicalOffset is the log position of the message with
 // that queue offset.
 //
-// The lost messages must fit into the log between the queue's last record and physicalOffset. For example, 800 bytes of
-// log can hold at most 10 records, so they cannot explain a gap of 11 queue offsets.
+// The lost messages must fit into the log between the queue's last record and physicalOffset. A record takes at least
+// 80 bytes. So 800 bytes of log, for example, can explain a gap of 10 queue offsets, but not a gap of 11.
 func (q *queue) canLack(physicalOffset, offset int64) bool {
 	return offset-q.End() <= (physicalOffset-q.PhysicalEnd())/minRecordSize
 }

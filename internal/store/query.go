@@ -77,8 +77,8 @@ func (k *keySearch) QueryBefore(
 	return k.query(ctx, []string{topic}, search{key: key, most: most, begin: begin, end: end, before: before})
 }
 
-// QueryTopics is like Query for several topics. The parameter most limits the number of messages of each topic. If the
-// query reaches its time limit or its size limit, the remaining topics are not searched.
+// QueryTopics is like Query for several topics. The limit on the number of messages applies to each topic separately.
+// If the query reaches its time limit or its size limit, the remaining topics are not searched.
 func (k *keySearch) QueryTopics(
 	ctx context.Context, topics []string, key string, most int, begin, end int64,
 ) (QueryResult, error) {
@@ -122,8 +122,10 @@ func (k *keySearch) query(ctx context.Context, topics []string, q search) (Query
 }
 
 // completeIndex brings the key index up to date before a search. It adds the newest readable records, unless the index
-// is far behind the log (see indexer.catchUp). It also tries to repair the records that were skipped because they were
-// damaged, so that the search can find them.
+// is far behind the log (see indexer.catchUp).
+//
+// The index may also lack older records, because they were damaged when the indexer reached them. completeIndex tries
+// to repair these records, so that the search can find them.
 func (k *keySearch) completeIndex(ctx context.Context) error {
 	if err := k.index.catchUp(); err != nil {
 		return err

@@ -92,7 +92,7 @@ type reading struct {
 	// physical offset, because they cannot be read.
 	skipBelow int64
 	limit     int64 // is a queue offset; the read returns only messages below it
-	// missed is true if this read's latest attempt to read a record has found it missing or damaged.
+	// missed is true if the most recently requested record was missing or damaged.
 	missed    bool
 	fault     error          // is a temporary failure to read the unit or the record at res.Next
 	filtering time.Duration  // is the time spent in the filter; it is measured only if r.FilterTime is set
@@ -151,8 +151,8 @@ func (x *reading) run() {
 		x.limit++
 	}
 	x.limit = min(x.limit, res.Max)
-	// The loop counts units, not messages. In a simple queue, the number of a unit is its queue offset. In a batch
-	// queue, one unit can cover several queue offsets.
+	// The loop counts units, which are the entries of the consume queue. In a simple queue, each unit is one message,
+	// so the number of a unit is its queue offset. In a batch queue, one unit can cover several queue offsets.
 	first := x.q.UnitNumber(x.r.Offset)
 	end := x.limit
 	if x.layout == consumequeue.Batch {
@@ -222,9 +222,9 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 			continue
 		}
 		if offset >= x.limit && res.Next == x.r.Offset {
-			// A batch queue can have gaps in its offsets. Here a gap covers the whole range that this read may return,
-			// from the requested offset to x.limit. Let the next read start at x.limit, so that the consumer does not
-			// request the same empty range forever.
+			// A batch queue (RocketMQ: BatchConsumeQueue) can have gaps in its offsets. Here, the whole range of
+			// offsets that this read covers lies in a gap. Let the next read start after that range, so that the
+			// consumer does not request the same empty range forever.
 			res.Next = x.limit
 		}
 		if offset >= x.limit || x.full(u, res.Count, res.Bytes) {
@@ -269,7 +269,7 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 	return done, false
 }
 
-// reserve reserves size bytes in the memory budget for the next record, and reports whether that has succeeded.
+// reserve takes the memory for the next record from the memory budget, and reports whether that has succeeded.
 //
 // Before it reserves more, reserve gives back the memory that it reserved for records that did not get into the result,
 // for example because the filter rejected them.
@@ -305,9 +305,10 @@ func (x *reading) full(u consumequeue.Unit, count, bytes int) bool {
 // u is the unit (queue entry) that points to the record, and n is the index of u in its queue. The argument units holds
 // the encoded bytes of u and of the units after it.
 //
-// If u points to a wrong or unreadable record, u itself may be damaged, so readRecord tries to repair u. It returns
-// true in two cases. Either u was repaired, and the caller must read u again now. Or the repair has failed temporarily
-// and has set x.fault, and a later read must start at u.
+// If u points to a wrong or unreadable record, u itself may be damaged, so readRecord tries to repair u. The result is
+// true if u must be read again:
+//   - If the repair has succeeded, the caller must read u again now.
+//   - If the repair has failed temporarily, x.fault holds the error, and a later read must start at u.
 func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTags bool) (again bool) {
 	log := x.local.log
 	had := len(x.dst)

@@ -21,12 +21,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/store/retention"
 )
 
-// Store is the message store of a broker. It opens and closes the files, runs the background work, and owns the parts
-// that do everything else. The methods of the Store and of its parts may be called concurrently.
+// Store is the message store of a broker. It opens and closes the files, and runs the background work. All other work
+// is divided among smaller structs, called parts. The methods of the Store and of its parts may be called concurrently.
 //
-// The work is divided among smaller structs, called parts. The most used parts are embedded, so their exported methods
-// are methods of the Store. The other parts have accessor methods, such as Copier and Repairer. The package comment
-// lists all parts and the order of their locks.
+// The most used parts are embedded, so their exported methods are methods of the Store. The other parts have accessor
+// methods, such as Copier and Repairer. The package comment lists all parts and the order of their locks.
 type Store struct {
 	*appender     // appends messages: Append, Commit
 	*queueTable   // lists the queues: Queues, NextOffset
@@ -98,7 +97,7 @@ func (s *Store) DerivedChecker() *DerivedChecker {
 	}
 }
 
-// Deleter returns the part that deletes the queues of topics.
+// Deleter returns the component of the store that deletes the queues of topics.
 func (s *Store) Deleter() *Deleter { return s.deleter }
 
 // Disk returns the part that reports the health of the disks.
@@ -277,7 +276,7 @@ func (s *Store) logConfig() commitlog.Config {
 	}
 }
 
-// run starts the background work. The log then accepts messages, and appends them at the physical offset end.
+// run starts the background work. The log then accepts messages, and appends them from the given physical offset on.
 func (s *Store) run(end int64) {
 	ctx, stop := context.WithCancel(context.Background())
 	s.stop = stop

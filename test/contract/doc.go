@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package contract tests that a broker's state survives events such as a failover, as package state requires. That
-// state consists of tables, such as the topics or the consumer offsets. The tests run whole servers on a simulated
-// clock, and use these terms:
+// Package contract tests that a broker's state survives events such as a failover. The state consists of tables, such
+// as the topics or the consumer offsets. Each table is declared as a state.Table struct, in which some fields require
+// others. For example, a table that sets Flush must also set Files.
+//
+// The tests run whole servers on a simulated clock, and use these terms:
 //
 //	case   a change of one table, and how a client sees that change: cases_test.go
 //	event  what happens to the servers after the changes, such as a failover: events_test.go

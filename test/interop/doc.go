@@ -9,8 +9,9 @@
 // INTEROP_SERVER=oracle the same tests run against the Java server. This shows that the tests expect only what RocketMQ
 // does.
 //
-// While many JVMs start at once, a request can take more than 3 s, which makes a client fail. So the tests that start
-// many client processes (peers) are limited to one running test for each CPU core, and they restart a client that fails
-// during its start. A test that cannot restart its JVM does not run in parallel with other tests; only its own subtests
-// run in parallel.
+// While many JVMs start at once, a request can take more than 3 s, which makes a client fail. The tests take these
+// precautions:
+//   - Of the tests that start many client processes, only one runs at a time for each CPU core.
+//   - These tests restart a client that fails during its start.
+//   - A test that cannot restart its JVM runs alone. Only its own subtests run in parallel.
 package interop

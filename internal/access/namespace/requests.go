@@ -12,7 +12,8 @@ import (
 // to the names in the request, and removed from the names in the response.
 type entry struct {
 	fields map[string]fieldKind // the header fields of the request that hold names, by key
-	// request translates the body of the request, and anything else that "fields" cannot describe. It may be nil.
+	// request adds the namespace to the names in the request's body, and to any other names that the map above does not
+	// cover. It may be nil.
 	request func(*translation, *remoting.Exchange) error
 	// response returns the translated body of a successful response. It may be nil.
 	response func(*translation, []byte) ([]byte, error)
@@ -55,7 +56,8 @@ var usualFields = map[string]fieldKind{
 	"properties":    properties,
 }
 
-// letterFields are the header fields that hold names in a send request with single-letter keys.
+// letterFields lists the header fields that can hold topic or group names in the compact form of a send request
+// (SEND_MESSAGE_V2). In that form, the key of each field is a single letter.
 var letterFields = map[string]fieldKind{"a": producerGroupName, "b": topicName, "c": topicOrTemplate, "i": properties}
 
 // These entries are shared by several requests.
@@ -165,7 +167,7 @@ var requests = map[int32]*entry{
 	protocol.QueryConsumeTimeSpan:          {fields: usualFields, response: inResponse(shortTimeSpans)},
 	protocol.InvokeBrokerToResetOffset:     {fields: usualFields, response: inResponse(shortOffsets)},
 
-	// These requests show the internals of a broker. Only mqadmin sends them, which cannot name a namespace.
+	// These requests show the internals of a broker. Only mqadmin sends them, and mqadmin cannot set a namespace.
 	protocol.GetBrokerConsumeStats: nil,
 	protocol.QueryConsumeQueue:     nil,
 	protocol.GetBrokerLiteInfo:     nil,

@@ -28,8 +28,8 @@ type ClusterKey interface {
 	// Retired reports whether the certificates belong to a cluster key that has been replaced since the TLS
 	// handshake.
 	Retired(certs []*x509.Certificate) bool
-	// Missing returns the error for a caller at addr that lacks the cluster key. The parameter what is the name of
-	// the request, for the error text. Missing returns nil if the key is not required.
+	// Missing returns the error with which to refuse a caller that lacks the cluster key. It returns nil if the key is
+	// not required. The arguments are the caller's address and, for the error text, the name of the request.
 	Missing(addr netip.AddrPort, what string) error
 }
 
@@ -51,8 +51,8 @@ type Gate struct {
 	Decorate func(Gate, Route) Route
 	// Namespaces translates the requests that name a namespace. If it is nil, namespaces are ignored.
 	Namespaces *namespace.Edge
-	// OpenQueries lets anybody make read-only requests, even if access control is on. These are the requests whose
-	// Access.Action is Known, Get or List.
+	// OpenQueries lets anybody make read-only requests, even if access control is on. A request counts as read-only if
+	// it normally needs the right Get, the right List, or only an authenticated user (the action Known).
 	//
 	// OpenQueries is meant for a process without a broker, such as a separate name server. Such a process may not know
 	// the users that are defined at the brokers. Without OpenQueries, it would refuse the queries of those users.
@@ -64,8 +64,8 @@ type Gate struct {
 	OnRefusal func(auth.Refusal)
 }
 
-// Check returns an error if the already authenticated caller c lacks the permission a. The argument what is the name of
-// the request, for the error text.
+// Check returns an error if an already authenticated caller lacks the given permission. The last argument is the name
+// of the request, for the error text.
 //
 // Check does not see the request, so it does not know which topic or group the request names. It therefore requires the
 // permission for all resources of that kind. For example, a request about one topic is allowed only if the caller has

@@ -32,8 +32,8 @@ type LaneConfig struct {
 
 const defaultLaneBytes = 64 << 20
 
-// Lane runs the requests of one kind, and limits how many of them run and how many wait. Its goroutines exist only
-// while there is work. The routes of several routers may share a lane.
+// Lane is a pool of goroutines that runs the requests of one kind. It limits how many requests run and how many wait.
+// Its goroutines exist only while there is work. Several routers may share a lane.
 type Lane struct {
 	cfg LaneConfig
 

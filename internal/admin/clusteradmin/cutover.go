@@ -57,8 +57,8 @@ type CutoverOptions struct {
 	// Accepted lists the kinds of differences between the mirror and the source that must not stop the cut-over,
 	// because the operator has accepted them with --accept-loss. See protocol.AcceptableLacks.
 	Accepted []string
-	// Allow is called with the data and features that would be lost if the source is a Java cluster. Allow returns an
-	// error to stop the cut-over.
+	// Allow is called only if the source is a Java cluster. It receives the data and features that the move to the
+	// mirror would lose. If Allow returns an error, the cut-over stops.
 	Allow func(migration.Findings) error
 	// Report receives the messages for the operator: steps, warnings and instructions. It is not called
 	// concurrently.
@@ -115,9 +115,9 @@ func (c *Cutover) Run(ctx context.Context) error {
 	}
 	var steps []func(context.Context) error
 	if !c.redirect.Settled {
-		// A later step changes the redirect: the record that makes the name servers send clients to the mirror. Save
-		// the redirect unchanged now, to test that this command has the right to change it. Without that right, the
-		// cut-over must fail before the mirror starts to accept clients.
+		// Test whether this command has the right to change the redirect, the record that makes the name servers send
+		// clients to the mirror. A later step needs that right. If the right is missing, the cut-over must fail now,
+		// before the mirror starts to accept clients. The test saves the redirect without changing it.
 		if err := c.save(ctx, func(*protocol.Redirect) {}); admin.IsCode(err, protocol.NoPermission) {
 			return fmt.Errorf("%w (--source-context gives the keys of the source)", err)
 		} else if err != nil {
@@ -351,15 +351,19 @@ func (c *Cutover) Undo(ctx context.Context) error {
 	return c.setPhase(ctx, protocol.MirrorFollowing)
 }
 
-// unfence lets the source store messages again, and stops redirecting its clients to the mirror.
+// unfence is a step in undoing a cut-over to a mirror. The cut-over has fenced the source cluster, so that it stores no
+// messages. unfence removes that fence, and stops redirecting the source's clients to the mirror.
 //
-// If another undo command has started after this one, unfence changes nothing and returns an error. The other undo may
-// have finished already, and a new cut-over may have fenced the source again. This outdated command must not remove
-// that new fence.
+// If another 'goddard mirror promote --undo' has started after this command, unfence changes nothing and returns an
+// error. The other command may have finished already, and a new cut-over may have fenced the source again. This
+// outdated command must not remove that new fence.
 func (c *Cutover) unfence(ctx context.Context) error {
 	var token int64
-	// Get the fencing token of this undo from the mirror. The mirror server that responds may not have learned of this
-	// undo yet, and then reports the id of an older undo. So retry for a while if the id is not c.undoID.
+	// Ask the mirror for the fencing token of this undo command. The token is a number that is higher for each later
+	// command, so that an outdated command can be recognized.
+	//
+	// The mirror server that responds may not have learned of this command yet, and then reports the id of an older
+	// undo command. So if the id differs, retry for a while before giving up.
 	if err := persist(ctx, func() error {
 		status, err := askMirrorStatus(ctx, c.Mirror.conn, "")
 		if err != nil {

@@ -4,10 +4,13 @@
 // Package messagesearch searches a topic for the messages that meet conditions. The command line and the console share
 // it.
 //
-// A search first fixes the range of offsets in each queue (plan.go). It then works at several broker groups at once.
-// At each group, it searches one queue after another, from the oldest message to the newest (scan.go). Each request
-// is one short step (step.go), which package broker/search serves.
+// A search first determines the range of offsets to search in each queue (plan.go). It then searches several broker
+// groups in parallel. At each group, it searches one queue after another, from the oldest message to the newest
+// (scan.go). Each request to a broker does only a small part of the work (step.go). Package broker/search serves these
+// requests.
 //
-// The Report accounts for every planned offset: the offset was searched, or lies in a Gap, or remains behind the
-// cursor, with which a later search can continue.
+// The Report puts every offset of these ranges into one of three classes:
+//   - The offset was searched.
+//   - The offset could not be searched. A Gap gives the reason.
+//   - The search stopped before it reached the offset. A later search can continue from Report.Cursor.
 package messagesearch

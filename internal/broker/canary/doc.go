@@ -40,9 +40,9 @@
 // group's retry topic, because retries arrive out of order. So the lane must have read all its messages before it can
 // fall back or be deleted.
 //
-// A new lane, filter or percentage can move a message key from one of these groups to another. To keep the key's
-// messages in order, delivery stops in each queue until all the groups have finished the messages from before the
-// change (order.go).
+// When a lane is added, or its filter or percentage changes, the later messages of a key may go to a different group
+// than the earlier ones. Groups that consume in order must still process the earlier messages first. So delivery stops
+// in each queue until the base group and all its lanes have finished the messages from before the change (order.go).
 //
 // Package split applies the rules to the reads of consumers. RocketMQ has no counterpart of either package.
 package canary

@@ -16,7 +16,8 @@
 //     because it cannot copy the part of the log that the master has already deleted.
 //   - In a fetch, a replica reads a queue from the master, to fill a gap or to replace a damaged segment (fetch.go).
 //
-// The segments and the log cover the offsets of a queue like this:
+// The drawing shows which offsets of a queue are in the segments, and which are in the log. Below the offset Clean,
+// each key has at most one message. Below the offset Next, the queue no longer needs the log.
 //
 //	queue offsets   0            Clean       Next
 //	segments        |= = =  =  = =|===========|

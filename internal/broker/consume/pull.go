@@ -24,8 +24,8 @@ import (
 type Request struct {
 	protocol.PullRequest
 	Peer Peer
-	// Account is the part of the memory budget that is charged for the messages that the pull reads, until they have
-	// been passed to the Reply. It may be nil.
+	// Account tracks the memory of the messages that the pull reads. These messages count towards the server's memory
+	// limit until they have been passed to the Reply. Account may be nil.
 	Account *budget.Account
 	Arrived time.Time
 	Lite    bool // true if the request comes from a lite pull consumer
@@ -60,8 +60,8 @@ type Reply interface {
 	Answer(r *Result)
 }
 
-// ErrWouldBlock is returned for a pull with Inline whose messages are not in memory. The caller should repeat the pull
-// without Inline.
+// ErrWouldBlock means that a pull would have to read from disk, but must not block because Request.Inline is set. The
+// caller should clear that field, and repeat the pull on a goroutine that may block.
 var ErrWouldBlock = errors.New("the pull would block")
 
 // pulling is the state of one attempt to serve a pull. The values are pooled.
@@ -85,8 +85,8 @@ type pulling struct {
 	read    store.ReadRequest
 	limited bool          // true if the consumer group has a rate limit
 	pause   time.Duration // how long the pull must wait, for example because of the rate limit, or 0
-	// divided is true if the messages are divided between this consumer group and others, as in a canary release. The
-	// group then either has consumer lanes or is a lane itself (see package canary).
+	// divided is true if this consumer group takes part in a canary release. Either other groups take some of this
+	// group's messages, or this group takes some of the messages of another group. See package canary.
 	divided bool
 	// wasRead is true if this attempt has called Store.Read, and pulling.result is the outcome of that call.
 	wasRead bool
@@ -263,7 +263,7 @@ func (h *Reader) throttle(p *pulling) bool {
 	return p.pause > 0
 }
 
-// send passes p.answer to the reply.
+// send answers the pull with the result that has been prepared in p.answer.
 func (p *pulling) send() {
 	p.answer.Resumed = p.held != nil
 	p.answer.Waited = p.held != nil && p.held.waiting
@@ -358,9 +358,11 @@ func (h *Reader) complete(p *pulling) {
 	}
 	if p.cfg.SlaveRead {
 		p.answer.Header.SuggestBrokerID = p.group.BrokerID
-		// A consumer that is far behind is normally told to pull from a slave. Do not do that for a consumer group with
-		// a rate limit. The slave would apply the limit separately, so the group would get twice its rate.
-		// Slaves do not serve groups with consumer lanes either.
+		// A consumer that is far behind is normally told to pull from a slave. There are two exceptions:
+		//   - Its group has a rate limit. The slave would apply the limit separately, so the group would get twice its
+		//     rate.
+		//   - The messages are divided between its group and other groups (consumer lanes), as in a canary release.
+		//     Slaves do not serve these groups.
 		if r.SuggestSlave && !p.limited && !p.divided {
 			p.answer.Header.SuggestBrokerID = p.group.WhichBrokerWhenConsumeSlowly
 		}

@@ -33,8 +33,8 @@ type heldPull struct {
 	group    string
 	filter   Filter
 	maxCount int32
-	// large is a copy of the request's field LargeMessages. If it is greater than maxCount, the pull may return this
-	// many messages, even if that exceeds the broker's default limit for one pull.
+	// large is the number of messages that a Goddard client asks for when it wants more than the broker's default limit
+	// for one pull (the request field LargeMessages). It has an effect only if it is greater than maxCount.
 	large int32
 	// client is the consumer's client id. It is set only in broadcasting mode.
 	client  string
@@ -93,25 +93,27 @@ func (h *Reader) newHeld(p *pulling) *heldPull {
 // hold decides whether a pull is answered now or later. If later, it adds the pull to the pending pulls and returns
 // true. If it returns false, the caller must answer the pull.
 //
-// The caller passes wait = true if this attempt has found no message and the client has asked for long polling.
+// The caller has just tried to read messages for the pull. It passes wait = true if it has found none and the client
+// has asked for long polling.
 //
-// A pull that has already waited once is normally answered. It waits again in two cases:
-//   - Delivery is paused (p.pause), for example because the consumer group has reached its rate limit, or an operator
-//     has paused the consumer.
-//   - No new message is meant for this pull, according to its SQL92 filter or to the rules that divide messages between
-//     a group and its consumer lanes (see package canary).
+// A pull that has already waited once is normally answered. It waits again in these cases:
+//   - Delivery is paused, for example because the consumer group has reached its rate limit, or an operator has paused
+//     the consumer.
+//   - The pull's SQL92 filter has rejected all new messages.
+//   - A canary release divides the messages between several consumer groups, and all new messages are meant for the
+//     other groups (see package canary).
 //
-// A held pull does not evaluate its SQL92 filter twice for the same message, because each attempt continues after the
-// messages that were already rejected. The filter runs in these attempts, and never on the goroutine that writes the
-// log.
+// The SQL92 filter runs when the pull wakes up and reads the queue, never on the goroutine that writes the log. Each
+// read starts after the messages that were already rejected, so the filter checks each message only once.
 func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 	held := p.held
 	switch {
 	case held == nil && wait:
 		held = h.newHeld(p)
-		// The requested offset is before this broker's first message, but keepOffset has decided not to move the
-		// consumer forward. A new message at the end of the queue would not help this pull, so resume the pull only
-		// when its timeout ends.
+		// The requested offset may lie before this broker's first message. Normally the consumer is then told to skip
+		// forward. But if another replica may still have the older messages, the pull is held instead (see keepOffset).
+		// A new message at the end of the queue would not help this pull, so resume the pull only when its timeout
+		// ends.
 		if p.result.Min > p.read.Offset {
 			held.DeadlineOnly = true
 		}

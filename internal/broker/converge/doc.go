@@ -8,8 +8,8 @@
 // even while a broker group has no master. And a master can change its own tables: it auto-creates topics and consumer
 // groups, and it accepts admin requests that are meant for this master alone.
 //
-// When the master's table differs from the metadata, the master must find out which of the two has changed. So it
-// compares both with the agreement, a saved copy of their state when they were last equal (see Terms):
+// When the master's table differs from a definition (an entry in the metadata), the master must find out which of the
+// two has changed. So it compares both with the agreement, a saved copy of their state when they were last equal:
 //
 //	changed since the agreement   what the master does
 //	only the definition           It changes its table. Its slaves copy the table as usual.

@@ -70,9 +70,11 @@ type Members struct {
 	conns map[Peer]*connGroups
 	// producing maps the client id of each producer to the producer's newest connection.
 	producing map[string]Peer
-	// moving holds the client ids of the producers that have recently left a stopping server, and are expected to
-	// reconnect through another server. Each such move starts a timer. The value is the number of timers that still
-	// run, and the last timer removes the entry.
+	// moving holds the client ids of the producers that have left a stopping server. For a limited time, the broker
+	// expects these producers to reconnect through another server.
+	//
+	// A producer may move again within that time, so the value counts its recent moves. A timer subtracts each move
+	// when its time is over, and removes the entry at 0.
 	moving map[string]int
 	size   int // the memory that all memberships need, in bytes
 }
@@ -220,8 +222,8 @@ const (
 	smallClient = 64 << 10
 )
 
-// Full reports whether a heartbeat of size bytes must be refused for lack of memory. That is the case if the groups and
-// subscriptions of all clients together exceed MembersOptions.MaxSize.
+// Full reports whether a heartbeat must be refused for lack of memory. That is the case if the groups and subscriptions
+// of all clients together exceed MembersOptions.MaxSize. The second argument is the heartbeat's size in bytes.
 //
 // A client that needs at most smallClient bytes is never refused, so that a few large clients cannot lock out the
 // others.

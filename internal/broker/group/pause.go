@@ -40,9 +40,10 @@ func PreviewPause(before *Config, h *protocol.PauseMemberHeader) (*Config, error
 // Notify asks the members of a consumer group to rebalance their queues. It does not block.
 func (m *Members) Notify(group string) { m.notify.add(group) }
 
-// Active returns c without the members that are listed as paused in g, the settings of the group. It does not modify c.
-// If all members are paused, the result has an empty list of members. c and g may be nil, and the result is nil only if
-// c is nil.
+// Active returns the consumer group without its paused members, which are listed in the group's settings g. If all
+// members are paused, the result has an empty list of members. Active does not modify its receiver.
+//
+// Both c and g may be nil. The result is nil only if c is nil.
 func (c *Consumers) Active(g *Config) *Consumers {
 	if c == nil || !g.HasPausedMembers() {
 		return c

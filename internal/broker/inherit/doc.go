@@ -16,9 +16,10 @@
 //     copied from a master. If it has copied none, it uses the default.
 //   - A removed setting is one that an operator had set on this broker at an earlier start, but has not set now.
 //
-// Suppose that an operator restarts a broker without a flag that it had before. As long as any other broker of the
-// broker group still has the flag, the restarted broker inherits the setting. So forgetting a flag on one broker does
-// not change the value. Once all brokers have been restarted without the flag, the setting returns to its default.
+// To remove a setting, an operator must remove it from every broker of the broker group. Suppose that all brokers run
+// with a flag, and one broker is restarted without it. That broker inherits the value as long as any other broker still
+// has the flag, so a forgotten flag changes nothing. Once all brokers have been restarted without the flag, the setting
+// returns to its default.
 //
 // In one case, the master's value overrides a value that an operator has set on the replica. Some settings decide how
 // the queues are built from the log (they have the scope config.Index). If the master has switched on such a setting,

@@ -21,9 +21,9 @@ var (
 	ErrClosed = errors.New("the broker is stopping and holds no more pulls")
 )
 
-// DefaultMissDelay is how soon, at the latest, a held pull is answered after a message has arrived that its tag filter
-// rejects. The response moves the consumer's offset past that message, so that it no longer counts as lag. In RocketMQ
-// this takes 2.5 s on average, because its broker checks held pulls every 5 s.
+// DefaultMissDelay applies when a message arrives that does not match the tag filter of a waiting pull. The pull is
+// then answered within this time. The response moves the consumer's offset past the message, so that the message no
+// longer counts as lag. In RocketMQ this takes 2.5 s on average, because its broker checks waiting pulls every 5 s.
 const DefaultMissDelay = 3 * time.Second
 
 // tick is the precision of deadlines, in nanoseconds. All pulls that are due within one tick are resumed together.
@@ -35,8 +35,8 @@ const shardCount = 32 // the number of shards, each with its own lock; a power o
 type Config struct {
 	Capacity func() int // returns the maximum number of held pulls; each Hold calls it
 	Workers  int        // the maximum number of pulls that are resumed at the same time
-	// SlowWorkers is the number of additional goroutines that may resume pulls with slow filters. Such pulls never run
-	// on the goroutines that Workers limits.
+	// SlowWorkers is the maximum number of pulls with slow filters that are resumed at the same time. These pulls run
+	// on separate goroutines, and do not count against the limit above.
 	SlowWorkers int
 	MissDelay   time.Duration // replaces DefaultMissDelay, unless it is 0
 }
@@ -97,9 +97,9 @@ func (l *PendingPulls) shard(topic string, queueID int32) *shard {
 // Hold adds p to the held pulls. A message that arrives from now on resumes p. A message that arrived just before the
 // call does not. So after Hold, the caller must check the queue again, and call Wake if there is a new message.
 //
-// Hold returns ErrFull if the connection already holds too many pulls. So that other connections can still hold pulls,
-// a connection may use only as much of Config.Capacity as remains free (see fairshare.Share). For example, with a
-// capacity of 1000, one connection can hold at most 500 pulls.
+// Hold returns ErrFull if the connection already holds too many pulls. All connections share Config.Capacity places for
+// held pulls. To leave room for the others, a connection gets another place only while it has fewer places than are
+// still free. For example, with 1000 places, one connection can hold at most 500 pulls.
 func (l *PendingPulls) Hold(p *Pull) error {
 	if !l.held.Take(p.ConnID, l.cfg.Capacity()) {
 		return ErrFull

@@ -77,7 +77,8 @@ func (r *runner) work() {
 	}
 }
 
-// wait blocks until all pulls in the list have been resumed. All later calls of add fail.
+// wait shuts the runner down. It makes the runner refuse new pulls, and blocks until the workers have handled all pulls
+// that are already queued.
 func (r *runner) wait() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

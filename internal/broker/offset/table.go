@@ -59,8 +59,8 @@ type Options struct {
 	// offset file. If it returns an error, the table rewrites the whole offset file instead. It may be nil.
 	AllowJournal func() error
 
-	// Since returns the physical offset at which the log ended when a topic was created, or 0 if that is unknown. The
-	// table uses this value to tell a re-created topic from a deleted topic of the same name (see Generation).
+	// Since returns the position in the log (a physical offset) at which a topic was created, or 0 if that is unknown.
+	// The table uses this value to tell a re-created topic from a deleted topic of the same name (see Generation).
 	//
 	// Since must not block. If it is nil, the value is always 0.
 	Since func(topic string) int64
@@ -73,11 +73,11 @@ type Options struct {
 	// Recorded reports whether the broker writes the changes of this table to the log, as state records. If so, the
 	// table collects its changes until the broker fetches them with TakeChanges. A nil function means false.
 	Recorded func() bool
-	// LogOffset returns how much of the log has been applied to this table, as a physical offset. The table saves this
-	// position in the offset file. At its next start, the broker loads the file, and then replays the log's state
-	// records from this position on.
+	// LogOffset is needed if changes of this table are also recorded in the commit log. It returns the physical offset
+	// up to which these records have been applied to the table. The table saves this position in the offset file. At
+	// its next start, the broker loads the file, and then replays the records from this position on.
 	//
-	// If the log has no state records for this table, LogOffset returns -1 or is nil.
+	// If the log has no records for this table, LogOffset returns -1. A nil function means the same.
 	LogOffset func() int64
 	Now       func() time.Time // returns the current time; nil means time.Now
 }
@@ -88,11 +88,10 @@ type Options struct {
 // Lock order: writing, generations.committing, mu, entry.mu, feed.mu.
 type Table struct {
 	o Options
-	// entries finds the offsets for a key "topic@group" without taking a lock.
+	// entries maps a key "topic@group" to its offsets. It can be read without a lock.
 	//
-	// The offsets of light message queues (LMQs) are kept out of this lock-free map, and are looked up in the field
-	// byTopic. Each insertion copies a part of the map, which is too slow for the very many LMQs that a broker can
-	// have.
+	// Each insertion copies a part of this map. That is too slow for light message queues (LMQs), because a broker can
+	// have very many of them. So the offsets of LMQs are not in this map, and are looked up in the field byTopic.
 	entries *nametable.Table[entry]
 
 	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
@@ -105,7 +104,7 @@ type Table struct {
 
 	generations generations
 
-	// Each of these three feeds lists the entries that have changed since its reader last read it:
+	// Three tasks need to know which entries have changed since they last ran. Each task has its own list:
 	//   - unrecorded is read by TakeChanges, so that the changes are written to the log.
 	//   - unsaved is read by Flush, which writes the changes to the offset file.
 	//   - uncounted is read by TakeAdvances, for the statistics.
@@ -124,8 +123,8 @@ type Table struct {
 	file    *statefile.Table
 	// saving holds the changed entries that are being written to the offset file at this moment.
 	saving atomic.Pointer[[]*entry]
-	// savingAt is the position in the log that belongs to the offset file that is being written now. The new file will
-	// contain all offset changes that the log has before this position. The value comes from Options.LogOffset.
+	// savingAt says how current the offset file will be after the write in progress. The file will contain all offset
+	// changes that the commit log has before this physical offset. The value comes from Options.LogOffset.
 	savingAt int64
 	// logOffset is the physical offset up to which the offset file on disk is current: the file contains all offset
 	// changes that the log has before this position.
@@ -199,8 +198,8 @@ func (e *entry) commitStray(t *Table, queue, queues int32, offset int64) (kept, 
 	return kept, gone
 }
 
-// strayLocked returns for how many nonexistent queue ids the entry has a committed offset. The valid ids are 0 to
-// queues-1.
+// strayLocked counts the committed offsets that belong to queues that do not exist. The argument is the topic's number
+// of queues. For example, if the topic has 4 queues, an offset for the queue id 7 is counted.
 //
 // As a shortcut, strayLocked returns 0 without counting if the entry has fewer than MaxStray queues in total. That is
 // exact enough, because the caller only needs to know whether the limit MaxStray has been reached.
@@ -258,8 +257,10 @@ func (t *Table) count() {
 	}
 }
 
-// Query returns the offset at which a consumer group continues in a queue. That is the offset of a pending reset, or
-// else the committed offset. Query returns false if there is no offset, or if the committed offset is negative.
+// Query returns the offset at which a consumer group continues in a queue. Usually that is the committed offset. If the
+// offset was reset and the consumer has not followed the reset yet, it is the target of the reset.
+//
+// Query returns false if there is no offset, or if the committed offset is negative.
 func (t *Table) Query(topic, group string, queue int32) (int64, bool) {
 	return t.find(topic, group).query(queue)
 }

@@ -30,16 +30,18 @@ const (
 	expiryBytes = 4 << 20
 	// expiryPause is the pause after a round that has handled fewer than expiryBatch leases.
 	expiryPause = 10 * time.Millisecond
-	// retryPause is the pause after a failure.
+	// retryPause is how long a background task waits before it retries work that has failed.
 	retryPause = time.Second
 	// checkPause is the longest sleep of a task that waits for a deadline. The task then reads the clock again, because
 	// an operator may have changed the system time.
 	checkPause = time.Second
 )
 
-// Run runs the background tasks of the service until ctx ends. The tasks handle ended leases, import the unacknowledged
-// messages that a Java broker has left, cancel the long-polling requests of disconnected clients, and free the memory
-// of unused lite topics. Only the master calls Run.
+// Run runs the background tasks of the service until ctx ends. Only the master calls Run. The tasks do the following:
+//   - Handle the messages that were not acknowledged within their invisible time.
+//   - Import the unacknowledged messages that a Java broker has left.
+//   - Cancel the long-polling requests of disconnected clients.
+//   - Free the memory of unused lite topics.
 func (s *Service) Run(ctx context.Context) error {
 	e := &expirer{Service: s, wasReset: map[key]bool{}}
 	return background.RunAll(ctx, e.run, s.importCheckpoints, s.dropOrphans, s.releaseIdle)
@@ -63,8 +65,9 @@ func (s *Service) dropOrphans(ctx context.Context) error {
 // removes a lease only after the copy is in the log, so a crash cannot lose the message.
 type expirer struct {
 	*Service
-	// found lists the newest messages that an earlier master has copied to each retry or dead-letter queue. The method
-	// copiedBefore fills this cache, and uses it to avoid copying the same messages again.
+	// found prevents duplicate retries after a crash or failover. The previous master may have copied a message, but
+	// stopped before it removed the lease. So found caches the newest copies that an earlier master has stored in each
+	// retry or dead-letter queue. The method copiedBefore fills the cache.
 	//
 	// The key of the inner map identifies the original message: it is the message's physical offset plus 1. The value
 	// is the time when the earlier master stored the copy.
@@ -77,10 +80,11 @@ type expirer struct {
 	wasReset map[key]bool
 }
 
-// copyQueue identifies the messages that were copied to one retry or dead-letter queue for one consumer group.
+// copyQueue is the key of the cache that lists the messages that an earlier master has already copied to a retry or
+// dead-letter queue. The key consists of that queue and the name of the consumer group.
 //
 // In a group with deliver.to=all, every member receives every message, so the same message can be copied to the queue
-// once for each member. To tell these copies apart, the field group then holds the internal name of the member.
+// once for each member. To tell these copies apart, the key has the member's internal name instead of the group's name.
 type copyQueue struct {
 	store.QueueName
 	group string
@@ -110,7 +114,8 @@ func (e *expirer) run(ctx context.Context) error {
 	return nil
 }
 
-// sleep blocks until a lease may have ended, other work of the expiry task is due, or ctx ends.
+// sleep blocks until it is time to look for messages whose invisible time has ended. It returns earlier if the expirer
+// has other work that is due, or if ctx ends.
 func (e *expirer) sleep(ctx context.Context) {
 	for ctx.Err() == nil {
 		e.mu.Lock()
@@ -140,8 +145,9 @@ func (s *Service) retries(group string) int32 {
 	return protocol.DefaultRetryMaxTimes
 }
 
-// round runs one round of the expiry task: it handles up to expiryBatch leases that have ended. It returns how many
-// leases it has removed. The result full is true if the batch was full, so that more ended leases may be waiting.
+// round handles up to expiryBatch popped messages whose lease (invisible time) has ended without an acknowledgement. It
+// returns how many leases it has removed. The second result is true if round has reached its limit, so that more such
+// messages may be waiting.
 func (e *expirer) round() (removed int, full bool, err error) {
 	e.mu.Lock()
 	used := len(e.table.subscriptions) > 0
@@ -156,9 +162,10 @@ func (e *expirer) round() (removed int, full bool, err error) {
 	list, ordered := e.table.ended(e.d.Now(), expiryBatch, e.retries)
 	e.unlock()
 	if len(list) > 0 {
-		// The messages of the ended leases will now be copied to the retry or dead-letter topic. First write the
-		// current end times of the leases to the log. If this broker crashes, the next master needs these times to
-		// recognize the copies: it looks for messages that were stored after the lease ended (see copiedBefore).
+		// These messages were not acknowledged in time, and will now be copied to the retry or dead-letter topic. If
+		// this broker crashes meanwhile, the next master must find out which copies already exist. It looks for copies
+		// that were stored after the message's lease ended (see copiedBefore). So first write the current end times of
+		// the leases to the log.
 		//
 		// Go on even if the leases cannot be written to the log. At worst, the next master does not recognize a copy
 		// after a crash, and the message is retried twice.
@@ -166,11 +173,11 @@ func (e *expirer) round() (removed int, full bool, err error) {
 		copies := e.copyAll(list)
 		e.saveMoved()
 		removed, err = e.finish(copies)
-		// Wait until the log records that these leases are removed, before more messages are copied.
+		// Wait until the removal of these leases is in the log, before copying the next batch of messages.
 		//
-		// After a crash, the next master must not copy a message again whose lease was not removed in time. It looks
-		// for the existing copy only among the last expiryBatch messages of the queue (see copiedBefore). Waiting here
-		// ensures that at most that many copied messages still have a lease.
+		// A crash can leave a message that is already copied but still has its lease. To avoid a second copy, the next
+		// master searches the retry or dead-letter queue, but only its last expiryBatch messages (see copiedBefore).
+		// Waiting here ensures that a crash affects at most one batch, so this short search is enough.
 		if removed > 0 {
 			err = errors.Join(err, e.commit())
 		}
@@ -206,7 +213,8 @@ func (c *copying) Appended(a *store.Appended) {
 
 func (c *copying) Flush() { c.pending.Done() }
 
-// copyAll appends a copy of the message of each ended lease to the log, and waits for the results.
+// copyAll copies messages whose invisible time has ended to their retry or dead-letter topics. It appends the copies to
+// the log, and waits for the results.
 func (e *expirer) copyAll(list []expiry) []copying {
 	copies := make([]copying, len(list))
 	var pending sync.WaitGroup
@@ -238,9 +246,11 @@ func (e *expirer) copyAll(list []expiry) []copying {
 	return copies
 }
 
-// prepare builds the copy for the retry or dead-letter topic in c.message. The argument record is the original message.
-// prepare returns false if the copy must not be appended, because the lease is gone, the message is purged, or an
-// earlier master has already stored the copy.
+// prepare builds a copy of a stored message for the retry or dead-letter topic, and puts the copy into c.message. It
+// returns false in these cases, in which the copy must not be appended:
+//   - The message's lease is gone, for example because a late acknowledgement has arrived.
+//   - The message has been purged.
+//   - An earlier master has already stored the copy.
 func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
 	var r message.Record
 	if _, err := message.DecodeRecord(record, &r, false); err != nil {
@@ -254,8 +264,8 @@ func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
 	if c.message, err = e.copyOf(&r, &c.expiry); err != nil {
 		return false, err
 	}
-	// Call isDue a second time, because the message's topic may have been deleted since the first call. In between,
-	// copyOf may have blocked while it created the retry or dead-letter topic.
+	// Check again that the message still has to be copied. Preparing the copy may have blocked to create the retry or
+	// dead-letter topic, and the message's own topic may have been deleted during that time.
 	return e.isDue(&c.expiry) && !e.copiedBefore(c), nil
 }
 
@@ -314,15 +324,15 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		limit -= maxMemberProperty
 	}
 	if len(m.Properties) > limit {
-		// With PropFirstPopTime and PropOriginGroup, which were just added, the properties exceed their size limit. So
-		// store the message without these two. Also remove PropRetryTopic, because a message that has only this one of
-		// the three properties looks like the retry of a pull consumer.
+		// The two properties that were just added do not fit within the size limit, so remove them again. Without them,
+		// a message that has PropRetryTopic would look like the retry of a pull consumer. So remove that property too.
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	last := x.last
 	if group != x.queue.group && !nameMember(&m, s.d.Broadcast.Label(x.queue.group), b.PropertyLimit) {
-		// The properties have no room for the name of the member that must get the retry. Without that name, all
-		// members of the group would get it. So make the message a dead letter instead.
+		// In this group, every member gets every message. So a retry must name the member that has failed, or all
+		// members would get the retry. The properties have no room for that name, so make the message a dead letter
+		// instead.
 		last = true
 	}
 	if last || (!x.uncounted && r.ReconsumeTimes >= s.retries(group)) {
@@ -405,9 +415,10 @@ func (e *expirer) copiedBefore(c *copying) bool {
 	return ok && stored >= c.visibleAt
 }
 
-// finish updates the ended leases after their messages were copied to the retry or dead-letter topic. It removes a
-// lease if its message was copied or needs no copy. If copying failed, it extends the lease, so that the task tries
-// again later.
+// finish records the results of copying unacknowledged messages to the retry or dead-letter topic. Each of these
+// messages still has a lease, the entry that tracks its invisible time:
+//   - If the message was copied or needs no copy, finish removes the lease.
+//   - If copying has failed, finish extends the lease. Copying is tried again when the extended lease ends.
 func (e *expirer) finish(copies []copying) (removed int, err error) {
 	limited := map[name]bool{}
 	e.mu.Lock()

@@ -55,8 +55,9 @@ type journal struct {
 	// Perhaps another broker has become the master and granted that lease. So before this broker reports success, it
 	// must prove that it is still the master.
 	//
-	// The field unconfirmed is also set when a state record cannot be written. The broker then refuses pops until a
-	// write succeeds. Refused pops change nothing, so without this field there might never be another write.
+	// The field unconfirmed is also set when a state record cannot be written, so that the broker tries another write.
+	// The broker refuses pops until a write succeeds, and a refused pop produces no change to write. So without this
+	// field, the broker might refuse pops forever.
 	unconfirmed bool
 }
 
@@ -75,8 +76,8 @@ var (
 	errClosed = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "the broker is being stopped"}
 )
 
-// changeableLocked returns an error if the cursors and leases must not be changed now: the service is closed, the
-// broker is not the master, or too many changes are uncommitted.
+// changeableLocked returns an error if the POP state must not be changed now: the service is closed, the broker is not
+// the master, or too many earlier changes still wait to be committed to the log.
 func (s *Service) changeableLocked() error {
 	switch {
 	case s.journal.closed:
@@ -119,7 +120,7 @@ func (s *Service) commitAndUnlock(w Waiter) {
 	s.unlock()
 }
 
-// commit blocks until all changes so far are committed.
+// commit blocks until all changes of cursors and leases that were made so far are committed in the log.
 func (s *Service) commit() error {
 	done := make(chan error, 1)
 	s.mu.Lock()
@@ -127,8 +128,10 @@ func (s *Service) commit() error {
 	return <-done
 }
 
-// write saves the changes of cursors and leases in the log as state records, and notifies each Waiter of the result.
-// It runs on its own goroutine, and returns when there is nothing left to write and no Waiter left to notify.
+// write saves the changes of the POP state in the commit log: how far each queue has been popped, and which messages
+// are not acknowledged yet. It then reports the result to the requests that wait for these changes to be saved.
+//
+// write runs on its own goroutine, and returns when there is nothing left to write or to report.
 func (s *Service) write() {
 	j := &s.journal
 	var waiters []Waiter
@@ -161,7 +164,8 @@ func (s *Service) write() {
 	s.mu.Unlock()
 }
 
-// recordLocked appends all uncommitted changes to the log. The returned function blocks until they are committed.
+// recordLocked appends all unsaved changes of the POP state to the commit log. The returned function blocks until the
+// log has committed them.
 func (s *Service) recordLocked() (wait func() error) {
 	out := &s.table.out
 	if (len(out.buffer) == 0 && !s.journal.unconfirmed) || !s.started.Load() {
@@ -194,8 +198,9 @@ func answer(waiters []Waiter, err error) {
 	}
 }
 
-// Close makes the service refuse further changes. The returned function blocks until the goroutine that writes state
-// records has ended. That happens, at the latest, shortly after the store is closed.
+// Close makes the service refuse further changes of the POP state. A background goroutine may still be writing earlier
+// changes to the log, and the returned function blocks until that goroutine has ended. The goroutine ends, at the
+// latest, shortly after the store is closed.
 func (s *Service) Close() (wait func()) {
 	s.polls.close()
 	s.mu.Lock()

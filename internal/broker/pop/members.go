@@ -30,16 +30,18 @@ func (n name) base() string {
 	return group
 }
 
-// groupExists reports whether the consumer group of n exists. If n refers to a single member of a group with
-// deliver.to=all, that member must exist too.
+// groupExists reports whether the consumer group of a subscription exists.
+//
+// In a group with deliver.to=all, every member gets every message, so a subscription can belong to a single member.
+// That member must then exist too.
 func (s *Service) groupExists(n name) bool {
 	return s.hasGroup(n.base()) && (n.base() == n.group || s.d.Broadcast.Label(n.group) != "")
 }
 
 // isPaused reports whether an operator has paused the consumer that sent the request.
 //
-// A notification request, which only asks whether there are messages, is never paused if it has no member id. The
-// reason is that a proxy sends one such request on behalf of many clients.
+// A notification request only asks whether there are messages. A proxy sends a single notification request, without a
+// member id, on behalf of many clients. So isPaused returns false for notification requests without a member id.
 func (s *Service) isPaused(r *request) bool {
 	g := s.d.Groups.Get(r.base())
 	if !g.HasPausedMembers() || (r.member.MemberID == "" && !r.takes) {
@@ -53,24 +55,28 @@ func (s *Service) isPaused(r *request) bool {
 }
 
 const (
-	// maxStarting limits how many requests may wait at the same time for a new member of a group with deliver.to=all to
-	// be saved and replicated. Each waiting request blocks one of the worker goroutines that serve the pulls and pops
-	// of all groups. By default there are at least 18 workers, so the limit leaves some for other requests.
+	// maxStarting limits how many requests of new consumers may block at the same time.
+	//
+	// In a group with deliver.to=all, each consumer has its own offsets. A new consumer's request blocks until these
+	// offsets are saved and replicated. Meanwhile it occupies one of the worker goroutines that serve the pulls and
+	// pops of all groups. By default there are at least 18 workers, so the limit leaves some for other requests.
 	maxStarting = 8
-	// startPause is the delay before a new member's request gets an empty response, if maxStarting other requests are
-	// already waiting.
+	// startPause is how long the broker delays its empty response when it cannot set up a new member yet, for example
+	// because too many members are starting. The delay keeps the client from asking again at once.
 	startPause = 100 * time.Millisecond
 )
 
-// errNotStarted means that the broker cannot set up the progress of a consumer in a group with deliver.to=all now, for
-// example because too many consumers are starting. The consumer's next request tries again.
+// errNotStarted means that the broker cannot yet serve a new member of a group with deliver.to=all. Each member of such
+// a group has its own offsets, which the broker must set up first. That may be impossible at the moment, for example
+// because too many members are starting. The broker tries again at the member's next request.
 var errNotStarted = errors.New("the member has not started yet")
 
-// admitMember sets p.paused if an operator has paused the sender of the request.
+// admitMember prepares a request according to the group member that has sent it. If an operator has paused that member,
+// admitMember sets p.paused.
 //
-// In a group with deliver.to=all, each member has its own progress. admitMember then replaces p.group with the internal
-// name under which the sender's progress is stored. For a new member, it blocks until the member and its first offsets
-// are saved.
+// In a group with deliver.to=all, each member has its own progress, which is stored under an internal group name.
+// admitMember replaces p.group with that name. For a new member of such a group, it blocks until the member and its
+// first offsets are saved.
 func (s *Service) admitMember(p *poll, c settings) error {
 	p.paused = s.isPaused(p.request)
 	if !c.group.DeliversToAll() {
@@ -108,8 +114,9 @@ func (s *Service) admitMember(p *poll, c settings) error {
 	return s.startMember(p.name, a.Since)
 }
 
-// startMember sets the first offsets of a member of a group with deliver.to=all, in all queues of a topic and of its
-// retry topics. It blocks until these offsets are committed.
+// startMember sets where a new member of a consumer group starts to read. It is for groups in which every member gets
+// every message (deliver.to=all), and so has its own offsets. It sets the offsets in all queues of a topic and of its
+// retry topics, and blocks until they are committed.
 //
 // Normally the member starts at the time given by the argument since, in Unix milliseconds. The exception is the first
 // member that reads the topic. If the group has offsets from before deliver.to=all was set, this member starts at those
@@ -140,8 +147,11 @@ func (s *Service) startMember(n name, since int64) error {
 	return s.commit()
 }
 
-// StartMember sets the first offsets of a new consumer in a group with deliver.to=all, as the consumer's first pop
-// would do. It is called when a client begins to receive, before the client sends a pop to any broker. It may block.
+// StartMember sets the offsets at which a new consumer starts. It is for groups that deliver every message to all
+// members (deliver.to=all), in which each member has its own offsets. It may block.
+//
+// StartMember is called when a client begins to receive, before the client sends a pop to any broker. Without this
+// call, the client's first pop sets the offsets.
 func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader) error {
 	p := &poll{request: &request{
 		name:   name{h.Group, h.Topic},
@@ -166,7 +176,8 @@ func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader
 // request. This is needed if one of the following has happened while the request was waiting:
 //   - An operator has paused or resumed the client.
 //   - The group's attribute deliver.to has changed.
-//   - In a group with deliver.to=all, the member whose offsets the request uses no longer belongs to this client.
+//   - The client has lost its offsets in a group with deliver.to=all, where each consumer has its own. For example, a
+//     new client on the same host has taken the offsets over.
 func (s *Service) outdated(p *poll) bool {
 	isMember := p.label != ""
 	return p.paused != s.isPaused(p.request) ||
@@ -175,8 +186,10 @@ func (s *Service) outdated(p *poll) bool {
 }
 
 // reviveQueue returns the value for the field ReviveQueue in the receipt handles of a pop. The value encodes whether
-// the pop is ordered and, in a group with deliver.to=all, which member has sent it. Clients send the field back
-// unchanged, so the broker can tell to which member an acknowledgement belongs.
+// the pop is ordered.
+//
+// If every member of the group gets every message (deliver.to=all), the value also identifies the member. Clients send
+// the field back unchanged, so the broker can tell to which member an acknowledgement belongs.
 func (r *request) reviveQueue() int32 {
 	_, member := protocol.SplitMemberGroup(r.group)
 	switch {
@@ -188,10 +201,14 @@ func (r *request) reviveQueue() int32 {
 	return 0
 }
 
-// groupOfHandle returns the group name under which to look up the lease of a receipt handle. Usually that is the
-// argument group: the name that the client has sent, and on which its rights were checked. If the handle's reviveQueue
-// identifies a member of a group with deliver.to=all, the result is that member's internal name. A client that sends an
-// internal name itself gets an error.
+// groupOfHandle returns the name under which the lease of a receipt handle is stored. Usually that is the consumer
+// group's name, as the client has sent it.
+//
+// In a group with deliver.to=all, each member has its own leases, which are stored under an internal name. The handle's
+// field reviveQueue identifies the member, and groupOfHandle returns that member's internal name.
+//
+// Rights are checked on the name that the client sends, so it must be the group's real name. A client that sends an
+// internal name gets an error.
 func groupOfHandle(group string, reviveQueue int32) (string, error) {
 	if protocol.IsMemberGroup(group) {
 		return "", groupMissing(group)
@@ -205,10 +222,12 @@ func groupOfHandle(group string, reviveQueue int32) (string, error) {
 // maxMemberProperty is an upper bound for the bytes of the property ORIGIN_MEMBER, with its name and separators.
 const maxMemberProperty = 100
 
-// nameMember marks the retry or dead letter m as belonging to one member of a group with deliver.to=all, by setting the
-// property ORIGIN_MEMBER to label. To stay within the size limit for properties, given in bytes, it may remove
-// properties that the broker or a client library has added. If that is not enough, it returns false and leaves m
-// unchanged.
+// nameMember records to which member of a consumer group a retry or dead letter belongs. This is needed if every member
+// gets every message (deliver.to=all), because the members share their retry and dead-letter topics. The member's label
+// is stored in the property ORIGIN_MEMBER.
+//
+// The properties must stay within the given limit, in bytes. To make room, nameMember may remove properties that the
+// broker or a client library has added. If that is not enough, it returns false and leaves m unchanged.
 func nameMember(m *store.Message, label string, limit int) bool {
 	named := store.Message{
 		Properties: message.AppendProperty(slices.Clone(m.Properties), message.PropOriginMember, label),
@@ -220,9 +239,11 @@ func nameMember(m *store.Message, label string, limit int) bool {
 	return true
 }
 
-// memberFilter selects one member's messages from the retry topic that all members of a group with deliver.to=all
-// share. The property ORIGIN_MEMBER says whose retry a message is. A message without that property, such as a resent
-// dead letter, goes to all members.
+// memberFilter keeps a member of a consumer group from receiving the retries of other members.
+//
+// In a group with deliver.to=all, every member gets every message, but all members share one retry topic. So each retry
+// has the property ORIGIN_MEMBER, which names the member that must receive it. A message without that property, such as
+// a resent dead letter, goes to all members.
 type memberFilter struct {
 	store.Filter // always a retry.Filter, which makes the store call MatchProperties
 	label        string
@@ -233,9 +254,11 @@ func (f memberFilter) MatchProperties(properties []byte) bool {
 	return (!named || string(member) == f.label) && f.Filter.MatchProperties(properties)
 }
 
-// RemoveMember deletes the cursors and leases of a member that was removed from a group with deliver.to=all. The
-// argument is the member's internal name. On a slave, RemoveMember does nothing, because the slave copies the deletion
-// from its master.
+// RemoveMember deletes the cursors and leases of a consumer that was removed from a group with deliver.to=all. In these
+// groups, each consumer has its own cursors and leases. The argument is the name under which they are stored (see
+// package broadcast).
+//
+// On a slave, RemoveMember does nothing, because the slave copies the deletion from its master.
 func (s *Service) RemoveMember(member string) {
 	s.mu.Lock()
 	defer s.unlock()

@@ -13,9 +13,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// queue is the POP state of one consumer group in one queue. Each message before the cursor either has a lease or
-// is finished. A message is finished if it was acknowledged, copied to the retry or dead-letter topic, skipped by
-// the filter, or removed from the store.
+// queue is the POP state of one consumer group in one queue.
+//
+// The cursor marks how far the group has popped. Each message before the cursor is either leased or finished. A leased
+// message was delivered, but is not acknowledged yet. A finished message was acknowledged, copied to the retry or
+// dead-letter topic, skipped by the filter, or removed from the store.
 type queue struct {
 	key
 	cursor  int64 // offset of the first message that was never popped
@@ -39,9 +41,9 @@ type queue struct {
 
 	// reading is held by the pop that is reading messages of this queue from the store.
 	reading vsync.Mutex
-	// contended is the time since which pops have been waiting for the mutex q.reading, or nil if no pop waits. The pop
-	// that holds the mutex may be in a slow read from tiered storage. So the waiting pops give up when maxContention
-	// has passed since this time.
+	// contended is the time at which the first pop began to wait for the mutex q.reading, or nil if no pop waits. The
+	// wait could be long, because the pop that holds the mutex may be reading from tiered storage. So all waiting pops
+	// give up at this time plus maxContention.
 	contended atomic.Pointer[time.Time]
 	seen      observed
 	// users is the number of pops that are using this queue at this moment.
@@ -85,7 +87,7 @@ func (l *lease) nextRedeliveries(now int64) int32 {
 }
 
 // locked reports whether an ordered pop has to wait before it may take messages from q. It has to wait in two cases:
-//   - A consumer still holds a lease on a message of the queue.
+//   - A consumer still holds a message of the queue: the message's lease, or invisible time, has not ended.
 //   - A message has no retries left, and has not been moved to the dead-letter topic yet.
 //
 // A pop does not wait for the leases that it created itself in an earlier try. This happens when a client has not
@@ -130,9 +132,9 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 	}
 	for l := range q.leases.from(0) {
 		if len(again) > 0 && l.visibleAt <= now && l.nextRedeliveries(now) >= d.retries {
-			// This message has only one attempt left, so keep it for a later pop, in which it comes first. An ordered
-			// consumer stops at the first message that fails. If an earlier message of this pop failed, this message
-			// would use up its last attempt without being processed, and would become a dead letter.
+			// This message has only one attempt left, and other messages come before it in this pop. If one of them
+			// failed, the ordered consumer would stop there. This message would then become a dead letter without being
+			// processed in its last attempt. So keep it for a later pop, in which it comes first.
 			break
 		}
 		again = append(again, l)
@@ -143,8 +145,9 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 	return again, false
 }
 
-// take records that a pop has taken the new messages at the given offsets, by giving each of them a lease. It sets
-// q.cursor, the offset at which the next pop starts, to the argument next.
+// take records that a pop delivers the messages at the given offsets for the first time. Each message gets a lease,
+// which hides it from other pops during its invisible time. The last argument is the offset at which the next pop
+// starts to read.
 func (t *table) take(q *queue, d *demand, offsets []int64, next int64) {
 	if len(offsets) > 0 {
 		t.setOrder(q, d)
@@ -157,10 +160,11 @@ func (t *table) take(q *queue, d *demand, offsets []int64, next int64) {
 	}
 }
 
-// retake gives new leases to messages that an ordered pop delivers again. The argument "again" holds their old leases,
-// as returned by table.plan. retake overwrites its elements with the new leases.
+// retake records that an ordered pop delivers unacknowledged messages again. Each message gets a new lease, which
+// restarts its invisible time. The caller passes copies of the old leases, which it got from table.plan. retake
+// overwrites these copies with the new leases.
 //
-// If one of the old leases has changed since table.plan returned it, retake does nothing and returns false.
+// A lease may have changed since the caller got its copy. In that case, retake does nothing and returns false.
 func (t *table) retake(q *queue, d *demand, again []lease, now int64) bool {
 	if slices.ContainsFunc(again, func(l lease) bool { return !q.has(l) }) {
 		return false
@@ -277,8 +281,8 @@ type expiry struct {
 // The result "list" holds the leases whose messages must be copied to a retry or dead-letter topic, but no more than
 // the argument limit allows. The caller must pass each of these leases to table.finish or table.postpone.
 //
-// The result "ordered" lists the ordered queues that were checked. A lease in such a queue may have ended, so pops that
-// were waiting for that lease may now be able to take messages.
+// The result "ordered" lists the ordered queues in which a lease may have ended. In an ordered queue, a lease makes
+// other pops wait. Those pops may now be able to take messages.
 //
 // The argument retries returns the maximum number of retries of a consumer group.
 func (t *table) ended(now int64, limit int, retries func(group string) int32) (list []expiry, ordered []*queue) {
@@ -310,8 +314,9 @@ func (t *table) finish(q *queue, l lease) {
 	}
 }
 
-// postpone extends a lease whose message could not be copied to the retry or dead-letter topic. The copy is tried again
-// when the lease ends at the time until. In the meantime, the expiry task can handle the other ended leases.
+// postpone is called when the message of an ended lease could not be copied to the retry or dead-letter topic. It
+// extends the lease to the given time, at which the copy is tried again. In the meantime, the expiry task can handle
+// the other ended leases.
 func (t *table) postpone(q *queue, l lease, until int64) {
 	if q.has(l) {
 		l.visibleAt = until
@@ -321,8 +326,8 @@ func (t *table) postpone(q *queue, l lease, until int64) {
 	}
 }
 
-// confine discards the POP state for messages outside the range of offsets [low, end). It removes the leases of these
-// messages, and moves the cursor so that low <= cursor <= end.
+// confine discards the POP state for messages outside the range of offsets [low, end). It forgets the unacknowledged
+// deliveries of these messages. It also moves the cursor, the next offset to pop, so that low <= cursor <= end.
 func (t *table) confine(q *queue, low, end int64) {
 	var outside []int64
 	for l := range q.leases.from(0) {

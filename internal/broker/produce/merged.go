@@ -109,9 +109,11 @@ func (h *Sender) admitMerged(req *MergedRequest, m *multisend.Message) error {
 // quotaBytes returns the size with which a message counts against quotas.
 func quotaBytes(m *multisend.Message) int { return len(m.Body) + len(m.Properties) }
 
-// startSlot checks one message of a merged request for the topic t. A valid message is either appended at once, or
-// collected in the argument held, to be appended later together with others. The message's result, which may be a
-// refusal, goes to the argument slot. startSlot returns true if it has refused the message with ErrDeclined.
+// startSlot checks one message of a merged request, and starts to store it in the topic t. A valid message is either
+// appended at once, or collected to be appended later together with others. The given slot receives the message's
+// result, which may be a refusal.
+//
+// startSlot returns true if the client must send the message again in a separate request (ErrDeclined).
 func (h *Sender) startSlot(req *Request, t *topic.Config, slot *mergedSlot, held *heldAppends) (declined bool) {
 	s := newSending(h, req)
 	defer s.done()
@@ -214,8 +216,9 @@ func (a *heldAppends) appendAll() {
 // messages, as indexes into a.messages, sorted by queue. runLength counts from the start of that list until the queue
 // changes or the total size gets too large. The result is at least 1.
 func (a *heldAppends) runLength(indexes []int) int {
-	// The records of an append must fit into one log file. If the files are small, a long append would be refused, or
-	// would leave much of the previous file empty.
+	// Limit one append to 1/16 of the size of a log file, because all its records must go into the same file. This
+	// matters if the files are small. An append that is larger than a file would be refused. A large append that does
+	// not fit into the rest of the current file would leave that space unused.
 	room := a.sender.d.Settings().Store.LogFileBytes / 16
 	queueID := a.messages[indexes[0]].QueueID
 	for n, i := range indexes {
@@ -227,9 +230,10 @@ func (a *heldAppends) runLength(indexes []int) int {
 	return len(indexes)
 }
 
-// appendRun appends the messages with the given indexes in one call of the store. The store reports the outcome only to
-// the mergedSlot of the first message. So the slots are linked into a list, through which the other messages get their
-// results.
+// appendRun appends the messages with the given indexes in one call of the store.
+//
+// Each message has a mergedSlot, which waits for the result of that message. But the store notifies only one waiter for
+// the whole call. So appendRun links the slots into a list, and the first slot passes the results on to the others.
 func (a *heldAppends) appendRun(indexes []int) {
 	for n, i := range indexes {
 		a.run = append(a.run, a.messages[i])

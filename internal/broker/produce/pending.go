@@ -32,7 +32,8 @@ type Pending struct {
 	oneway      bool
 	// returned is true if a consumer has sent the message to its retry topic, after failing to process the original.
 	returned bool
-	// many is true if the store wrote this message in a group of at least manyAnswers messages. See Pending.Many.
+	// many is true if the store wrote this message together with many others. One goroutine would take too long to send
+	// all their responses, so other goroutines send them. See Pending.Many.
 	many bool
 	// uniqueID is the message's property UNIQ_KEY, which the response returns as the transaction id.
 	uniqueID []byte
@@ -59,8 +60,8 @@ func (p *Pending) set(s *sending) {
 	p.handle = append(p.handle[:0], s.handle...)
 }
 
-// Finish sets r to the result of the send, once the store has reported the outcome a. It also counts the message in the
-// statistics.
+// Finish converts the store's result of appending a message into the result of the send, and writes it to r. It also
+// counts the message in the statistics.
 //
 // The result r shares memory with p, so it is valid only until p is reused for another send. To avoid an allocation,
 // Finish reuses the buffer that r.Header.MessageID already has.
@@ -77,10 +78,12 @@ func (p *Pending) Finish(a *store.Appended, r *Result) {
 	}
 	r.Code, r.Remark = h.outcome(a)
 	if p.returned && stored && a.Unconfirmed() {
-		// A consumer has sent this message to retry it. The slaves have not confirmed the retry, so a failover can
-		// still lose it. Java consumers treat the usual response, FLUSH_SLAVE_TIMEOUT, as a success. They would commit
-		// an offset past the original message, which might then never be retried. So return an error, as SendBack does
-		// in the same situation.
+		// A consumer has failed to process a message, and has sent this copy to its retry topic. The slaves have not
+		// confirmed the copy, so a failover can still lose it.
+		//
+		// The usual response would be FLUSH_SLAVE_TIMEOUT, but Java consumers treat that code as a success. They would
+		// commit an offset past the original message, which might then never be retried. So return an error, as
+		// SendBack does in the same situation.
 		stored = false
 		r.Code = protocol.SystemError
 		r.Remark = a.Status.String() + ": " + a.Err.Error()
@@ -106,9 +109,10 @@ func (p *Pending) Finish(a *store.Appended, r *Result) {
 	}
 }
 
-// Many reports whether the store wrote this message together with many others. If so, the caller should let another
-// goroutine write the response to the network. The goroutine that reports the results would take too long to write them
-// all itself. Call Many only after Finish.
+// Many reports whether the store wrote this message together with many others. Call it only after Finish.
+//
+// A single goroutine reports the results of all messages that were written together. That goroutine would take too long
+// to write many responses to the network. So if Many returns true, let another goroutine write the response.
 func (p *Pending) Many() bool { return p.many }
 
 // Send stores a message or a batch, and blocks until the outcome is known. req.Inline must not be set.

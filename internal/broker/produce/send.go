@@ -21,9 +21,9 @@ type Request struct {
 	Origin
 	Body   []byte
 	Oneway bool // the client wants no response, so the result has no message ids
-	// MayWait allows Start to block until the log has enough free buffer memory for a large message. It matters only
-	// for an inline request, which otherwise must not block. Set MayWait only if blocking delays no connection other
-	// than the one that sent this request.
+	// MayWait makes one exception for a request that must not block its goroutine (Origin.Inline). With MayWait, Start
+	// may block until the log has enough free buffer memory for a large message. Set MayWait only if this blocking
+	// cannot delay other connections.
 	MayWait bool
 }
 
@@ -69,8 +69,8 @@ func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Resul
 	return h.appendPrepared(s, p, w)
 }
 
-// appendPrepared appends the message that Sender.build has put into s. Its arguments p and w, and its results, are
-// those of Sender.Start.
+// appendPrepared appends the message in s to the log. The message must already be checked and built. The outcome is
+// reported as described at Sender.Start.
 func (h *Sender) appendPrepared(s *sending, p *Pending, w store.Waiter) (refused *Result, err error) {
 	if s.cancels() {
 		return h.cancel(s, p, w)
@@ -81,8 +81,9 @@ func (h *Sender) appendPrepared(s *sending, p *Pending, w store.Waiter) (refused
 	p.set(s)
 	h.inFlight.Add(1)
 	h.d.Store.Append(&s.message, w)
-	// Store.Commit starts writing the appended messages. For an inline request, the connection calls it later, after
-	// handling all the requests that it has received. One write then stores the messages of many requests.
+	// Store.Commit starts writing the appended messages. If this request runs on the goroutine that reads the
+	// connection, that goroutine calls Commit later, after handling all the requests that it has received. One write
+	// then stores the messages of many requests.
 	if !s.req.Inline {
 		h.d.Store.Commit()
 	}
@@ -90,7 +91,7 @@ func (h *Sender) appendPrepared(s *sending, p *Pending, w store.Waiter) (refused
 }
 
 // mustNotRunInline reports whether the request may have to create a topic, or to wait until a new topic is on disk.
-// Both can block, which a request with Inline must not do.
+// Both can block. So the request cannot be served "inline", which means on a goroutine that must never block.
 func (h *Sender) mustNotRunInline(req *protocol.SendRequest) bool {
 	if hasPrefix(req.Topic, protocol.RetryPrefix) {
 		return true
@@ -112,8 +113,8 @@ func (h *Sender) prepare(s *sending) error {
 	return h.build(s, t)
 }
 
-// build checks a message for the topic t, which Sender.check has returned, and builds the message to store in
-// s.message.
+// build checks the message of a send, and fills s.message with the form in which it will be stored. t is the message's
+// topic, as returned by Sender.check.
 func (h *Sender) build(s *sending, t *topic.Config) error {
 	s.topic = t
 	s.queueID = s.req.QueueID
@@ -195,9 +196,9 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 			// delayed in the network. An operator may have deleted the topic since then, and an old request must not
 			// bring the topic back.
 			//
-			// Keep the order: first look up the topic, then call abandoned. In the opposite order, the client could
-			// disconnect and the topic could be deleted between the two steps. The request would then pass as still
-			// connected, find no topic, and create the deleted topic again.
+			// The topic must be looked up before the connection is checked. In the opposite order, the client could
+			// disconnect and the topic could be deleted between the two steps. The broker would then see a connected
+			// client and a missing topic, and would create the deleted topic again.
 			return nil, topicMissing(name)
 		}
 		var err error

@@ -32,8 +32,11 @@ type SendBackRequest struct {
 // queue of a delay level, and then goes to the group's retry topic. If the message has used up its retries, the copy
 // goes to the group's dead-letter topic.
 //
-// If SendBack returns true, the response is sent to the client through the argument reply. If it returns false, the
-// caller must send the response: the returned error, or success if the error is nil. SendBack may block.
+// The first result says who responds to the client:
+//   - If it is true, the caller must not respond. The response is sent through the given redelivery.Reply.
+//   - If it is false, the caller must respond with the returned error, or with success if the error is nil.
+//
+// SendBack may block.
 func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken bool, err error) {
 	if err := h.admit(); err != nil {
 		return false, err
@@ -112,11 +115,9 @@ func (h *Sender) copyExists(to redelivery.Target) time.Duration {
 // answer returns the response code and remark for a send-back request. m is the copy of the message for the retry or
 // dead-letter topic, and the argument a is the outcome of storing m.
 //
-// A client that gets an error sends the message to the retry topic itself.
-//
-// answer reports success even if no slave is available, as long as the master has stored the copy. An error would make
-// the client send the message again, so the master would store and deliver it twice. While the slave is down, this
-// would happen at every retry: 2 copies, then 4, then 8.
+// answer reports success even if no slave is available, as long as the master has stored the copy. The reason is that a
+// client reacts to an error by sending the message to the retry topic itself. The master would then store and deliver
+// the message twice. While the slave is down, this would happen at every retry: 2 copies, then 4, then 8.
 func (h *Sender) answer(m *store.Message, a *store.Appended) (code int32, remark string) {
 	h.inFlight.Add(-1)
 	h.count(m.Topic, m.QueueID, stats.Delay, a)

@@ -60,12 +60,12 @@ func illegalTime(c *TimerSettings) error {
 			"or if set del msg, the delay time should be bigger than the current time", c.MaxDelay.Milliseconds())
 }
 
-// RecallTime returns the delivery time to put into the recall handle of a timed message. The timer groups messages into
-// time slots. The argument slot is the start of the message's slot, as stored in its property TIMER_OUT_MS.
+// RecallTime returns the delivery time to put into the recall handle of a timed message. The argument is the message's
+// property TIMER_OUT_MS, which identifies its time slot.
 //
-// A recall finds the message's slot from the time in the handle (timer.SlotOf), so that time must be inside the slot.
-// The start time of a slot is not inside it: the slot that starts at 1000 holds the times from 1001 on. So RecallTime
-// adds 1 ms.
+// A recall computes the message's slot from the time in the handle (timer.SlotOf). With a precision of one second, for
+// example, the slot 1000 holds the delivery times from 1001 to 2000 ms. A handle with the time 1000 would lead to the
+// previous slot, so RecallTime adds 1 ms.
 func RecallTime(slot int64) int64 { return slot + 1 }
 
 // writeTimed moves a timed message to rmq_sys_wheel_timer, the system topic in which it waits.

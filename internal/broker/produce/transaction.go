@@ -22,8 +22,9 @@ var errNoHalf = &protocol.Error{Code: protocol.SystemError, Remark: string(proto
 
 // End commits or rolls back a transaction, or records that its producer does not know the outcome yet.
 //
-// If End returns true, the response is sent to the client through the argument reply. If it returns false, the caller
-// must send the response: the returned error, or success if the error is nil.
+// The first result says who responds to the client:
+//   - If it is true, End takes care of the response, which it sends through the given Reply.
+//   - If it is false, the caller must respond: with the returned error, or with success if the error is nil.
 //
 // Once a commit or rollback has succeeded, it cannot be changed. The broker records it by appending an op message,
 // which marks the transaction as ended. For a commit, the message for the consumers is appended together with the op

@@ -11,7 +11,9 @@
 //
 //   - The request names the newest message to remove, and not "all messages". So a repeated request removes nothing
 //     more. The master refuses the request if its log has lost that message.
-//   - A position never stays beyond the point from which the log continues with other records. See table.confine.
+//   - After a power cut, or at a replica that has not caught up, the log can end before the position of a purge. New
+//     messages would then be stored below that position, and be hidden. So the position is lowered to the point where
+//     the new messages begin (table.confine).
 //   - A re-created topic has all its messages above the position, so the purge of the deleted topic is harmless.
 //
 // The lock order is: Service.purging, table.saving, table.mu, the locks of the store.

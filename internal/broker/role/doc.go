@@ -23,8 +23,8 @@
 // # Tables at a change of the role
 //
 // Besides its log, a broker has tables, such as its topics and consumer offsets (package state). A slave copies the
-// complete tables once, when it connects to its master (State.runCopies). After that, it learns of changes from state
-// records in the log.
+// complete tables once, when it connects to its master (State.runCopies). After that, the slave learns of changes from
+// the log, to which the master writes them as state records.
 //
 // In two cases, a slave has to copy the complete tables from its master again:
 //   - The master is a Java broker, which does not write the changes of its tables to the log.

@@ -121,8 +121,9 @@ type failover struct {
 	// stops is true once the broker has begun a planned stop. The broker's heartbeats pass this flag to the
 	// controllers.
 	stops atomic.Bool
-	// stopsSent counts the finished heartbeats that have told the controllers that this broker is about to stop. Before
-	// the broker stops, it waits briefly until this count reaches the number of controllers.
+	// stopsSent counts the heartbeats that have announced the planned stop. A heartbeat is counted when it has been
+	// answered or has failed. Before the broker stops, it waits briefly until the count reaches the number of
+	// controllers.
 	stopsSent atomic.Int32
 }
 
@@ -156,9 +157,9 @@ func (f *failover) open(
 		return err
 	}
 	f.savedLog.Store(new(f.identity.Log))
-	// The broker may have been reopened because its log must be truncated, or because it may have lost confirmed
-	// messages. These facts exist only in memory so far, in d.Reopened. Save them in the identity file first, so that a
-	// crash cannot make the broker forget them.
+	// A broker closes and opens again within the same process if its log must be truncated, or if it may have lost
+	// confirmed messages. At this point, the reason is known only in memory. Save the reason in the identity file
+	// first, so that a crash cannot make the broker forget it.
 	if e := d.Reopened; e != nil && (e.truncate || e.suspect != "") {
 		if err := f.saveReopening(e); err != nil {
 			return err
@@ -352,7 +353,8 @@ func (f *failover) learn(d replication.Decision, masterAddr string) {
 // close makes the broker refuse all further messages.
 func (f *failover) close() { f.status.Store(&status{resigned, ErrFollower}) }
 
-// masterAddr returns the address of the newest master, which may be this broker, or "" if there is none.
+// masterAddr returns the address of the group's master, according to the latest decision received from the controllers.
+// The master may be this broker. The result is "" if there is no master.
 func (f *failover) masterAddr() string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -510,9 +512,12 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	// Refuse to become the master if this broker has failed to apply a change to its tables (topics, offsets and so
 	// on). The other brokers copy the master's tables, so the whole group would lose that change.
 	//
-	// The exception is a broker that has told the controllers that it may lack data (f.suspect), and has not completed
-	// a copy of the tables since it was opened. The controllers elect such a broker only on an operator's demand, or if
-	// the group has no other broker. The loss is then already accepted, so the broker may become the master.
+	// The broker may become the master anyway if both of these are true:
+	//   - It has told the controllers that it may lack data.
+	//   - It has not completed a copy of the tables since it was opened.
+	//
+	// In that case, the loss is already accepted. The controllers elect a broker that may lack data only if an operator
+	// demands it, or if the group has no other broker.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}

@@ -22,8 +22,8 @@ import (
 // messages that a mirror has copied from its source need an epoch, too. At the promotion, all of these messages are put
 // into a single epoch, with the number protocol.MirrorEpoch.
 
-// attachMirror passes the store to Deps.Mirror, which copies the source. It does nothing if Deps.Mirror is nil. It is
-// called when the store is open.
+// attachMirror prepares a broker of a mirror cluster to copy messages from the source cluster. It gives the broker's
+// store, which must be open, to the component that does the copying. On other brokers, attachMirror does nothing.
 func (f *failover) attachMirror() {
 	if m := f.d.Mirror; m != nil {
 		m.Attach(mirror.Member{
@@ -49,8 +49,8 @@ func (f *failover) runMirror(ctx context.Context) error {
 	return f.epochs.Begin(replication.Epoch{Number: protocol.MirrorEpoch})
 }
 
-// endsInMirror reports whether this broker belongs to a promoted mirror in which no master has written to the log yet.
-// The whole log is then a copy of the source cluster's log.
+// endsInMirror reports whether the whole log is still a copy of another cluster's log. That is the case after a mirror
+// has been promoted to take over from that cluster, until one of the mirror's own masters writes to the log.
 func (f *failover) endsInMirror() bool {
 	all := f.epochs.All()
 	return f.d.Mirror != nil && len(all) == 1 && all[0].Number == protocol.MirrorEpoch
@@ -77,8 +77,8 @@ func (m *member) mirrorPhase() string {
 	return m.d.Mirror.Phase()
 }
 
-// askSource forwards a request to the source of a mirror, without retries. The error wraps remoting.ErrNotSent if the
-// source has not executed the request.
+// askSource forwards a request from this mirror to its source, the broker whose data it copies. It does not retry. The
+// error wraps remoting.ErrNotSent if the source has not executed the request.
 func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remoting.Command, error) {
 	remote, addr := f.d.Mirror.Remote(), f.d.Mirror.SourceAddr()
 	if remote == nil || addr == "" {
@@ -91,9 +91,9 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// Send the request in the mirror's own name. The source accepts only the mirror's credentials, but a request
-		// that is marked as forwarded is never signed with them. So clear the remark, which holds that mark.
-		// This is safe, because the gRPC endpoint has already checked the rights of the original caller.
+		// The source cluster accepts this request only if it is signed with the mirror's credentials. But a request
+		// whose remark marks it as forwarded is never signed with these credentials. So clear the remark. This is safe,
+		// because the gRPC endpoint has already checked the rights of the original caller.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

@@ -311,9 +311,10 @@ func (m *member) slaveTasks() []background.Task {
 	}}
 }
 
-// reopenForQueueType turns a *state.QueueTypeError into a *ReopenError, and returns other errors unchanged. A
-// QueueTypeError means that the queues of a topic have the wrong type. The broker must close and open again, because it
-// rebuilds queues only while it opens.
+// reopenForQueueType turns a *state.QueueTypeError into a *ReopenError, and returns other errors unchanged.
+//
+// A QueueTypeError means that the stored consume queues of a topic do not match the topic's attribute queue.type, and
+// must be rebuilt. The broker rebuilds queues only while it opens, so it must close and open again.
 func reopenForQueueType(err error) error {
 	if wrong, ok := errors.AsType[*state.QueueTypeError](err); ok {
 		return &ReopenError{Reason: wrong.Error()}
@@ -350,8 +351,8 @@ func (r *Role) Registration() registration.Broker {
 // Both are empty if the name server knows no master.
 func (r *Role) MasterFound(addr, haAddr string) { r.mode.masterFound(addr, haAddr) }
 
-// SettingsChanged applies the new settings to the rules for acknowledging messages. It must be called after the result
-// of Deps.Config has changed.
+// SettingsChanged applies the settings that decide how a send waits for slaves, such as the number of slaves that must
+// have the message. It must be called after the result of Deps.Config has changed.
 func (r *Role) SettingsChanged() { r.mode.update() }
 
 // ApplyIdentity puts changes of the settings brokerRole and brokerId into effect, unless the controllers decide the

@@ -21,7 +21,8 @@ import (
 )
 
 const (
-	// adviceLifetime is how long a broker uses the health advice that it has received from the controllers' leader.
+	// adviceLifetime is how long a broker follows the latest advice from the controllers' leader. The advice says, for
+	// example, which slow brokers to keep out of the in-sync set.
 	//
 	// The advice must last longer than the controllers need to elect a new leader, because no advice arrives during
 	// that election. But it must expire: a new leader that runs an older release never sends advice, so the broker
@@ -87,8 +88,8 @@ func (f *failover) measure(ctx context.Context) error {
 	return nil
 }
 
-// healthReport returns the health report that the broker sends with a heartbeat. It builds on the last sample of the
-// background task measure, so it never waits for the disk.
+// healthReport returns the health report that the broker sends with a heartbeat. It never waits for the disk, because
+// it uses the latest measurements of a background goroutine (failover.measure).
 func (f *failover) healthReport() health.Report {
 	f.vitals.mu.Lock()
 	r := f.vitals.report
@@ -160,9 +161,9 @@ func (v *vitals) setAdvice(a protocol.HealthAdvice) {
 	v.advised = time.Now()
 }
 
-// currentAdvice returns the controllers' latest advice on the health of the group's brokers. The result avoided lists
-// the ids of the brokers to keep out of the in-sync set. Both results are empty if there is no advice, or if it is
-// older than adviceLifetime.
+// currentAdvice returns the controllers' latest advice on the health of the group's brokers. The second result holds
+// the ids of the brokers to keep out of the in-sync set. Both results are empty if there is no advice, or if the advice
+// is older than adviceLifetime.
 func (v *vitals) currentAdvice() (advice protocol.HealthAdvice, avoided []int64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

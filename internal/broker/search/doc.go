@@ -8,6 +8,7 @@
 // The response names the queue offset for the next step. The broker keeps no state between steps, so a client cancels
 // a search by sending no further step, and can continue at another replica after a failover.
 //
-// A gap is a range of offsets that cannot be searched. A step ends at the first gap and reports it, so that the client
-// can account for every offset. Package admin/messagesearch is that client.
+// Some offsets cannot be searched, for example because their messages are damaged or have been removed. A range of such
+// offsets is called a gap. A step ends at the first gap and reports it, so that the client knows exactly which offsets
+// were searched. The client is in package admin/messagesearch.
 package search

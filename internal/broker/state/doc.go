@@ -37,10 +37,10 @@
 //
 // Two rules hold for all tables.
 //
-// First, a missing file must not be treated as an empty table, because the broker would silently lose the content. A
-// replica whose file is lost or outdated must copy the tables from another broker before it can become the master. If
-// there is no broker to copy from, the replica rebuilds the table, or tells the operator which file is affected and
-// what to do. See lost_files.go.
+// First, if the file of a table is missing, the broker must not assume that the table is empty. It would silently lose
+// the table's content. So a broker with a missing or outdated file must copy the tables from another broker before it
+// can become the master. If no other broker can supply them, the broker either rebuilds the table, or tells the
+// operator which file is affected and what to do. See lost_files.go.
 //
 // Second, a deletion is recorded before it is carried out. If a crash or a failover interrupts the deletion, the
 // restarted broker or the next master can then finish it. See deletion.go.

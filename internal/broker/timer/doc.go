@@ -30,9 +30,9 @@
 //     for a delivered message. So such messages wait in a separate queue.
 //   - Reading or storing a due message can fail. The message is then added to a later slot, to be tried again.
 //
-// The progress alone does not show that every message with an earlier due time is delivered. For example, a message
-// that is due at 10:00:00 may arrive when the progress is already at 10:00:05. A message counts as late if it arrived
-// after its due time, or was moved to a later slot. Index.late tracks these messages.
+// A message can still be waiting although the progress has passed its due time. For example, a message that is due at
+// 10:00:00 may arrive when the progress is already at 10:00:05. So the Index keeps track of late messages: those that
+// arrived after their due time, and those that were moved to a later slot.
 //
 // The Scheduler reports to slaves and to retention up to which due time all messages are delivered. While a late
 // message is still waiting, the reported time stays before the due time of that message. Otherwise the message would

@@ -105,9 +105,10 @@ func (t *Table) fullLocked() error {
 // EnsureRetry returns the retry topic of a consumer group, and creates the topic if it is missing. It does not wait for
 // the disk, so call WaitDurable before you store a message in the topic.
 //
-// As in RocketMQ, EnsureRetry also updates an existing retry topic. It sets the topic's order flag to the argument
-// "order". It adds queues if the topic has fewer than the argument "queues", because the broker spreads retries over
-// that many queues. A retry in a queue that the topic lacks would never be consumed.
+// As in RocketMQ, EnsureRetry also updates an existing retry topic:
+//   - It sets the topic's order flag to the given value.
+//   - It adds queues until the topic has the given number. The broker spreads retries over that many queues, and a
+//     retry in a queue that the topic lacks would never be consumed.
 func (t *Table) EnsureRetry(group string, queues int32, order bool, sysFlag int32) *Config {
 	return t.EnsureRetryIf(func(string) bool { return true }, group, queues, order, sysFlag)
 }

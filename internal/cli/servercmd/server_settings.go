@@ -58,9 +58,9 @@ type settings struct {
 // load merges the settings from these sources, where a later source overrides an earlier one: the defaults, the
 // configuration file, the changes made at run time, the environment and the flags.
 //
-// The argument "own" is for a server that runs several brokers, one for each broker group. It is empty for the first
-// broker. For each further broker, it holds the settings that differ from those of the first broker, and it overrides
-// all other sources.
+// A server may run several brokers, one for each broker group. For the first broker, the last argument is empty. For
+// each further broker, that argument holds the settings in which the broker differs from the first. These settings
+// override all other sources.
 func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own ...config.KV) (s *settings, err error) {
 	f.loading.Lock()
 	defer f.loading.Unlock()
@@ -156,9 +156,10 @@ func (f *serverFlags) setRoleDefaults(s *settings, r roles) {
 	s.targets = append(s.node.Targets(), s.extras.targets(r)...)
 }
 
-// layers returns one config.Layer for each source of settings. It splits the sources by how they rank against the
-// changes that admin requests have made at run time. These changes override the sources in the result "below", such as
-// the configuration file. The sources in the result "above", the environment and the flags, override these changes.
+// layers returns one config.Layer for each source of settings. The changes that admin requests have made at run time
+// are not included. The layers are returned in two lists, so that the caller can apply those changes between them:
+//   - "below" holds the sources with a lower priority than those changes, such as the configuration file.
+//   - "above" holds the sources with a higher priority: the environment and the flags.
 //
 // On a server that runs several brokers, the argument "own" holds the settings in which this broker differs from the
 // first broker. These settings override all other sources.
@@ -245,8 +246,8 @@ func (f *serverFlags) completeNode(s *settings, flags *pflag.FlagSet, r roles, e
 // (InFile).
 func (s *settings) completeBroker() {
 	b := s.node.Broker
-	// The type of the metrics exporter is stored in two places. Use the broker's value, because it includes any change
-	// that was made at run time.
+	// Both the broker's configuration and the exporter's own settings hold the type of the metrics exporter. Use the
+	// broker's value, because it includes any change that was made at run time.
 	s.extras.exporter.Type = b.Metrics.Exporter
 	for _, kv := range config.List(b) {
 		source, _ := s.loaded.Source(config.Target{Config: b}, kv.Key)
@@ -284,8 +285,8 @@ func (f *serverFlags) warnOfCombinations(s *settings, flags *pflag.FlagSet, r ro
 	}
 }
 
-// auditDir returns the directory of the audit log. The directory depends on the roles of the process, so that a broker
-// and a name server, for example, can share a data directory.
+// auditDir returns the directory of the audit log. Processes with different roles, such as a broker and a name server,
+// may share a data directory. So each role has its own directory for the audit log.
 //
 // If the process runs a console, the audit log is in the console's directory, whatever other roles the process has.
 // Existing installations already have their audit log there, and it should not move.

@@ -21,15 +21,15 @@
 //
 // # Decisions
 //
-//   - A broker's measured durations are compared only with those of the other brokers in its broker group (symptomOf).
-//     Reason: these brokers write the same log. High load slows all of them alike, so it makes none of them look
-//     faulty.
+//   - Each broker measures durations, such as those of disk syncs and network round trips. They are compared only with
+//     the durations of the other brokers in its broker group (symptomOf). Reason: these brokers write the same log.
+//     High load slows all of them alike, so it makes none of them look faulty.
 //   - A broker's shortest recent duration is compared with the mean durations of the other brokers. Reason: an
 //     overloaded machine is slow only at times, but a faulty machine is always slow. So only a faulty machine looks
 //     slow even in its best second.
-//   - The Meter times the real writes to the log, and makes no test writes. Reason: only a server without traffic
-//     would need test writes, and there a slow disk delays no client. Test writes would also keep the disk from being
-//     idle.
+//   - The Meter times the real writes to the log, and makes no test writes. Reason: a server with traffic has real
+//     writes to measure. On a server without traffic, a slow disk delays no client, and test writes would only keep the
+//     disk from being idle.
 //   - If a master's followers lag, the usual cause is a slow network link on the master's server. But if the followers
 //     of a second master begin to lag soon afterwards, Judge does not rate the second master as impaired. Reason: lag
 //     behind two different masters points to high load, and replacing masters would not help.

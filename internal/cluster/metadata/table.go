@@ -17,8 +17,9 @@ import (
 // half of them.
 const maxDeletions = 30_000
 
-// Table holds the entries of the metadata. The outcome of Apply depends only on the table and the change, so all
-// controllers get the same result. The zero value is an empty table. A Table is not safe for concurrent use.
+// Table holds the metadata that all servers of a cluster share: topics, consumer groups, settings and users. The
+// outcome of Apply depends only on the table and the change, so all controllers get the same result. The zero value is
+// an empty table. A Table is not safe for concurrent use.
 type Table struct {
 	revision int64
 	// forgotten is the highest revision among the tombstones that the table has removed. A tombstone is an entry that
@@ -99,8 +100,8 @@ func (t *Table) decide(c *Change) ([]Entry, error) {
 // accepts reports whether table t should store the entry e, which is imported from another table. It returns true in
 // two cases:
 //   - t has no entry with the same kind and key.
-//   - t has such an entry, but e is a newer version of it: both come from the same table (Origin.Source), and e has
-//     the higher Origin.Revision.
+//   - t has an older version of the entry. This means that the stored entry was imported from the same source as e, and
+//     has a lower Origin.Revision.
 func (t *Table) accepts(e *Entry) bool {
 	old := t.entries[e.name()]
 	if old == nil {
@@ -110,12 +111,11 @@ func (t *Table) accepts(e *Entry) bool {
 	return sameSource && old.Origin.Revision < e.Origin.Revision
 }
 
-// SetOrigin records in each entry where the entry came from. It sets Entry.Origin to the table id "source" and to the
-// entry's present revision. If "keep" is true, SetOrigin skips the entries that already have an Origin.
+// SetOrigin prepares the table for the recovery of a cluster from this one copy. Other servers may have newer copies,
+// which the recovered cluster imports later. The import must be able to tell which version of an entry is newer.
 //
-// SetOrigin is used when a cluster is recovered from one server's copy of the table. The other servers may have newer
-// copies, which the recovered cluster imports later. The import compares the revisions in the field Origin, so that a
-// newer entry replaces an older one.
+// So SetOrigin saves two values in the field Origin of each entry: the given id of the old cluster, and the entry's
+// present revision. If the argument keep is true, entries that already have an Origin stay unchanged.
 //
 // An Origin makes an entry larger, so the table may reach its size limit, MaxTable. From then on, SetOrigin leaves
 // topics and consumer groups without an Origin. Entries of all other kinds are handled first, and always get an Origin.
@@ -133,8 +133,8 @@ func (t *Table) SetOrigin(source string, keep bool) {
 	}
 }
 
-// merge stores the changed entries, and sets the table's revision to the given one. The parameter changed must hold all
-// changes between the table's present revision and the new revision.
+// merge stores the changed entries, and sets the table's revision to the given one. The caller must pass all entries
+// that have changed between the table's present revision and the new revision.
 func (t *Table) merge(revision int64, changed []Entry) {
 	if t.entries == nil {
 		t.entries = make(map[name]*Entry, len(changed))
@@ -233,7 +233,7 @@ func (u *Update) check() error {
 	return nil
 }
 
-// update applies an update to t, which is a copy of another table.
+// update applies changes that were made in another table. It is used to keep t, a copy of that table, up to date.
 func (t *Table) update(u *Update) {
 	if u.Whole {
 		*t = Table{}

@@ -9,8 +9,9 @@
 //   - A Dir holds any number of tables in a few shared files (package pack). So a table needs no file and no file
 //     descriptor of its own.
 //
-// A checksum covers a block from its start, but not always to its end. When data is appended to a block, the checksum is
-// extended with the new bytes in memory. So it never comes to cover bytes that the disk has damaged.
+// A checksum covers a block from its start, but not always to its end. When data is appended to a block, the checksum
+// is updated from the new bytes while they are still in memory. If the bytes were read back from the disk instead, they
+// might already be damaged, and the checksum would make the damage look correct.
 //
 // Bytes without a checksum pass the verification. So the data stays readable if the files of the checksums are damaged
 // or cannot be written. Because a lost checksum is tolerated, the methods that change a table return no error.

@@ -22,8 +22,9 @@
 // after each change. A large file is written only when its journal has become as large as the file, so that a small
 // change does not cause a large write.
 //
-// A Sealed file has a checksum inside, and a backup with the same content. A SealedJournal is the journal of such a file.
-// Both are for the files of a server outside its stores.
+// The type Sealed is for files that belong to no message store, such as the controller's state or the name server's
+// key-value settings. A Sealed file contains its own checksum. Its backup holds the current content, not the previous
+// content. A SealedJournal is the journal of a Sealed file.
 //
 // The corresponding code of RocketMQ is MixAll.string2File and ConfigManager, which write the same files.
 //

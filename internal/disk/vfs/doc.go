@@ -14,8 +14,8 @@
 //   - After a power cut, a 512-byte sector that was not synced holds either its content at the last sync, or any
 //     content that was written to it since then.
 //   - The creation, removal or renaming of a file is certain to survive a power cut only after SyncDir of its
-//     directory. Without SyncDir, the latest changes to a directory may be lost, but the order is kept. For example,
-//     after the changes A, B and C, a power cut may leave nothing, A, A and B, or all three, but never B without A.
+//     directory. Without SyncDir, the latest changes to a directory may be lost, but the order is kept. For example, if
+//     file A is created before file B, a power cut may lose both files or only B. It never loses only A.
 //   - After a failed sync, the data that was written since the last successful sync may be lost, even if a later sync
 //     succeeds.
 package vfs

@@ -25,8 +25,10 @@ const (
 	// little, because most of its decoding time is spent on the message body.
 	maxUsualBytes = 32 << 10
 	// maxUsualEntries is the maximum number of keys that the fast decoder accepts in a message, and also the maximum
-	// number of user properties. With this limit, decoding needs no more than the extra memory that is reserved with
-	// every request (usualOverhead). So the request's values need not be counted before decoding.
+	// number of user properties.
+	//
+	// Normally, the proxy scans a request before decoding it, to find out how much memory to reserve. The fast decoder
+	// can skip that scan, because so few keys and properties fit into the extra 4 KiB that every request reserves.
 	maxUsualEntries = 24
 )
 
@@ -43,8 +45,10 @@ type usualSend struct {
 }
 
 // decodeUsualSend is the fast decoder for a small SendMessage request with one message. It fills req, which must be
-// empty, with the same result as proto.Unmarshal. For any other request, it returns false and leaves req unchanged. It
-// also does so if the request is malformed, or has a field that this decoder does not support.
+// empty, with the same result as proto.Unmarshal. It returns false and leaves req unchanged in these cases:
+//   - The request is too large, or does not have exactly one message.
+//   - The request is malformed.
+//   - The request has a field that this decoder does not support.
 //
 // decodeUsualSend copies the input once, and the body and the strings of the message all point into that copy. So code
 // that keeps one string, such as the tag, also keeps the whole body in memory. Only the topic gets a separate copy,

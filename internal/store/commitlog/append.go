@@ -59,8 +59,8 @@ func (l *Log) RemoveQueues(counters []*Counter) {
 // memory, so it does not block on I/O and keeps no reference to them. The next Commit writes them. A crash may keep all
 // of the records, only the first few, or none.
 //
-// The records get consecutive queue offsets from the counter c. A draft whose field Counter is set uses that counter
-// instead.
+// The records get consecutive queue offsets from c, which holds the next offset of their queue. A draft can specify
+// another queue's counter in its field Counter.
 //
 // If Append returns no error, it has accepted the records, and the waiter w is notified of the outcome later. If Append
 // returns an error, w is never called, and the returned Status is the reason for the refusal.
@@ -207,8 +207,8 @@ func (l *Log) checkWritableLocked(c *Counter, total int) (Status, error) {
 	return OK, nil
 }
 
-// allocateRecordLocked returns the chunk of memory for the next records, whose size in bytes is total. The caller
-// must copy the records into the chunk, after the bytes that the chunk already has.
+// allocateRecordLocked returns a chunk of memory with room for the given number of bytes. The caller must copy the next
+// records into the chunk, after the bytes that the chunk already has.
 //
 // Each file must end with a blank record, which marks the rest of the file as unused. If the current file has no
 // room for both the new records and a blank record, allocateRecordLocked adds the blank record now, and the new
@@ -230,7 +230,7 @@ func (l *Log) allocateRecordLocked(total int) *chunk {
 	return l.chunkLocked(total)
 }
 
-// chunkLocked returns a chunk of memory that has at least "need" free bytes.
+// chunkLocked returns a chunk of memory that has at least the given number of free bytes.
 //
 // The batch that waits to be written is a list of spans, which are byte ranges in chunks. If the batch has no span in
 // the returned chunk yet, chunkLocked adds an empty span. The caller extends that span when it adds records.

@@ -223,7 +223,8 @@ func remedy(err error) string {
 	return "check the disk; writing is retried every second"
 }
 
-// notifyWaiters notifies the waiters of a batch of records, except the waiters that were already notified.
+// notifyWaiters reports the result of a batch of records to their senders. It skips the senders that already have a
+// result.
 func (l *Log) notifyWaiters(g *group, status Status, err error) {
 	g.notifying.Lock()
 	defer g.notifying.Unlock()
@@ -231,7 +232,8 @@ func (l *Log) notifyWaiters(g *group, status Status, err error) {
 	g.notified = true
 }
 
-// notifySome notifies the waiters of those entries of g for which match returns true. The caller holds g.notifying.
+// notifySome reports the result of an append to some of the senders that wait for a batch of records. The function
+// match selects the records whose senders are notified. The caller holds g.notifying.
 func (l *Log) notifySome(g *group, status Status, err error, match func(*Entry) bool) {
 	now := time.Since(l.epoch)
 	for i := range g.entries {

@@ -15,11 +15,11 @@
 //   - If messages must wait for followers, the background goroutine writes them, even with async flush. When there are
 //     many senders, it pauses between writes to collect more records (see package linger).
 //
-// To release a group of records means to make it readable (Config.Dispatch), and then to notify its waiters. A waiter
-// is the callback through which a sender gets the result.
+// The last step for a group is called its release. The log makes the records readable by calling Config.Dispatch. It
+// then gives each sender the result, through a callback that is called a waiter.
 //
-// With async flush, a group of records becomes readable as soon as it is written. With sync flush, it must also be
-// synced first. A second goroutine can then make one group readable while the next group is being synced.
+// With async flush, a log without followers releases a group as soon as the group is written. With sync flush, the
+// group must also be synced first. A second goroutine can then release one group while the next group is being synced.
 //
 //	Append ─> pending group ─Commit─> written ─(sync flush: fdatasync)─> (followers: Confirm) ─> Dispatch ─> waiters
 //
@@ -27,9 +27,8 @@
 // does not stop for that, and writes the next records meanwhile. A follower adds the records of its master with
 // AppendCopies, at the same offsets.
 //
-// Readers see the log only up to a physical offset that is called the confirmed position. This offset never decreases.
-// With async flush, it is the end of the written records, and with sync flush the end of the synced records. If the log
-// has followers (replicas that copy it), readers see only the records that the followers have confirmed (Log.Confirm).
+// The physical offset at which the readable records end is called the confirmed position, even in a log without
+// followers. Readers see nothing beyond this offset, and it never decreases.
 //
 // The newest bytes of the log stay in memory, in chunks. This memory is called the tail. Groups are written from the
 // tail, and consumers without lag read from the tail.

@@ -40,24 +40,25 @@ type Release struct {
 	Failed error
 }
 
-// releaser holds the batches of records (groups) that wait until the followers confirm that they have copied them.
-// These records are already written, and with sync flush also synced. But readers cannot see them yet, and their
-// senders still wait for the result.
+// releaser holds the batches of records that wait until the followers confirm that they have copied them. These records
+// are already written, and with sync flush also synced. But readers cannot see them yet, and their senders still wait
+// for the result.
 //
-// In the drawing, Log.settled takes each written batch, releaser.groups is the waiting list, and Log.deliver makes a
-// batch readable. A batch that has nothing to wait for takes the direct path.
+// The drawing shows the two paths that a batch can take after it is written. On the upper path, the batch waits in the
+// list "groups" for the confirmation or a timeout. A batch that has nothing to wait for takes the lower path. Both
+// paths lead from Log.settled to Log.deliver, which makes the batch readable.
 //
 //	write ──> (sync) ──> settled ──> groups ──Confirm, timeout──> deliver
 //	                        └─────────── direct ───────────────────┘
 //
-// One goroutine at a time adds groups to the releaser. The groups leave it in the order in which they were added.
+// One goroutine at a time adds batches to the releaser. The batches leave it in the order in which they were added.
 type releaser struct {
 	// direct is true if a newly written group of records has nothing to wait for. The group then becomes readable at
 	// once, without passing through the list releaser.groups.
 	//
-	// direct becomes false when the policy makes messages wait for followers. After the policy stops requiring that,
-	// direct stays false until all waiting groups are readable. Otherwise a new group could become readable before an
-	// older one.
+	// direct becomes false when the log is told to wait for followers (Release.Wait). When that waiting is switched off
+	// again, direct stays false until all waiting groups are readable. Otherwise a new group could become readable
+	// before an older group.
 	direct   atomic.Bool
 	bytes    atomic.Int64 // is the total size in bytes of the waiting groups of records
 	requests atomic.Int32 // is the number of requests whose records are in the waiting groups
@@ -69,8 +70,9 @@ type releaser struct {
 	policy    Release
 	closed    bool
 	confirmed int64 // is the highest offset that Log.Confirm has received
-	// current is a function that returns the physical offset up to which records count as confirmed right now. Unlike
-	// the field "confirmed", its result can decrease. It is nil until Log.ConfirmWith sets it.
+	// current returns the physical offset up to which records count as replicated right now, and so may become
+	// readable. This offset can decrease, for example when the broker loses its right to act as master. The function is
+	// nil until Log.ConfirmWith sets it.
 	current  func() int64
 	groups   []heldGroup
 	alarm    *time.Timer // calls Log.alarmed when Release.Timeout may have expired for the first group
@@ -186,7 +188,7 @@ func (l *Log) settled(g *group) {
 	l.release()
 }
 
-// release makes all records readable that no longer have to wait for followers, and notifies their senders.
+// release finds the records that no longer have to wait for followers, makes them readable, and notifies their senders.
 //
 // Only one goroutine at a time makes records readable. If another goroutine is already at work, release returns at
 // once. That goroutine checks the waiting records once more when it has finished, so no record is forgotten.
@@ -208,12 +210,11 @@ func (l *Log) releaseLocked() {
 	}
 }
 
-// ready reports whether the releaser has work to do, which a call of releaser.next would perform. That is so in two
-// cases:
+// ready reports whether a call of releaser.next has work to do. There are two kinds of work:
 //
-//   - The oldest group of records no longer has to wait for followers, and can become readable.
-//   - No group is waiting, and the policy no longer requires waiting. The flag releaser.direct must then be set
-//     again, so that new groups become readable at once.
+//   - The oldest group of records has finished waiting for followers, and must be made readable.
+//   - Waiting for followers was turned off, and the last waiting group is gone. The log must now switch back to making
+//     new records readable at once.
 func (r *releaser) ready() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -278,8 +279,8 @@ func (r *releaser) firstLocked() (Status, bool) {
 	return OK, false
 }
 
-// setAlarmLocked starts the timer for the next timeout of records that wait for followers. That is the timeout of the
-// oldest group whose senders have not been notified yet.
+// setAlarmLocked starts the timer that limits how long records wait for followers. The timer is set for the oldest
+// batch of records whose senders still wait for a result.
 func (r *releaser) setAlarmLocked() {
 	waitsForever := r.policy.Timeout <= 0 && r.policy.Failed == nil
 	if r.alarmSet || r.closed || waitsForever {

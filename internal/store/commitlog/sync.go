@@ -105,7 +105,8 @@ func (l *Log) syncGroup(g *group) error {
 }
 
 // delivery is a task for the goroutine deliverLoop. Usually the field g holds a batch of records that has just been
-// synced. The task is then to make these records readable, or to let them wait for the followers (Log.settled).
+// synced. deliverLoop makes these records readable. If the followers must confirm them first, it queues them to wait
+// for that confirmation instead (Log.settled).
 //
 // awaitDeliveries sends a special delivery that has no records, only a channel in the field "reached". deliverLoop
 // closes that channel, which tells awaitDeliveries that all earlier deliveries have been handled.
@@ -138,9 +139,9 @@ func (l *Log) passOn(g *group) {
 	l.deliveries <- delivery{g: g}
 }
 
-// deliverLoop is the goroutine that calls Log.settled for the synced groups of records that passOn sends to it. So the
-// records become readable, and their senders are notified, while the next sync is already running. deliverLoop runs
-// until the log is closed.
+// deliverLoop does the work that follows a sync: it makes the synced records readable and notifies their senders,
+// unless the records must still wait for followers. It has its own goroutine, so that the next sync can run during this
+// work. deliverLoop runs until the log is closed.
 func (l *Log) deliverLoop() {
 	for d := range l.deliveries {
 		if d.g != nil {

@@ -7,8 +7,8 @@
 // whose key hashes to that slot. Each entry contains the number of the previous entry in the same slot. The files are
 // filled one after another, and the last file is called the current file. One goroutine adds records, in log order.
 //
-// Changes to the current index file are first made in memory, which holds the used pages of the slot table and the
-// newest entries.
+// Changes to the current index file are first made in memory. For this purpose, the index keeps two things in memory:
+// the newest entries, and each 4 KiB page of slots that it has accessed.
 //
 // Checkpoint syncs the entries first, and then the slots that refer to them. So even after a power cut, a slot on disk
 // never refers to a missing entry.

@@ -154,9 +154,11 @@ type round struct {
 	earlyCause Cause
 }
 
-// Clean does one round of cleaning. It hides expired messages of topics with their own retention time, and removes log
-// files that have expired. If the disk is too full or the store is too large, it also removes log files that have not
-// expired. It then removes the queue files and index files that are no longer needed.
+// Clean does one round of cleaning:
+//   - In topics with their own retention time, it makes the expired messages unreadable.
+//   - It removes the log files that have expired.
+//   - If the disk is too full or the store is too large, it also removes log files that have not expired.
+//   - It then removes the queue files and index files that are no longer needed.
 func (c *Cleaner) Clean(ctx context.Context) {
 	r := &round{c: c, cfg: c.o.Config(), now: c.Now()}
 	c.saveIfDue()
@@ -184,7 +186,7 @@ func (c *Cleaner) removeExpiredQueueFiles(ctx context.Context) {
 
 // Now returns the current time for computing the ages of messages. If the machine's clock suddenly jumps forward, the
 // result ignores the jump until JumpAcceptedAfter has passed, so that a wrong clock does not make all messages expire.
-// Now logs such jumps.
+// The method also logs these jumps.
 func (c *Cleaner) Now() time.Time {
 	c.clockMu.Lock()
 	now, event := c.clock.update(c.o.Clock())
@@ -306,9 +308,9 @@ func (r *round) cause(next int64, expire bool) Cause {
 	return r.lackOfSpace(next)
 }
 
-// lackOfSpace decides whether the oldest log file, which ends at the physical offset next, must be removed to gain
-// space. It returns CauseSize if the store is too large, CauseDisk if the disk is too full, and "" if the file stays. A
-// file that is removed to gain space may still hold unexpired or undelivered messages.
+// lackOfSpace decides whether the oldest log file must be removed to gain space, even if it still holds unexpired or
+// undelivered messages. The argument is the physical offset at which that file ends. The result is CauseSize if the
+// store is too large, CauseDisk if the disk is too full, and "" if the file stays.
 func (r *round) lackOfSpace(next int64) Cause {
 	c := r.c
 	_, clean, _ := r.cfg.DiskLevels()
@@ -333,9 +335,10 @@ func (r *round) tooLarge() bool {
 	return r.cfg.ReservedBytes > 0 && c.log.Max()-c.log.Min()+c.queues.Bytes() > r.cfg.ReservedBytes
 }
 
-// early decides whether the oldest log file may be removed to gain space, although it has not expired. It returns the
-// given Cause (CauseSize or CauseDisk) if so, and "" if the broker group still needs the file. The argument next is the
-// physical offset at which the file ends.
+// early decides whether the oldest log file may be removed to gain space, although it has not expired. The arguments
+// are the physical offset at which the file ends, and the reason for the removal: CauseSize or CauseDisk.
+//
+// If the file may be removed, early returns that reason. If the broker group still needs the file, early returns "".
 func (r *round) early(next int64, why Cause) Cause {
 	c := r.c
 	if c.o.MayRemoveEarly == nil {
@@ -356,8 +359,8 @@ func (r *round) early(next int64, why Cause) Cause {
 	return ""
 }
 
-// delivered reports whether the log below the physical offset next is free of messages that the broker still has to
-// deliver to their real topics, such as delayed messages.
+// delivered reports whether the broker has finished delivering the waiting messages, such as delayed messages, to their
+// real topics. It considers only the messages below the given physical offset.
 func (r *round) delivered(next int64) bool {
 	return r.c.o.Undelivered == nil || r.c.o.Undelivered() >= next
 }

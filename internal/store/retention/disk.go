@@ -130,7 +130,8 @@ func UsedPercent(u *vfs.Usage) int {
 	return int(math.Ceil(u.Ratio()*100 - 1e-9))
 }
 
-// stillAbove measures the disks again, and reports whether one of them is still more than level percent full.
+// stillAbove measures the disks again, and reports whether the usage of any disk is still above the given level, in
+// percent.
 //
 // If the disk that holds the queues is above the level, stillAbove first removes the obsolete queue files and key index
 // files. That may free enough space, so that no further messages have to be removed.

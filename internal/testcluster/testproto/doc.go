@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package testproto has a protobuf descriptor set and a matching body, for the tests that show bodies.
+// Package testproto provides a sample message body in protobuf, and the descriptor set that is needed to decode it.
+// Tests use them to check how message bodies are displayed.
 package testproto

@@ -19,6 +19,6 @@
 //   - The network, with the methods Cut, Slow, SetName and SetLookupTime of the Site.
 //   - An archive, with ObjectStore.SetFailing.
 //
-// Importing this package causes no import cycle in the tests of a server role, such as the broker, because this package
-// imports no role. It imports only low-level packages such as environ, so the tests of all higher layers can use it.
+// This package imports only low-level packages such as environ. So the tests of the broker, the name server and all
+// other higher layers can import it without causing an import cycle.
 package virtual

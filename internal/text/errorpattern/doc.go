@@ -3,6 +3,7 @@
 
 // Package errorpattern groups error texts that differ only in ids, such as the failure reasons of dead letters.
 //
-// The pattern of a text is the text with <*> in place of each id. The pattern depends on no other text, so it can also
-// be used as a filter.
+// The pattern of a text is the text with <*> in place of each id. For example, "order 17 not found" has the pattern
+// "order <*> not found". Ids are recognized by their form, not by comparing texts with each other. So a text always has
+// the same pattern, and the pattern can be used as a filter to find the text again.
 package errorpattern

@@ -25,10 +25,11 @@
 //
 // To prevent deadlocks, code that holds a lock of this package takes no other lock. There are two exceptions:
 //   - The lock of the memory budget may be taken at any time.
-//   - The goroutine that reads a client's socket may take other locks while it holds readTurn.mu, the right to read.
+//   - On the client side, the lock readTurn.mu decides which goroutine may read the socket. The goroutine that holds
+//     this lock may take other locks.
 //
-// Taking other locks under readTurn.mu cannot cause a deadlock, because a goroutine that sends a request never waits
-// for readTurn.mu. It only calls TryLock.
+// The second exception cannot cause a deadlock. A goroutine that has sent a request and wants to read the response
+// never waits for readTurn.mu: it only calls TryLock.
 //
 // # Rules for handlers
 //

@@ -148,9 +148,10 @@ func (c *Conn) handle(frame []byte) error {
 		return err
 	}
 	if cmd.IsResponse() {
-		// On the client side, remember the server's language, version and header format. A server skips this step: a
-		// client responds in the format of the server's request, so the response does not show which format the client
-		// prefers.
+		// If the response comes from a server, remember that server's language, version and header format.
+		//
+		// A response can also come from a client, because servers send requests too. A client responds in the format of
+		// the request, so its response does not show which format the client prefers.
 		if !c.accepted {
 			c.notePeer(cmd)
 		}
@@ -204,9 +205,10 @@ const (
 	// quietTime is how long a stopping server waits for another request on a connection. If none arrives, the server
 	// assumes that the client has stopped sending.
 	quietTime = 30 * time.Millisecond
-	// holdLimit is how long a stopping server delays its responses to a client that does not support the response code
-	// GO_AWAY. The server still executes the requests. The purpose of the delay is that no request is on its way when
-	// the connection closes: a client thread sends nothing while it waits for a response.
+	// holdLimit is the longest time that a stopping server holds back its responses, to make a client stop sending. It
+	// applies to clients that do not support the response code GO_AWAY. The server still executes their requests. A
+	// client thread sends nothing while it waits for a response, so no new request is in transit when the connection
+	// closes.
 	holdLimit = 200 * time.Millisecond
 	// leaveLimit is how long a stopping server waits for a client to stop sending. It applies to clients that support
 	// the response code GO_AWAY, which tells them to use another connection.
@@ -215,8 +217,10 @@ const (
 	// After that time, the server closes the connection itself.
 	lingerTime = 200 * time.Millisecond
 	// activeTime is how long a client counts as active after its last request. An active client may send another
-	// request just as a stopping server closes the connection. So Conn.drain takes two extra steps for active clients:
-	// it applies Config.FullHold, and it makes Java clients repeat their unanswered requests at another broker.
+	// request just as a stopping server closes the connection. So the server takes two precautions for active clients:
+	//   - If Config.FullHold is set, the server delays its responses for that whole time, even if the client pauses.
+	//     This applies only to clients that do not support GO_AWAY.
+	//   - The server makes Java clients repeat their unanswered requests at another broker.
 	activeTime = 5 * time.Second
 )
 
@@ -302,8 +306,8 @@ func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holds bool) error {
 		}
 		answered := c.Unanswered() <= 0
 		late := time.Since(began) > limit
-		// Shorten the wait as the time limit approaches, but not below the constant quietTime. A client that has just
-		// received a response needs a moment to send its next request.
+		// Decide how long to wait for the client's next request. The wait gets shorter as the time limit approaches. It
+		// has a minimum, because a client that has just received a response needs a moment to send its next request.
 		wait := max(min(quiet, limit-time.Since(began)), quietTime)
 		if late && answered && !holds {
 			wait = 0

@@ -6,9 +6,9 @@
 // package virtual).
 //
 // Each run has a random seed, which determines the layout of the cluster and the features to test. A feature is a
-// setting, a kind of client traffic, an operator's task (an operation) or a fault. Auto-creation is enabled, and so is
-// the removal of unexpired messages from a full disk. For about a minute, faults are injected while operations act on
-// any of the topics and consumer groups. Then all faults are repaired.
+// setting, a kind of client traffic, an operator's task (an operation) or a fault. Auto-creation is enabled, and a
+// broker with a full disk may remove messages before they expire. For about a minute, faults are injected while
+// operations act on any of the topics and consumer groups. Then all faults are repaired.
 //
 // A checker, called the model, records the results that the clients and the simulated operator have received. It
 // verifies these guarantees:

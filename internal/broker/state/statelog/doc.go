@@ -47,13 +47,14 @@ const (
 	// Mark is a kind of record that older releases ignore. It has two uses.
 	//
 	// First, a Mark record can wrap a record of a newer kind. A slave of an older release would fail on the unknown
-	// kind, but it skips the Mark record. A newer slave unwraps the inner record and applies it. Only tables that a
-	// broker can work without may wrap their records in this way.
+	// kind, but it skips the Mark record. A newer slave unwraps the inner record and applies it. Because older slaves
+	// miss the change, wrap a table's records only if a broker can work without that table.
 	//
 	// Second, Recorder.Barrier appends an empty Mark record and reports when that record is committed. At that moment,
 	// all earlier messages and records in the log are committed, too.
 	Mark = "mark"
-	// Reload tells slaves to copy the tables again, because an earlier record could not be written.
+	// Reload tells slaves to copy the master's tables, such as topics and consumer groups, again. It is needed when an
+	// earlier state record could not be written, so that the slaves have missed a change.
 	Reload = "reload"
 )
 
@@ -65,7 +66,8 @@ func Encode(kind string, change []byte) []byte {
 	return append(b, change...)
 }
 
-// Decode splits the content of a state record into its kind and its change.
+// Decode splits the content of a state record into two parts: the kind of the record, and the data that describes what
+// has changed.
 func Decode(content []byte) (kind string, change []byte) {
 	first, rest, _ := bytes.Cut(content, []byte{'\n'})
 	return string(first), rest
