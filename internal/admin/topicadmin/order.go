@@ -18,7 +18,7 @@ import (
 )
 
 // OrderConf is the entry of a topic in ORDER_TOPIC_CONFIG. With orderMessageEnable, producers use exactly its queues, so it has to follow
-// changes of the topic. A nil *orderConf stands for a topic without an entry.
+// changes of the topic. A nil *OrderConf stands for a topic without an entry.
 type OrderConf struct {
 	admin  *admin.Conn
 	topic  string
@@ -78,7 +78,7 @@ func (o *OrderConf) Follow(ctx context.Context, done []admin.Broker, queues func
 	return nil
 }
 
-// QueuesAfter returns a function for follow.
+// QueuesAfter returns a function for Follow.
 func QueuesAfter(changes []QueueChange) func(admin.Broker) int32 {
 	return func(b admin.Broker) int32 {
 		return changes[slices.IndexFunc(changes, func(c QueueChange) bool { return c.Broker.Name == b.Name })].To
