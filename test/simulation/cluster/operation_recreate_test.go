@@ -173,7 +173,14 @@ func (w *world) deleteTopic(t *topic) {
 		if _, err := topicadmin.DeleteTopic(w.ctx, w.admin(), everywhere, t.name); !errors.Is(err, admin.ErrNoTopic) {
 			return err
 		}
-		return w.healthy() // otherwise the answer may only mean that no broker has registered
+		// The answer may only mean that no broker had registered yet. So ask again when all brokers have registered.
+		if err := w.healthy(); err != nil {
+			return err
+		}
+		if _, err := topicadmin.DeleteTopic(w.ctx, w.admin(), everywhere, t.name); !errors.Is(err, admin.ErrNoTopic) {
+			return err
+		}
+		return nil
 	})
 	w.model.deleted(t, began)
 }
