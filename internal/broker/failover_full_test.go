@@ -9,7 +9,9 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 // A follower has to copy the whole log of its master, but its old log fills the disk.
@@ -38,4 +40,45 @@ func TestFullFollowerRemovesItsOldLog(t *testing.T) {
 	follower.until("the broker is open again", func() bool { return follower.server.Broker() != old })
 	g.accepts(master, "b")
 	g.has(follower, "a", "b")
+}
+
+// The first pop after a reset ends that reset. The follower must learn this although the master cannot write its offset
+// file. Otherwise the follower, as the next master, would deliver the acknowledged messages again.
+func TestResetIsNotRepeatedAfterTheMasterHadAFullDisk(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		var full, logFull atomic.Bool // the log lasts longer, because it has reserved some space
+		g := startWithDisk(t, 0, func(op faultfs.Op) error {
+			noSpace := full.Load()
+			if strings.Contains(op.Path, "commitlog") {
+				noSpace = logFull.Load()
+			}
+			if op.Kind == faultfs.OpWrite && noSpace {
+				return syscall.ENOSPC
+			}
+			return nil
+		})
+		master, follower := g.replicas[0], g.replicas[1]
+		if err := master.server.Broker().format.Raise(dataformat.Pop); err != nil {
+			t.Fatal(err)
+		}
+		p := &popper{running: &master.running, topicName: g.topic, groupName: "G"}
+		p.gets("") // creates the group
+		p.sends("acknowledged")
+		if a := p.reset(p.topicName, p.groupName, ext{"timestamp": 0}); a.Code != 0 {
+			t.Fatal(a.Remark)
+		}
+		full.Store(true)
+		p.ack(p.gets("acknowledged")...)
+		logFull.Store(true)
+
+		g.elect(2, 2)
+		follower.until("the follower is master", func() bool {
+			return follower.server.Broker().state.Leads() && g.create(follower)
+		})
+		full.Store(false)
+		logFull.Store(false)
+		p = p.at(&follower.running)
+		p.sends("new")
+		p.gets("new")
+	})
 }

@@ -4,6 +4,7 @@
 package state
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -175,13 +176,18 @@ func (s *State) WhenOffsetsCommitted(use func(error)) {
 }
 
 // SaveOffsets blocks until the progress of all groups is on disk, and the slaves have it.
+//
+// The slaves get the offsets even if the offset file cannot be written. A master with a full or slow disk is about to
+// be replaced, and the next master needs these offsets.
 func (s *State) SaveOffsets() error {
-	if err := s.d.Offsets.Flush(); err != nil || !s.recorder.On() {
-		return err
+	if !s.recorder.On() {
+		return s.d.Offsets.Flush()
 	}
-	saved := make(chan error, 1)
-	s.WhenOffsetsCommitted(func(err error) { saved <- err })
-	return <-saved
+	replicated := make(chan error, 1)
+	s.WhenOffsetsCommitted(func(err error) { replicated <- err })
+	fileErr := s.d.Offsets.Flush()
+	replicationErr := <-replicated
+	return cmp.Or(fileErr, replicationErr)
 }
 
 // Leads reports whether the tables are changed here, and not by the records of a master.
