@@ -71,6 +71,11 @@ func (w *world) readTopic(ctx context.Context, name string) (all []*messageadmin
 	return all, err
 }
 
+// wasAcknowledgedAt reports whether p is the place that the producer of the message was told.
+func (m *message) wasAcknowledgedAt(p topicadmin.Place) bool {
+	return p.Broker == m.queue.Broker && int(p.QueueID) == m.queue.ID && p.Offset == m.offset
+}
+
 // auditTopic checks that each message is at the place that its producer was told, and elsewhere only for a reason.
 func (w *world) auditTopic(t *topic) error { return w.auditBefore(t, time.Now()) }
 
@@ -97,14 +102,14 @@ func (w *world) auditBefore(t *topic, before time.Time) error {
 		} else if len(places[m]) > 1 {
 			w.model.allowsLocked(why, m)
 		}
-		if len(places[m]) > 0 && w.model.purgedLocked(m) {
+		if w.model.survivedPurgeLocked(m, places[m]) {
 			problems = append(problems, fmt.Sprintf("%s was purged, and is stored at %v", m, places[m]))
 		}
 		if m.acked.IsZero() || m.banned != "" || !m.acked.Before(before) || !m.due.Before(before) {
 			return
 		}
 		found := slices.ContainsFunc(places[m], func(p topicadmin.Place) bool {
-			return m.queue == client.Queue{} || p.Broker == m.queue.Broker && int(p.QueueID) == m.queue.ID && p.Offset == m.offset
+			return m.queue == client.Queue{} || m.wasAcknowledgedAt(p)
 		})
 		why := cmp.Or(m.excused, w.model.expiryLocked(m))
 		if m.removed {

@@ -5,6 +5,7 @@ package cluster
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -51,9 +52,7 @@ func purge(w *world, rng *rand.Rand) {
 				if before != nil && !inPurge(planned, m) {
 					return
 				}
-				if m.requests == 1 { // A repeated send may store another copy later.
-					selected = append(selected, m)
-				}
+				selected = append(selected, m)
 			}
 			m.excused = rulePurged
 		})
@@ -82,7 +81,12 @@ func inPurge(planned topicadmin.Purges, m *message) bool {
 	return false
 }
 
-// purgedLocked reports whether a message was purged, and no disaster may have undone the purge.
-func (o *model) purgedLocked(m *message) bool {
-	return !m.purged.to.IsZero() && o.lossLocked(m.purged.from, m.purged.to) == nil
+// survivedPurgeLocked reports whether a purged message is still stored, although no disaster may have undone the purge.
+// If the producer has sent the message again, a new copy may be stored, but not at the place of the purged copy.
+func (o *model) survivedPurgeLocked(m *message, places []topicadmin.Place) bool {
+	if m.purged.to.IsZero() || o.lossLocked(m.purged.from, m.purged.to) != nil {
+		return false
+	}
+	laterCopies := max(m.requests-1, 0)
+	return len(places) > laterCopies || slices.ContainsFunc(places, m.wasAcknowledgedAt)
 }
