@@ -37,7 +37,8 @@ func OrderConfOf(ctx context.Context, a *admin.Conn, topic string) *OrderConf {
 		}
 	}
 	if err != nil && ctx.Err() == nil {
-		a.Notice("if topic %s has an entry in ORDER_TOPIC_CONFIG, that stays as it is: %v", topic, err)
+		a.Notice("cannot check whether ORDER_TOPIC_CONFIG lists the queues of topic %s, so that list is not updated. "+
+			"This matters only with orderMessageEnable=true. Cause: %v", topic, err)
 	}
 	if text == "" || err != nil {
 		return nil
