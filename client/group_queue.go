@@ -34,7 +34,7 @@ type groupQueue struct {
 	start        int64
 	// found is true if the consumer group already had a stored offset when this member got the queue.
 	found bool
-	// The channel room wakes the goroutine that pulls this queue. That goroutine pauses while too many messages wait
+	// This channel wakes the goroutine that pulls this queue. That goroutine pauses while too many messages wait
 	// for handlers, and the channel gets a signal when enough of these messages are done.
 	room  chan struct{}
 	tasks *taskQueue      // the messages that wait for a worker of the pool

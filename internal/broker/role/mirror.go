@@ -14,9 +14,8 @@ import (
 )
 
 // A broker of a mirror first copies its source, which is a broker group of another cluster. It registers with its own
-// controllers only after the promotion, which ends the copying:
-//
-//	mirror ──promotion──> register ──> like any other broker, see failover
+// controllers only after the promotion, which ends the copying. From then on, the broker takes part in elections like
+// any other broker. The file failover.go describes these elections.
 //
 // After an election, brokers compare the epochs of their logs to find the part that the logs have in common. So the
 // messages that a mirror has copied from its source need an epoch, too. At the promotion, all of these messages are put

@@ -198,8 +198,8 @@ func (p *parser) addCost(o op) error {
 func (p *parser) or() (operand, error)  { return p.list(tokOr, opOr, p.and) }
 func (p *parser) and() (operand, error) { return p.list(tokAnd, opAnd, p.equality) }
 
-// list parses a chain such as "a AND b AND c". The argument separator is the token AND or OR, and o is the
-// corresponding operator of the syntax tree. The function part parses one operand of the chain.
+// list parses a chain such as "a AND b AND c". The caller passes the token between the operands (AND or OR), the
+// corresponding operator of the syntax tree, and a function that parses one operand.
 func (p *parser) list(separator tokenKind, o op, part func() (operand, error)) (operand, error) {
 	left, err := part()
 	if err != nil {
