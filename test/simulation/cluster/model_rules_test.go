@@ -67,7 +67,7 @@ var (
 // Why the messages of a key may be in several queues.
 var (
 	ruleOtherQueues = newRule("other number of queues", "operate/outages.md", "Changing the number of queues moves keys")
-	ruleDrained     = newRule("drain", "operate/outages.md", "takes the queues of a group away on purpose")
+	ruleDrained     = newRule("drain", "operate/outages.md", "deliberately stops producers from sending to the queues")
 	ruleLostRoute   = newRule("name server started in an outage", "operate/outages.md", "leave these queues out of their routes anyway: a name server that starts during the outage")
 )
 
