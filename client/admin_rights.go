@@ -32,7 +32,7 @@ const (
 // Right allows or denies actions on a resource.
 type Right struct {
 	// Resource is "Topic:NAME", "Group:NAME", "Cluster:NAME" or "*". A name that ends with * is a prefix. With the
-	// option [Namespace], only topics and groups can be named, and their names get the namespace.
+	// option [Namespace], only topics and groups can be named, and the client adds the namespace to their names.
 	Resource string
 	Actions  []Action
 	// Sources limits the right to clients at these addresses, such as "10.0.0.0/8". Nil means all addresses.

@@ -9,7 +9,7 @@ package client
 //  2. The flusher, a goroutine of the producer, writes all requests in that buffer with one system call. The broker
 //     reads, stores and answers these requests together.
 //  3. The goroutine that reads the connection decodes the response.
-//  4. The producer's callback queue calls the done function that the application has passed to SendAsync.
+//  4. The producer's callback queue runs the callback that the application has passed to SendAsync.
 //
 // Some brokers accept merged requests, which carry the messages of several sends. For these brokers, the code in
 // merge.go combines and writes the messages in place of steps 1 and 2.
@@ -29,7 +29,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// asyncCall holds the state of one call of SendAsync, until the application's done function has returned. A call of
+// asyncCall holds the state of one call of SendAsync, until the application's callback has returned. A call of
 // Send also gets an asyncCall if its message may share a request with other messages, see Producer.sendMerged.
 type asyncCall struct {
 	ctx        context.Context
@@ -46,8 +46,10 @@ type asyncCall struct {
 
 var asyncCalls = sync.Pool{New: func() any { return new(asyncCall) }}
 
-// complete stores the result of a call, stops counting the call towards the MaxInFlight limit, and queues its done
-// function. It does not block. The caller must not use c afterwards.
+// complete stores the result of a send. For a call of Send, it wakes the waiting caller. For a call of SendAsync, it
+// stops counting the send towards the MaxInFlight limit, and queues the application's callback.
+//
+// The method does not block. Its caller must not use c afterwards.
 func (p *Producer) complete(c *asyncCall, res SendResult, err error) {
 	c.result, c.err = res, err
 	if c.finished != nil {
@@ -62,8 +64,8 @@ func (p *Producer) complete(c *asyncCall, res SendResult, err error) {
 
 // report passes the result of a call to the tracers and to the application.
 func (p *Producer) report(c *asyncCall) {
-	// Tell Flush and Close, which wait for all earlier calls of SendAsync, that this call has ended. The statement is
-	// deferred so that it also runs if the application's done function calls runtime.Goexit.
+	// Tell Producer.Flush and Producer.Close, which wait for all earlier calls of SendAsync, that this call has ended.
+	// The statement is deferred so that it also runs if the application's callback calls runtime.Goexit.
 	defer c.generation.calls.Done()
 	if c.traced {
 		for _, tracer := range p.cfg.tracers {
@@ -97,15 +99,16 @@ type asyncSend struct {
 	// selected is the queue that the sharding key has selected. It is zero if any queue will do.
 	selected Queue
 	deadline time.Time
-	// attemptDeadline is when the first attempt times out. It is earlier than deadline if time is left for a retry.
+	// attemptDeadline is when the first attempt times out. To leave time for a retry, it can be earlier than the
+	// deadline of the whole send.
 	attemptDeadline time.Time
 	result          SendResult
 	noWait          bool // Message.NoWait
 	alone           bool // whether the message must not be merged with others
 	declined        bool // whether the broker has just declined the message in a merged request
-	// timer makes the attempt fail at attemptDeadline. Several messages can share one request, and this message may
-	// have an earlier deadline than that request. In all other cases the request's own timeout is enough, and timer is
-	// nil.
+	// timer makes the attempt fail at attemptDeadline. It is needed only if this message shares a request with other
+	// messages, and has an earlier deadline than that request. Otherwise the request's own timeout is enough, and this
+	// field is nil.
 	timer *time.Timer
 	// unwatch stops watching the context of the call. It is nil if the context can never be canceled.
 	unwatch func() bool
@@ -255,8 +258,8 @@ func (a *asyncSend) answered(resp *remoting.Command, err error) {
 	a.p.merger.noteOffer(a.out.topic, a.queue, a.trip.conn, resp)
 }
 
-// succeed sets the result of a message that the broker has stored. h is the part of the response resp that concerns
-// this message. succeed returns false, and does nothing, if h is malformed.
+// succeed sets the result of a message that the broker has stored. It takes the broker's whole response, and the part
+// of the response that concerns this message. If that part is malformed, the method does nothing and returns false.
 func (a *asyncSend) succeed(resp *remoting.Command, h *protocol.SendResponse, now time.Time) bool {
 	p := a.p
 	var err error

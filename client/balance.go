@@ -72,9 +72,9 @@ func MachineRoomNearby(inner Balance, roomOfBroker, roomOfMember func(string) st
 	}}
 }
 
-// BalanceFunc returns a strategy that calls f for each topic, including the group's retry topic. f returns the
-// queues that are assigned to the member whose client id is self. Every member calls f with the same sorted lists
-// of queues and members, and f must give every queue to exactly one member.
+// BalanceFunc returns a strategy that calls f for each topic, including the group's retry topic. The first argument of
+// f is the client id of the calling member, and f returns the queues that are assigned to that member. Every member
+// calls f with the same sorted lists of queues and members, and f must give every queue to exactly one member.
 func BalanceFunc(f func(self string, queues []Queue, members []string) []Queue) Balance {
 	return Balance{balanceFunc(f)}
 }

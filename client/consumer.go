@@ -78,7 +78,7 @@ type Consumer struct {
 
 	// locking is held while an orderly consumer locks or unlocks queues at their brokers. Without this mutex, the
 	// periodic renewal of the locks could lock a queue again just after the consumer has unlocked it. The member that
-	// takes the queue over could then not lock it. Acquire locking before mu.
+	// takes the queue over could then not lock it. Acquire this mutex before Consumer.mu.
 	locking vsync.QueuedMutex
 
 	// mu guards the fields below.
@@ -396,8 +396,8 @@ func (c *Consumer) commitLoop() {
 	}
 }
 
-// commitAll stores the consumer offsets of all queues of this member. Pass last = true when the consumer is giving up
-// the queues. Even unchanged offsets are then stored again, see [groupQueue.commit].
+// commitAll stores the consumer offsets of all queues of this member. The boolean argument is true when the consumer is
+// giving up the queues. Even unchanged offsets are then stored again, see [groupQueue.commit].
 //
 // After a network error at a broker, commitAll skips the remaining queues of that broker. Their requests would probably
 // fail too, and each could take as long as CallTimeout.

@@ -22,8 +22,8 @@ type Delivery struct {
 // After returns a Delivery that delays the message by d, counted from when the broker receives it. If d is zero or
 // negative, the message is delivered immediately.
 //
-// The delay may be at most three days, unless the broker's setting timerMaxDelaySec changes the limit. After
-// requires Goddard or RocketMQ 5. To cancel the message before it is delivered, see [Producer.Recall].
+// The delay may be at most three days, unless the broker's setting timerMaxDelaySec changes the limit. This kind of
+// delay requires Goddard or RocketMQ 5. To cancel the message before it is delivered, see [Producer.Recall].
 func After(d time.Duration) Delivery { return Delivery{after: max(d, 0)} }
 
 // At returns a Delivery that delays the message until t. The same limit as for [After] applies. If t is in the

@@ -161,7 +161,7 @@ func (e *Error) describe() string {
 // Unwrap returns the cause of the error, e.Err.
 func (e *Error) Unwrap() error { return e.Err }
 
-// Is reports whether target is the [Code] of e. This makes errors.Is(err, CodeTimeout) work.
+// Is reports whether its argument is the [Code] of e. This makes errors.Is(err, CodeTimeout) work.
 func (e *Error) Is(target error) bool {
 	c, ok := target.(Code)
 	// Also match a protocol.Cause: a reason for a refusal that has no code of its own, and appears only in the server's

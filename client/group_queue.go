@@ -47,7 +47,8 @@ type groupQueue struct {
 	cancelHandlers context.CancelFunc
 
 	// committing is held while the progress is stored. Otherwise an older offset could overtake a newer offset on its
-	// way to the broker, and the stored progress would move backwards. The mutex guards the fields waiting and stored.
+	// way to the broker, and the stored progress would move backwards. The mutex guards the fields "waiting" and
+	// "stored".
 	committing vsync.QueuedMutex
 	// waiting is true while this member waits for the queue's previous owner to store its final progress. It becomes
 	// false when this member has loaded that progress.
@@ -95,8 +96,8 @@ type task struct {
 	result error // the error that the handler returned for the message
 }
 
-// newGroupQueue returns a groupQueue that begins to consume q at the offset start, which is the consumer group's
-// stored progress.
+// newGroupQueue returns a groupQueue that begins to consume the queue at the given offset, which is the consumer
+// group's stored progress.
 func newGroupQueue(c *Consumer, q Queue, subscription *protocol.SubscriptionData, start int64) *groupQueue {
 	g := &groupQueue{
 		c:            c,
@@ -322,10 +323,11 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	return true
 }
 
-// skipTo moves the progress forward to the given offset, which is that of the broker's oldest remaining message. A new
-// consumer group needs this if it starts at offset 0, but the first messages of the queue have been deleted.
+// skipTo moves the consumer offset forward to the given value, which is the offset of the broker's oldest remaining
+// message. A new consumer group needs this if it starts at offset 0, but the first messages of the queue have been
+// deleted.
 //
-// skipTo returns true if it has moved the progress. If the consumer group already has an offset in the queue, skipTo
+// skipTo returns true if it has moved the offset. If the consumer group already has an offset in the queue, skipTo
 // changes nothing and returns false.
 func (q *groupQueue) skipTo(oldest int64) bool {
 	q.mu.Lock()
@@ -435,7 +437,8 @@ func (q *groupQueue) add(a *pullResult) {
 }
 
 // finish marks the message of a task as done, and advances the consumer's progress to the first unfinished message. It
-// does nothing once the progress is frozen, because another member of the group may have taken over the queue.
+// does nothing once the consumer has given up the queue and set q.final, because another member of the group may have
+// taken over the queue.
 func (q *groupQueue) finish(t *task) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -473,7 +476,7 @@ func (q *groupQueue) progress() int64 {
 
 // commit stores the progress (the consumer offset) if it has changed.
 //
-// The argument last is true when the consumer is giving up the queue. commit then stores even an unchanged offset,
+// The argument "last" is true when the consumer is giving up the queue. Even an unchanged offset is then stored,
 // because the broker may have crashed and lost it.
 func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	q.committing.Lock()
@@ -495,9 +498,9 @@ func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	return nil
 }
 
-// reset stores offset as the consumer group's progress and gives up the queue. The next rebalance assigns the queue
-// again, and consumption then starts at that offset. reset is called if the offset of a pull is outside the queue, or
-// if the broker requests an offset reset.
+// reset stores the given offset as the consumer group's progress, and gives up the queue. The next rebalance assigns
+// the queue again, and consumption then starts at that offset. The method is called if the offset of a pull is outside
+// the queue, or if the broker requests an offset reset.
 func (q *groupQueue) reset(offset int64) {
 	q.c.s.cfg.logger.Warn("offset reset", "topic", q.queue.Topic, "broker", q.queue.Broker, "queue", q.queue.ID,
 		"group", q.c.cfg.group, "from", q.progress(), "offset", offset)

@@ -211,7 +211,7 @@ func (t *task) failedOnce() {
 // finishInOrder processes the handler's results in an orderly consumer. The first failed message and all messages after
 // it are put back at the front of the consumer's local task queue, so that they are handled again in the same order.
 //
-// The parameter exact is false if the handler returned one error for a whole batch. It is then unknown which message
+// The parameter "exact" is false if the handler returned one error for a whole batch. It is then unknown which message
 // has failed. The messages of that batch are therefore handled again one by one, so that only the message that really
 // fails can become a dead letter.
 func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, exact bool) {

@@ -55,9 +55,9 @@ type outbox struct {
 	shares  queueShares
 }
 
-// maxOutboxes limits the number of topics for which the merger keeps an outbox (a list of waiting sends). If another
-// topic would exceed the limit while no sends are waiting, all outboxes are deleted. Without this limit, the memory of
-// a producer that keeps sending to new topics would grow without end.
+// maxOutboxes limits the number of topics for which a producer keeps an outbox, which is a list of sends that wait to
+// be combined into one request. If another topic would exceed the limit while no sends are waiting, all outboxes are
+// deleted. Without this limit, the memory of a producer that keeps sending to new topics would grow without end.
 const maxOutboxes = 4096
 
 // noteOffer remembers that a broker accepts several sends in one request. The broker announces this with a header field
@@ -76,9 +76,9 @@ func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *rem
 	box := m.outboxes[topic]
 	if box == nil {
 		if len(m.outboxes) >= maxOutboxes && !m.running {
-			// Too many topics have an outbox (a list of waiting sends), so delete all outboxes. No send is lost,
-			// because the merger's goroutine stops only when they are all empty. A topic that is still in use gets a
-			// new outbox the next time that a broker announces that it accepts merged requests.
+			// Too many topics have an outbox (a list of waiting sends), so delete all outboxes. No send is lost: the
+			// merger's goroutine is not running, and it stops only when all outboxes are empty. A topic that is still
+			// in use gets a new outbox the next time that a broker announces that it accepts merged requests.
 			clear(m.outboxes)
 		}
 		box = &outbox{offers: map[string]uint64{}}
@@ -236,7 +236,7 @@ func mergeable(sends []*asyncSend) int {
 const mergeSendsFrom = 8
 
 // mergesSend reports whether a call of Send passes its message to the merger, which combines several messages into one
-// request. The argument concurrent is the number of calls of Send that are in progress.
+// request. The argument is the number of calls of Send that are in progress.
 //
 // Merging is faster only with many concurrent calls. But while the merger still has messages to write, every call must
 // go through the merger. Otherwise the new message could overtake a message of an earlier SendAsync that still waits

@@ -110,7 +110,8 @@ func TLS(config *tls.Config) Option {
 }
 
 // Dialer sets the function that opens connections to name servers and brokers, for example through a tunnel or in a
-// test. If [TLS] is also set, the client encrypts the connections that dial returns. The default is a TCP dialer.
+// test. If [TLS] is also set, the client encrypts the connections that this function returns. The default is a TCP
+// dialer.
 func Dialer(dial func(ctx context.Context, addr string) (net.Conn, error)) Option {
 	return clusterOption(func(c *clusterConfig) { c.dial = dial })
 }
@@ -136,10 +137,11 @@ func Unit(name string) Option {
 
 // MaxMessageBytes limits the size of a message body, in bytes (RocketMQ: maxMessageSize).
 //
-// A [Producer] refuses to send a larger body. Its default is 4 MiB. Brokers also have a limit of their own.
+// A [Producer] refuses to send a larger body. For sending, the default limit is 4 MiB. Brokers also have a limit of
+// their own.
 //
-// A client that receives messages refuses to decompress a body beyond this size, see [ErrUnreadable]. Its default
-// is 32 MiB.
+// A client that receives messages refuses to decompress a body beyond this size, and reports [ErrUnreadable]. For
+// receiving, the default limit is 32 MiB.
 func MaxMessageBytes(n int) Option { return bodyLimit(n) }
 
 type bodyLimit int

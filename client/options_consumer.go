@@ -27,9 +27,9 @@ func Subscribe(topic string, f Filter, h Handler) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.subscriptions = append(c.subscriptions, s) })
 }
 
-// SubscribeBatch is like [Subscribe], but passes several messages to each call of the handler. The argument batch is
-// their maximum number (RocketMQ: consumeMessageBatchMaxSize). The messages of one call come from the same queue and
-// are in order. The consumer does not wait until a batch is full.
+// SubscribeBatch is like [Subscribe], but passes several messages to each call of the handler. The argument "batch" is
+// the maximum number of messages in one call (RocketMQ: consumeMessageBatchMaxSize). The messages of one call come from
+// the same queue and are in order. The consumer does not wait until a batch is full.
 func SubscribeBatch(topic string, f Filter, batch int, h BatchHandler) ConsumerOption {
 	s := subscription{topic: topic, filter: f, batch: batch, handler: h}
 	return consumerOption(func(c *consumerConfig) { c.subscriptions = append(c.subscriptions, s) })
@@ -129,13 +129,13 @@ func CachedSpan(n int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.maxSpan = n })
 }
 
-// CachedBytes limits the total body size, in bytes, of the messages that wait for a handler. perQueue is the limit
-// for one queue, and total is the limit for all queues of the consumer together. Pulling pauses when a limit is
-// reached. Each limit must be at least 1 MiB. The defaults are 100 MiB and 512 MiB (RocketMQ:
+// CachedBytes limits the total body size, in bytes, of the messages that wait for a handler. The first argument is the
+// limit for one queue, and the second is the limit for all queues of the consumer together. Pulling pauses when a limit
+// is reached. Each limit must be at least 1 MiB. The defaults are 100 MiB and 512 MiB (RocketMQ:
 // pullThresholdSizeForQueue, pullThresholdSizeForTopic).
 //
-// A queue that has no waiting messages is pulled even if total is exceeded, so that other queues cannot block it.
-// Such a pull adds at most 256 KiB, or one larger message.
+// A queue that has no waiting messages is pulled even if the limit for all queues is exceeded, so that other queues
+// cannot block it. Such a pull adds at most 256 KiB, or one larger message.
 func CachedBytes(perQueue, total int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.cachedBytes, c.cachedTotal = perQueue, total })
 }

@@ -3,8 +3,9 @@
 
 package client
 
-// ReadGroup sets the consumer group whose progress [Reader.Commit] stores and [Committed] starts from. The Reader
-// does not join the group. The default is TOOLS_CONSUMER, a group that exists on every broker.
+// ReadGroup sets the consumer group under which [Reader.Commit] stores offsets. A Reader with the start position
+// [Committed] begins at the offsets of this group. The Reader does not join the group. The default is TOOLS_CONSUMER, a
+// group that exists on every broker.
 func ReadGroup(group string) ReaderOption {
 	return readerOption(func(c *readerConfig) { c.group = group })
 }

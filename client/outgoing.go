@@ -30,9 +30,9 @@ type outgoing struct {
 	// to a pool, so that later batches can reuse them.
 	memory *batchMemory
 	async  bool // whether SendAsync sends the message
-	// first is set when SendAsync could not complete a send in one attempt, and passes the message to the code that
-	// Send uses. The field holds the queue and the outcome of that attempt. Producer.sendOnce continues from there, and
-	// clears the field.
+	// first holds the queue and the outcome of the first attempt to send the message. It is set when SendAsync could
+	// not complete the send in one attempt, and passes the message to the code that Send uses. Producer.sendOnce
+	// continues from there, and clears the field.
 	first *firstAttempt
 	half  bool // whether this is a half message: the uncommitted message of a transaction
 	// events holds one trace event for each message. The events are completed and recorded after the send.
@@ -44,11 +44,11 @@ type outgoing struct {
 	// keys holds the message keys, such as an order id. It is not set for a batch.
 	keys []string
 	// home is the name of the broker group that receives all attempts to send the message. A retry must go to the same
-	// group, because only the group that has stored a message can recognize its duplicate. If home is empty, the
+	// group, because only the group that has stored a message can recognize its duplicate. If the name is empty, the
 	// producer computes the group from the message's keys or id.
 	home string
 	// places holds the position at which each message is stored. The broker sends these positions only if it has
-	// recognized some of the messages as duplicates. Otherwise places is empty.
+	// recognized some of the messages as duplicates. Otherwise the slice is empty.
 	places []protocol.SentPlace
 }
 
@@ -70,7 +70,7 @@ func (o *outgoing) request(q Queue) remoting.Command {
 }
 
 // nextQueue returns the queue for the next attempt to send the message. If SendAsync has already begun that attempt,
-// the result is the queue that SendAsync has chosen. Otherwise nextQueue calls the function choose.
+// the result is the queue that SendAsync has chosen. Otherwise the given callback chooses the queue.
 func (o *outgoing) nextQueue(choose func() Queue) Queue {
 	if o.first != nil {
 		return o.first.queue

@@ -92,7 +92,8 @@ func newPool(size int) *pool {
 	return p
 }
 
-// start starts the workers. A worker calls run with one or more tasks, which all belong to the same queue.
+// start starts the workers. A worker calls the given function with one or more tasks, which all belong to the same
+// queue.
 func (p *pool) start(run func([]*task)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -298,8 +299,8 @@ func (p *pool) closeTaskQueue(l *taskQueue) {
 // next blocks until there are tasks for the calling worker, and returns them with their queue. It returns nil tasks if
 // the pool is closed.
 //
-// The argument done is the queue whose tasks the calling worker has just finished, or nil for a new worker. Before it
-// waits, next subtracts the worker from that queue's number of workers.
+// The argument is the queue whose tasks the calling worker has just finished, or nil for a new worker. The worker stops
+// counting as a worker of that queue before it begins to wait.
 func (p *pool) next(done *taskQueue) (*taskQueue, []*task) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -369,7 +370,7 @@ func (l *taskQueue) rank() int {
 func (p *pool) reserved(l *taskQueue) int {
 	switch l.rank() {
 	case 0:
-		// No worker serves the topic of l, so l may take even the last free worker.
+		// No worker serves this queue's topic, so the queue may take even the last free worker.
 		return 0
 	case 1:
 		// This queue has no worker, but another queue of the same topic has one. Topics without any worker come first,

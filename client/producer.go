@@ -36,9 +36,9 @@ type Producer struct {
 	replies  *replies
 
 	// SendAsync uses the next three fields:
-	//   - merger combines several sends into one request, for the brokers that support this.
-	//   - flusher writes the requests to the other brokers.
-	//   - callbacks calls the application's functions with the results.
+	//   - "merger" combines several sends into one request, for the brokers that support this.
+	//   - "flusher" writes the requests to the other brokers.
+	//   - "callbacks" calls the application's functions with the results.
 	merger    merger
 	flusher   flusher
 	callbacks callbackQueue
@@ -46,7 +46,7 @@ type Producer struct {
 	// may be combined into shared requests, like those of SendAsync.
 	blocked atomic.Int32
 
-	// mu guards the field closed. Each send holds mu for reading while it adds itself to the WaitGroup below. So no
+	// mu guards the field "closed". Each send holds mu for reading while it adds itself to the WaitGroup below. So no
 	// send can start after Close has begun to wait for that WaitGroup.
 	mu     sync.RWMutex
 	closed bool
@@ -116,8 +116,8 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 	return p, nil
 }
 
-// Close waits for the producer's running work and then closes its connections. It waits for sends, which take at
-// most [SendTimeout], for the done functions of SendAsync, for request-reply calls and for local transactions.
+// Close waits for the producer's running work and then closes its connections. It waits for sends, which take at most
+// [SendTimeout], for the callbacks of SendAsync, for request-reply calls and for local transactions.
 //
 // After Close, the other methods fail with [ErrClosed]. Close always returns nil.
 func (p *Producer) Close() error {
@@ -146,7 +146,7 @@ func (p *Producer) beginSend(op string) (end func(), err error) {
 }
 
 // register records that a send has started, so that Close waits for it. The caller must call p.sends.Done when the send
-// has ended. If the producer is already closed, register records nothing and returns false.
+// has ended. If the producer is already closed, nothing is recorded, and the result is false.
 func (p *Producer) register() bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
@@ -186,8 +186,8 @@ func (p *Producer) Send(ctx context.Context, m *Message) (SendResult, error) {
 }
 
 // SendTo sends a message to the given queue and blocks until the broker has stored it. While the broker cannot be
-// reached, SendTo waits for it, see [SendRetries]. After other failures SendTo does not retry, unless the topic has
-// a deduplication window.
+// reached, SendTo keeps trying, at most until [SendTimeout] has passed. Setting [SendRetries] to 0 turns this off.
+// After other failures SendTo does not retry, unless the topic has a deduplication window.
 func (p *Producer) SendTo(ctx context.Context, q Queue, m *Message) (SendResult, error) {
 	if m != nil && q.Topic != "" && q.Topic != m.Topic {
 		return SendResult{}, invalid(opSend(m), fmt.Errorf("queue %s does not belong to topic %s", q, m.Topic))
@@ -304,8 +304,8 @@ func (p *Producer) selectQueue(m *Message, r *route.Route) (Queue, *Error) {
 	return p.cfg.cluster.fullQueue(q), nil
 }
 
-// send looks up the route of the topic, and sends the encoded message o to the queue q. If q is the zero Queue, send
-// chooses the queue itself, and may try other queues after a failure.
+// send looks up the route of the topic, and sends an encoded message to the given queue. If the caller passes the zero
+// Queue, the method chooses the queue itself, and may try other queues after a failure.
 func (p *Producer) send(ctx context.Context, deadline time.Time, o *outgoing, q Queue) (SendResult, *Error) {
 	r, failed := p.route(ctx, deadline, o.topic)
 	if failed != nil {
@@ -314,7 +314,8 @@ func (p *Producer) send(ctx context.Context, deadline time.Time, o *outgoing, q 
 	return p.sendByRoute(ctx, deadline, o, r, q)
 }
 
-// sendByRoute sends o to q, or to any queue if q is zero. r is the route of the topic.
+// sendByRoute sends an encoded message, using the given route of its topic. The message goes to the given queue, or to
+// any queue if the caller passes the zero Queue.
 func (p *Producer) sendByRoute(
 	ctx context.Context, deadline time.Time, o *outgoing, r *route.Route, q Queue,
 ) (res SendResult, failed *Error) {
@@ -548,7 +549,7 @@ func (p *Producer) replaced(topic, broker, addr string) bool {
 	return b.Master() != "" && b.Master() != addr
 }
 
-// asError converts err to the type error. A nil *Error becomes a nil error.
+// asError converts an *Error to Go's "error" interface. A nil *Error becomes a nil error.
 func asError(err *Error) error {
 	if err == nil {
 		return nil
@@ -585,9 +586,8 @@ func (p *Producer) masterOf(ctx context.Context, topic, broker string) (string, 
 
 func opQueue(q Queue) string { return "send to queue " + q.String() }
 
-// pick returns the queue for the next attempt. The list tried holds the brokers of the earlier attempts. Every broker
-// is tried once before any broker is tried again. No broker is tried twice in a row, unless the topic has no other
-// broker.
+// pick returns the queue for the next attempt, given the brokers of the earlier attempts. Every broker is tried once
+// before any broker is tried again. No broker is tried twice in a row, unless the topic has no other broker.
 func (p *Producer) pick(r *route.Route, tried []string) Queue {
 	isNew := func(b string) bool { return !slices.Contains(tried, b) }
 	isHealthy := func(b string) bool { return isNew(b) && (p.cfg.faults == nil || p.cfg.faults.Available(b)) }
@@ -595,8 +595,8 @@ func (p *Producer) pick(r *route.Route, tried []string) Queue {
 	return queueOf(p.rotation.next(r.Topic, r.Write, isHealthy, isNew, isOther))
 }
 
-// route returns the route of a topic, which has at least one writable queue. If the topic does not exist yet, route
-// returns the route that the topic will have once it is auto-created.
+// route returns the route of a topic. The result has at least one writable queue. If the topic does not exist yet, the
+// result is the route that the topic will have once it is auto-created.
 func (p *Producer) route(ctx context.Context, deadline time.Time, topic string) (*route.Route, *Error) {
 	if r, ok := p.s.routes.Cached(topic); ok && len(r.Write) > 0 {
 		return r, nil

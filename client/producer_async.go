@@ -15,15 +15,15 @@ import (
 // message is delayed for that purpose. With a Goddard broker, the messages for one topic share a request, and those
 // without a sharding key then go to the same queue.
 //
-// SendAsync calls done exactly once, on another goroutine. If done is nil, the result is ignored. Calls of done may
-// run concurrently, and a call that blocks does not delay the others. done must not call Flush or Close, because
-// these methods wait for done to return.
+// SendAsync calls the callback exactly once, on another goroutine. If the callback is nil, the result is ignored.
+// Callbacks may run concurrently, and one that blocks does not delay the others. A callback must not call Flush or
+// Close, because these methods wait for it to return.
 //
-// If ctx ends before the message has a result, done receives the error of ctx. So if the send must outlive a
+// If ctx ends before the message has a result, the callback receives the error of ctx. So if the send must outlive a
 // request to a web server, wrap the context of that request with [context.WithoutCancel].
 //
-// Messages that are in flight at the same time may be stored in any order. The caller must not change the body
-// before done is called.
+// Messages that are in flight at the same time may be stored in any order. The caller must not change the body before
+// the callback is called.
 func (p *Producer) SendAsync(ctx context.Context, m *Message, done func(SendResult, error)) {
 	ctx, m = p.cfg.tracers.sendStart(ctx, m)
 	c := asyncCalls.Get().(*asyncCall)
@@ -53,8 +53,8 @@ func (p *Producer) beginAsync(c *asyncCall, m *Message) *Error {
 	return failed
 }
 
-// Flush blocks until all earlier calls of [Producer.SendAsync] have a result and their done functions have
-// returned. If ctx ends first, Flush returns an error that wraps the error of ctx.
+// Flush blocks until all earlier calls of [Producer.SendAsync] have a result and their callbacks have returned. If ctx
+// ends first, Flush returns an error that wraps the error of ctx.
 func (p *Producer) Flush(ctx context.Context) error {
 	p.batches.sendAll()
 	select {

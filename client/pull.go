@@ -75,9 +75,10 @@ type pullRequest struct {
 	brokerID int64
 }
 
-// pullResult is the response to a pull. messages holds the messages that match the filter. next is the offset at
-// which the next pull starts. min is the offset of the oldest message in the queue, and max is the offset after the
-// newest message.
+// pullResult is the response to a pull. It holds the messages that match the filter, and three queue offsets:
+//   - "next" is the offset at which the next pull starts.
+//   - "min" is the offset of the oldest message in the queue.
+//   - "max" is the offset after the newest message.
 type pullResult struct {
 	status         pullStatus
 	messages       []*Received

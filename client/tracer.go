@@ -17,7 +17,7 @@ type Tracer interface {
 	// properties to m, and consumers receive them. The returned context is passed to SendEnd.
 	SendStart(ctx context.Context, m *Message) context.Context
 	// SendEnd is called with the result of the send. For a transactional message, it is called after the local
-	// transaction. For a request, it is called after the reply.
+	// transaction. For a request-reply call ([Producer.Request]), it is called after the reply.
 	SendEnd(ctx context.Context, r SendResult, err error)
 	// HandleStart is called before a handler receives a message. The returned context is passed to the handler,
 	// unless the handler receives several messages in one call.

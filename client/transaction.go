@@ -19,18 +19,18 @@ import (
 // the transaction was committed. See [Producer.SendInTransaction].
 var ErrUndecided = errors.New("outcome unknown")
 
-// SendInTransaction sends a message that consumers receive only if a local transaction, for example in a database,
-// is committed. It first stores the message at a broker, hidden from consumers, and then calls local. If local
-// returns nil, the message is delivered. If local returns an error, the message is never delivered, and
-// SendInTransaction returns that error. m must not be a delayed message.
+// SendInTransaction sends a message that consumers receive only if a local transaction, for example in a database, is
+// committed. It first stores the message at a broker, hidden from consumers, and then calls the given callback, which
+// runs the local transaction. If the callback returns nil, the message is delivered. If the callback returns an error,
+// the message is never delivered, and SendInTransaction returns that error. m must not be a delayed message.
 //
-// If local cannot find out whether its transaction was committed, it must return [ErrUndecided]. The broker then
+// If the callback cannot find out whether its transaction was committed, it must return [ErrUndecided]. The broker then
 // asks for the outcome later, by default after 6 to 36 seconds (RocketMQ: transactionTimeOut,
-// transactionCheckInterval), and the function set by [CheckTransaction] answers. The broker also asks if this
-// process ends, or cannot reach the broker, before the outcome is stored there. In these cases, consumers may
-// receive later messages before this message.
+// transactionCheckInterval), and the function set by [CheckTransaction] answers. The broker also asks if this process
+// ends, or cannot reach the broker, before the outcome is stored there. In these cases, consumers may receive later
+// messages before this message.
 //
-// local is not called if the message cannot be stored. It is also not called if the topic's deduplication window
+// The callback is not called if the message cannot be stored. It is also not called if the topic's deduplication window
 // contains a committed transaction with the same keys. In that case the error wraps [ErrDuplicate], and the result
 // describes the earlier message.
 func (p *Producer) SendInTransaction(ctx context.Context, m *Message, local func(context.Context) error) (SendResult, error) {

@@ -35,9 +35,9 @@ type Decision struct {
 // topic, from the controllers, and applies it without a request from the caller.
 func (d *Decision) Covers(group string) bool { return slices.Contains(d.Groups, group) }
 
-// withScope returns a copy of the admin request req, with the fields of scope added to its header. A broker that gets
-// these fields does not simply execute the request. Depending on the fields, it either asks the controllers to record
-// the change, or waits until it has applied a change that they have recorded.
+// withScope returns a copy of an admin request, with the fields of the given protocol.Scope added to its header. A
+// broker that gets these fields does not simply execute the request. Depending on the fields, it either asks the
+// controllers to record the change, or waits until it has applied a change that they have recorded.
 func withScope(req *remoting.Command, scope *protocol.Scope) *remoting.Command {
 	fields := header.Collect(header.Of(scope))
 	if req.Header != nil {
@@ -60,18 +60,18 @@ func (d *Decision) Request(req *remoting.Command) *remoting.Command {
 	return withScope(req, &protocol.Scope{Decided: d.Position})
 }
 
-// Decide asks the controllers to record a change, such as a new topic, in the cluster's shared metadata. req is the
-// admin request for the change, and brokers lists the brokers to be changed. If the argument all is true, the change
+// Decide asks the controllers to record a change, such as a new topic, in the cluster's shared metadata. The arguments
+// include the admin request for the change, and the brokers to be changed. If the argument "all" is true, the change
 // also applies to broker groups that the name servers do not list at the moment.
 //
 // The request reaches the controllers through a broker. Decide tries one broker after another, until one reports that
 // the change is recorded.
 //
-// If the controllers do not answer and the argument required is true, Decide returns an error. If required is false,
-// Decide returns a Decision with an empty Position, which means "not recorded". The caller must then send the change to
-// each broker itself.
+// The argument "required" matters if the controllers do not answer. If it is true, Decide returns an error. If it is
+// false, Decide returns a Decision with an empty Position, which means "not recorded". The caller must then send the
+// change to each broker itself.
 //
-// If a broker refuses the change, Decide returns that error, whatever the value of the argument required.
+// If a broker refuses the change, Decide always returns that error.
 //
 // Before calling Decide, fetch the list of brokers through this Conn. The name server's response tells the Conn whether
 // the cluster has controllers that record changes. Without that information, Decide assumes that there are no such
@@ -159,7 +159,7 @@ const applyGap = 10 * time.Millisecond
 // If a broker group has no master now, ChangeAll still succeeds as long as the controllers have recorded the change.
 // The group's next master will apply it.
 //
-// If the argument all is true, the recorded change also applies to broker groups that the name servers do not list at
+// If the argument "all" is true, the recorded change also applies to broker groups that the name servers do not list at
 // the moment.
 func (a *Conn) ChangeAll(
 	ctx context.Context, op string, masters []Broker, all bool, req *remoting.Command,
@@ -190,8 +190,8 @@ func (a *Conn) ChangeAll(
 // Confirm waits until the masters have applied a change, and returns those that have applied it.
 //
 // The callback "send" must send the admin request to one master. Confirm calls it for each master, and repeats the call
-// while that master is still applying the change. Confirm sends nothing to a master that has already executed the
-// request itself.
+// while that master is still applying the change. Confirm skips the masters in d.Executed, because they have already
+// executed the request during Conn.Decide.
 func (a *Conn) Confirm(
 	ctx context.Context, op string, masters []Broker, d *Decision, send func(*Broker) error,
 ) ([]Broker, error) {

@@ -121,9 +121,9 @@ func requestRights() map[int32]router.Rights {
 	return all
 }
 
-// noteLane is a remark in the description of the rights that a request needs. A consumer lane is a consumer group that
-// receives some messages in place of another group, its base group. Changing a lane affects what the base group
-// receives, so the caller needs a right on both groups. laneChanges.checkRights enforces this.
+// noteLane is a sentence for the documentation of access rights. A consumer lane is a consumer group that receives some
+// messages in place of another group, its base group. Changing a lane affects what the base group receives, so the
+// caller needs a right on both groups. laneChanges.checkRights enforces this.
 const noteLane = "a consumer lane also needs Create on its base group"
 
 // needs is a helper for building the access check of a request. Each of its methods adds a requirement: the caller must
@@ -197,7 +197,7 @@ func needSend(
 }
 
 // needAck is the access check for acknowledging a message that was received with POP. The caller needs the given
-// permission (actions) on both the consumer group and the topic.
+// permissions on both the consumer group and the topic.
 //
 // If the request names a POP retry topic, the permission is checked on the original topic, to which the message was
 // first sent.

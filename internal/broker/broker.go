@@ -92,13 +92,13 @@ type Deps struct {
 	// Server is the id of the server that runs this broker. The broker reports it to the controllers when it registers.
 	Server string
 	// Groups is the number of broker groups that this server is configured to run. The broker only reports the number
-	// when it registers. The controllers then use it as the minimum for each server of the cluster.
+	// when it registers. The controllers then ask each server of the cluster to run at least that many broker groups.
 	Groups int
 	// ClockOffset, if set, returns how far the clock of this machine is ahead of the clocks of most other servers. The
 	// broker reports a large offset to the controllers.
 	ClockOffset func() time.Duration
-	// Copying, if set, returns moving = true while a replica of the broker group is being moved to this server. The new
-	// replica may copy the log at no more than rate bytes per second. A rate of 0 means no limit.
+	// Copying, if set, reports whether a replica of the broker group is being moved to this server. The second result
+	// limits how fast the new replica may copy the log, in bytes per second. 0 means no limit.
 	Copying func() (moving bool, rate int64)
 	// Key is the cluster key, with which servers authenticate each other. It is nil if the cluster has no key.
 	Key *clusterkey.Key
@@ -114,7 +114,7 @@ type Deps struct {
 	// its master.
 	InFile []string
 
-	// Gate performs the access control for requests. Its field Key need not be set, because the broker fills it from
+	// Gate performs the access control for requests. Gate.Key need not be set, because the broker fills it from
 	// Deps.Key.
 	Gate router.Gate
 	// Quotas provides the rate limits of consumer groups.

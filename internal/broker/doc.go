@@ -7,10 +7,10 @@
 // request codes and of what is not supported. broker.go creates the parts of the broker. storage.go opens and closes
 // the files in the data directory. run.go runs the background tasks and stops the broker.
 //
-// Most of the work happens in the packages below this one. Package role decides whether the broker is the master.
-// Package state keeps the tables (topics, consumer offsets and so on) equal on all brokers of a broker group. Packages
-// produce and consume store and read messages, so their handlers in this package only decode requests and encode
-// responses.
+// Most of the work happens in the packages below this one. Package "role" decides whether the broker is the master.
+// Package "state" keeps the tables (topics, consumer offsets and so on) equal on all brokers of a broker group. The
+// packages "produce" and "consume" store and read messages, so their handlers in this package only decode requests and
+// encode responses.
 //
 // Terms:
 //

@@ -167,8 +167,8 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 	}
 }
 
-// applySettings passes changed settings to the parts of the broker that keep their own copy of a setting. The parameter
-// keys holds the names of the changed settings.
+// applySettings passes changed settings to the parts of the broker that keep their own copy of a setting. The argument
+// lists the names of the changed settings.
 func (b *Broker) applySettings(keys []string) error {
 	if slices.Contains(keys, "brokerPermission") || slices.Contains(keys, namespace.Setting) || changesMappedAddress(keys) {
 		b.topics.Advance()

@@ -23,9 +23,9 @@ type InProcess struct{ b *Broker }
 
 // Master returns an InProcess, through which code in this process can call the broker directly.
 //
-// ok is false if the broker is not the master, is stopping, or refuses writes because its clients are being moved to a
-// mirror cluster (a cut-over). The caller must then not use the InProcess. It must send its request over the network,
-// where the request can be forwarded to the master.
+// The second result is false if the broker is not the master, is stopping, or refuses writes because its clients are
+// being moved to a mirror cluster (a cut-over). The caller must then not use the InProcess. It must send its request
+// over the network, where the request can be forwarded to the master.
 func (s *Server) Master() (_ InProcess, ok bool) {
 	b := s.Broker()
 	ok = b.role.Serves(router.SettledMaster) && b.cutover.Refusal() == nil && b.background.Ending().Err() == nil

@@ -13,7 +13,8 @@ import (
 // may block. Requests that do not block, such as most sends and pulls, need no lane: they run on the goroutine that
 // reads the connection.
 type lanes struct {
-	// send runs the sends that create a topic. It also runs send-backs, with which consumers return failed messages.
+	// send is the lane for send requests that create a topic. It also runs send-backs, with which consumers return
+	// failed messages.
 	send        *router.Lane
 	pull        *router.Lane // runs pulls that read from disk
 	transaction *router.Lane // runs commits and rollbacks whose half message is not in memory
@@ -69,8 +70,8 @@ func newLanes(c *LaneConfig) *lanes {
 	}
 }
 
-// byProcessor returns the lanes in a map. The key is the name of the thread pool that runs the same requests in
-// RocketMQ.
+// byProcessor returns the broker's worker pools (lanes) in a map. The key is the name of the thread pool that runs the
+// same requests in RocketMQ.
 func (l *lanes) byProcessor() map[string]*router.Lane {
 	return map[string]*router.Lane{
 		"send":             l.send,

@@ -13,11 +13,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
-// laterReply sends the response to a send or a pull to the client. Package produce or consume calls it when the result
-// is ready, which may be after the request's handler has returned.
+// laterReply sends the response to a send or a pull to the client. The packages broker/produce and broker/consume call
+// it when the result is ready, which may be after the request's handler has returned.
 //
 // To avoid an allocation for each request, laterReply values come from a pool. The methods Flush and Answer return the
-// value to the pool. If a request fails so early that neither is called, the handler must call the method release.
+// value to the pool. If a request fails so early that neither is called, the handler must call laterReply.release.
 type laterReply struct {
 	to      remoting.ReplyTo
 	inline  bool // true if the request is handled on the goroutine that read it
@@ -50,8 +50,9 @@ func (r *laterReply) Queue(code int32, remark string) {
 	r.to.Queue(&r.command)
 }
 
-// Flush writes the response that Queue has prepared to the connection, and returns r to the pool. many is true if the
-// caller has many more responses to write. Flush implements redelivery.Reply.
+// Flush writes the queued response to the connection, and returns r to the pool. It implements redelivery.Reply.
+//
+// A caller that has many more responses to write passes true. The write is then left to another goroutine.
 func (r *laterReply) Flush(many bool) {
 	flush(r.to, many)
 	r.release()
@@ -82,8 +83,8 @@ func (r *laterReply) Answer(a *consume.Result) {
 
 // flush writes to the connection a response that was queued with ReplyTo.Queue.
 //
-// The caller passes many = true if it has many more responses to write. The write is then left to another goroutine,
-// which saves the caller one system call for each response.
+// The second argument is true if the caller has many more responses to write. The write is then left to another
+// goroutine, which saves the caller one system call for each response.
 func flush(reply remoting.ReplyTo, many bool) {
 	c := reply.Conn()
 	switch {
@@ -95,7 +96,7 @@ func flush(reply remoting.ReplyTo, many bool) {
 	}
 }
 
-// routerError translates the ErrWouldBlock of package produce or consume to router.ErrWouldBlock, which makes the
+// routerError translates produce.ErrWouldBlock and consume.ErrWouldBlock to router.ErrWouldBlock, which makes the
 // router run the request again on a worker goroutine, where it may block. Other errors are returned unchanged.
 func routerError(err error) error {
 	if err == produce.ErrWouldBlock || err == consume.ErrWouldBlock {

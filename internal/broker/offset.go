@@ -30,8 +30,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// offsetHandler serves the requests for consumer offsets and for the bounds of queues. The methods queryInline, update
-// and bounds never block. The methods search, earliest and all may read from disk or take long.
+// offsetHandler serves the requests for consumer offsets and for the bounds of queues. The methods "queryInline",
+// "update" and "bounds" never block. The methods "search", "earliest" and "all" may read from disk or take long.
 type offsetHandler struct {
 	cfg     *config.Live[Config]
 	topics  *topic.Table
@@ -46,15 +46,15 @@ type offsetHandler struct {
 
 // query returns the offset at which a consumer group continues in a queue.
 //
-// If the group has no committed offset and the queue is new, query returns 0. The group then also gets the messages
+// If the group has no committed offset and the queue is new, the result is 0. The group then also gets the messages
 // that were sent just before its first consumer connected. A queue counts as new if its message at offset 0 still
 // exists and was stored recently (see store.Store.Recent).
 //
 // A consumer lane is a group that takes some of another group's messages (see package canary). A lane has a start
-// position in the commit log. If the lane has no committed offset, query converts that position to a queue offset,
-// which may need a read from disk.
+// position in the commit log. If the lane has no committed offset, this method converts that position to a queue
+// offset, which may need a read from disk.
 //
-// The argument inline is true if query must not block. Instead of doing the conversion, query then returns
+// If "inline" is true, the method must not block. Instead of doing the conversion, it then returns
 // router.ErrWouldBlock, and the router runs the request again on a worker goroutine.
 func (h *offsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Command, error) {
 	var req protocol.QueryOffsetHeader

@@ -50,8 +50,8 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		}
 	}
 	pause := func(before *group.Config) (*group.Config, error) {
-		// The pause may also apply to a broker group that does not have this consumer group yet (before == nil). In
-		// that case, create the consumer group there with the settings that it has on this broker.
+		// The pause may also apply to other brokers that do not know this consumer group yet. The argument "before" is
+		// then nil, and these brokers get the consumer group with the settings that it has here.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,

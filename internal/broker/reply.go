@@ -30,7 +30,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// pushReplyTimeout is how long a client may take to confirm a reply that was pushed to it.
+// pushReplyTimeout is how long the broker waits for a client to confirm that it has received the reply of a
+// request-reply call.
 const pushReplyTimeout = 10 * time.Second
 
 const (
@@ -195,8 +196,9 @@ type reply struct {
 	unfinished atomic.Int32 // how many of the two steps, push and store, have not finished
 }
 
-// pushed records the outcome of the push, where nil means success. The response code depends only on the push, not on
-// whether the reply could also be stored. pushed does not block.
+// pushed records whether the reply message has reached the client that waits for it. A nil error means that it has.
+// Only this outcome decides which response code the sender of the reply gets. It does not matter whether the reply
+// could also be stored. The method does not block.
 func (r *reply) pushed(err *protocol.Error) {
 	if err != nil {
 		r.result.Code, r.result.Remark = err.Code, err.Remark

@@ -375,8 +375,8 @@ func (b *Broker) startRole(context.Context, *Deps) error {
 	if err := b.state.Open(b.store); err != nil {
 		return err
 	}
-	// Remove the hook Created, which was set above only for the replay of the log. createParts later sets the hooks for
-	// normal operation.
+	// Remove the hook that was set above only for the replay of the log. createParts later sets the hooks for normal
+	// operation.
 	b.topics.SetHooks(topic.Hooks{})
 	return b.role.Start()
 }

@@ -17,13 +17,13 @@
 //   - accesscmd: user, acl, quota, audit
 //   - backupcmd: backup
 //   - contextcmd: context
-//   - storecmd: dump and verify, which use package inspect to read the files of a store
+//   - storecmd: dump and verify, which use package "inspect" to read the files of a store
 //
 // Three commands are declared in this package itself: "bench", "mqadmin" and "version". Their logic is in the
 // subpackages bench, mqadmin and buildinfo.
 //
-// Two packages serve all commands. Package command has the shared flags, the connection to a cluster and the errors.
-// Package render formats the output.
+// Two packages serve all commands. Package "command" has the shared flags, the connection to a cluster and the errors.
+// Package "render" formats the output.
 //
 // The tests of this package run whole command lines against real servers. Go links one test program for each package,
 // and a program that contains the server takes seconds to link. So these tests stay in one package, instead of next to

@@ -23,11 +23,12 @@
 //
 // These options may follow the key:
 //
-//   - ns, us, ms, s, m or h is the unit of a time.Duration. The text of the setting is a whole number of that unit.
+//   - "ns", "us", "ms", "s", "m" or "h" is the unit of a time.Duration. The text of the setting is a whole number of
+//     that unit.
 //   - min= and max= are the bounds of a number, in the unit of the text.
 //   - oneof=A|B lists the allowed strings.
-//   - restart means that the value is read only at the start of the server.
-//   - fixed means that requests cannot change the value; see Live.Fixed.
+//   - "restart" means that the value is read only at the start of the server.
+//   - "fixed" means that requests cannot change the value; see Live.Fixed.
 //
 // If a field without a tag is a struct, its fields are searched for settings. Other fields without a tag are ignored.
 //

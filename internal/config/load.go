@@ -59,15 +59,16 @@ type Layer struct {
 	//
 	// A restricted layer can set every key of its struct, even a key that Target.Except excludes for other layers.
 	Only any
-	// Warnings describe problems of the source itself, such as a key that occurs twice.
+	// Warnings describe problems in the file or other source from which the settings were read, such as a key that
+	// occurs twice.
 	Warnings []string
 	// Lost lists the settings that the user probably meant to set, but that were not read. For example, a stray
 	// backslash at the end of a line makes the next setting a part of that line.
 	Lost []Lost
 }
 
-// Lost is a setting that the user wrote, but that was not read because of a mistake such as a stray backslash. The
-// field Why describes the mistake.
+// Lost is a setting that the user wrote, but that was not read because of a mistake such as a stray backslash. Lost.Why
+// describes the mistake.
 type Lost struct {
 	Setting
 	Why string
@@ -166,7 +167,7 @@ func (l *Loaded) Lay(layers ...Layer) error {
 // protects reports whether s is the setting of a safety or security feature that RocketMQ has and Goddard lacks, such
 // as DLedger. The result does not depend on the value of s.
 //
-// As a side effect, protects updates the map Loaded.unsupported. It adds s to the map if the value of s turns the
+// As a side effect, the method updates the map Loaded.unsupported. It adds s to the map if the value of s turns the
 // missing feature on, and removes s if the value turns it off.
 func (l *Loaded) protects(source Source, s Setting) bool {
 	k := knownKeys()[s.Key]
@@ -273,8 +274,8 @@ func (l *Loaded) validate() []error {
 // discard resets one setting to its default value if validation has rejected the setting. The caller passes the error
 // from validating the Config struct. The setting counts as rejected if that error mentions its name.
 //
-// After a reset, discard validates the Config struct again and returns the result. Otherwise it returns the caller's
-// error unchanged.
+// If the setting was reset, the method validates the Config struct again and returns the result. Otherwise it returns
+// the caller's error unchanged.
 func (l *Loaded) discard(at place, faults error) error {
 	for fault := range strings.Lines(faults.Error()) {
 		if !strings.Contains(fault, at.key) {

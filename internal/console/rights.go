@@ -29,8 +29,8 @@ type names struct {
 	Name  string `json:"name"`
 	Key   string `json:"key"`
 
-	// DeadLetter is true if the operation copies a message of Topic to a dead-letter queue. The user then needs the
-	// right to read (Sub) Topic.
+	// DeadLetter is true if the operation copies a message from the named topic to a dead-letter queue. The user then
+	// needs the right to read that topic (auth.Sub).
 	DeadLetter bool `json:"deadLetter"`
 	// ToTopic is true if the operation resends dead letters to their original topics.
 	ToTopic bool `json:"toTopic"`

@@ -122,7 +122,7 @@ func signOnRefusal(err error) error {
 	return refused(http.StatusUnauthorized, "Single sign-on has failed: %v", err)
 }
 
-// addRoutes adds the paths of the login flow, and makes the login page offer that flow.
+// addRoutes registers the HTTP handlers for single sign-on, and makes the login page offer single sign-on.
 func (s *signOn) addRoutes(mux *http.ServeMux, pages *pages) {
 	// The login must begin at the host name to which the identity provider later sends the browser back. The first step
 	// of the login sets a cookie, and the browser returns that cookie only to the same host name. So use an absolute

@@ -12,9 +12,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
-// assemble creates the parts of a controller and connects them. Each part depends only on parts that are created
-// before it. The exception is the raft loop (consensus), which calls three parts that are created later: the state
-// machine, the outbox and the driver. These are attached to the raft loop at the end of this function.
+// assemble creates the parts of a controller and connects them. Each part depends only on parts that are created before
+// it. The exception is the raft loop. It calls three parts that are created later, and that are attached to it at the
+// end of this function:
+//   - the state machine
+//   - the outbox, which sends raft messages to the other controllers
+//   - the driver, which runs the other parts after each step of raft
 func assemble(cfg Config, s *storage) *Controller {
 	log := cfg.Logger
 	wire := remoting.DefaultConfig()

@@ -56,12 +56,12 @@
 //
 // # Locks
 //
-// The parts of a Controller share one value of type view, which holds the State, the Liveness, the present leader and
-// the addresses of the servers. The mutex view.mu guards it. If view.mu and links.mu are both needed, view.mu is locked
-// first.
+// The parts of a Controller share one value of the type "view", which holds the State, the Liveness, the present leader
+// and the addresses of the servers. The mutex view.mu guards it. If view.mu and links.mu are both needed, view.mu is
+// locked first.
 //
-// Most fields outside the type view need no lock, because only the goroutine of the raft loop uses them. To access such
-// a field, another goroutine passes a function to consensus.call, which runs the function in the raft loop.
+// Most other fields need no lock, because only the goroutine of the raft loop uses them. To access such a field,
+// another goroutine passes a function to consensus.call, which runs the function in the raft loop.
 //
 // # Decisions
 //
@@ -110,7 +110,7 @@
 //     (addresses.go). Reason: only a leader can store addresses. If all servers get new addresses at once, they must
 //     find each other first, or they could never elect that leader.
 //   - In a cluster of two servers, only one controller votes in raft. In a cluster of three, all three vote (see the
-//     function voters). Reason: with two voters, a majority would need both servers, so the failure of either would
+//     function "voters"). Reason: with two voters, a majority would need both servers, so the failure of either would
 //     stop the controllers.
 //   - When the leader's port refuses connections, the other controllers start an election at once, the lowest id first
 //     (exitWatcher.ended). Reason: waiting for raft's timeout would take a second.

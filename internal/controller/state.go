@@ -125,9 +125,9 @@ type Replica struct {
 	// Lease is true if the broker, as master, needs a lease: a permission from the controllers to acknowledge messages
 	// for a limited time. See package lease.
 	Lease bool `json:"lease"`
-	// Since is an epoch. The broker may act as master or follower only in later epochs. For example, if Since is 5, the
-	// broker may take part from epoch 6 on. Since is set to the group's present epoch when the broker is added to the
-	// group, and when the broker's field Suspect is cleared.
+	// Since is the last epoch in which the broker must not act as master or follower. For example, with the value 5,
+	// the broker may take part from epoch 6 on. The field is set to the group's present epoch when the broker is added
+	// to the group, and when Replica.Suspect is cleared.
 	//
 	// In both cases, the broker may have lost data. Its earlier process may have been the master in the present epoch,
 	// and have written messages that the broker now lacks. So the broker must not take part in that epoch again.
@@ -267,7 +267,7 @@ const (
 	maxPrevious = 1000
 )
 
-// check returns an error if a broker cannot register with these values. The parameter newest is the newest epoch of the
+// check returns an error if a broker cannot register with these values. The argument is the newest epoch of the
 // broker's group.
 func (e *Register) check(newest int32) error {
 	host, port, err := net.SplitHostPort(e.Addr)
@@ -390,9 +390,9 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	}
 	g := s.addGroup(e.Cluster, e.Group)
 	r := g.Replica(e.ID)
-	// No broker has the id in the request. Usually the broker is new, or its group was removed. But the request may
-	// also be a retry, and the first attempt may have added the broker already. To avoid adding the broker twice, look
-	// it up by Instance, the random string that identifies its process.
+	// If the group has no broker with the id e.ID, the registering broker is usually new, or its group was removed. But
+	// the request may also be a retry, and the first attempt may have added the broker already. To avoid adding the
+	// broker twice, look it up by e.Instance, the random string that identifies its process.
 	if r == nil {
 		r = g.withInstance(e.Instance)
 	}
@@ -486,7 +486,7 @@ func (g *Group) withInstance(instance string) *Replica {
 	return nil
 }
 
-// ApplyID is the event that a RocketMQ broker applies for an id (request CONTROLLER_APPLY_BROKER_ID, 1013).
+// ApplyID is the event that records a RocketMQ broker's request for a broker id (CONTROLLER_APPLY_BROKER_ID, 1013).
 type ApplyID struct {
 	Cluster, Group string
 	ID             int64
@@ -522,7 +522,7 @@ func (s *State) applyID(e *ApplyID) error {
 type Alter struct {
 	Group  string
 	Master int64
-	// Epoch is the epoch in which Master was elected.
+	// Epoch is the epoch in which the requesting master was elected.
 	Epoch int32
 	// InSync is the new in-sync set.
 	InSync []int64
@@ -597,7 +597,7 @@ type Elect struct {
 	// another epoch by now, another election has come first, and this event is refused.
 	Epoch  int32
 	Master int64
-	// InSync is the new in-sync set. Master is added to it.
+	// InSync is the new in-sync set. The new master is added to it.
 	InSync []int64
 	// Lossy allows the election of a broker that may lack acknowledged messages. If Lossy is false, Master and all
 	// brokers in InSync must have been in the in-sync set before the election.

@@ -55,17 +55,17 @@ type loneMaster struct {
 	// follower's disk sync. This gives a follower with a slow disk the time to finish its next write before it counts
 	// as stalled.
 	progress time.Time
-	// relieved ensures that the master is replaced only once during an outage. It is the epoch of the master that the
-	// controller decided to replace, or 0 before that decision. If the followers receive nothing from the next master
-	// either, another replacement would not help.
+	// relieved ensures that the master is replaced only once while the followers receive nothing. It is the epoch of
+	// the master that the controller decided to replace, or 0 before that decision. If the followers receive nothing
+	// from the next master either, another replacement would not help.
 	relieved int32
 }
 
 // Keep checks a master's request e to remove all followers from the in-sync set. It returns the ids of the followers
 // that must stay in the set, because they may still be running. If e asks for any other change, Keep returns nil.
 //
-// If the parameter trust is true, a follower whose heartbeat has timed out counts as failed, and may leave the set. The
-// caller passes false if this controller may itself be cut off from the network, because a missing heartbeat then
+// If the argument "trust" is true, a follower whose heartbeat has timed out counts as failed, and may leave the set.
+// The caller passes false if this controller may itself be cut off from the network, because a missing heartbeat then
 // proves nothing.
 func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trust bool) (kept []int64) {
 	master := g.Replica(g.Master)
@@ -128,8 +128,8 @@ func (l *Liveness) stalled(now time.Time, g *Group) time.Duration {
 
 // stranded reports whether the master of a group should be replaced because its followers receive nothing from it.
 //
-// In one outage, stranded returns true only for the first master. If the followers receive nothing from the next master
-// either, then the master is not the cause, and replacing the master again would not help.
+// During one outage, the result is true only for the first master. If the followers receive nothing from the next
+// master either, then the master is not the cause, and replacing the master again would not help.
 func (l *Liveness) stranded(now time.Time, g *Group) bool {
 	if l.stalled(now, g) < strandedAfter {
 		return false
@@ -141,8 +141,8 @@ func (l *Liveness) stranded(now time.Time, g *Group) bool {
 	return m.relieved == g.Epoch
 }
 
-// proposeSet handles a master's request e to change the in-sync set: it proposes the change to raft, and calls done
-// with the result. The parameter "requested" is the time at which the request arrived.
+// proposeSet handles a master's request e to change the in-sync set: it proposes the change to raft, and passes the
+// result to the callback. The parameter "requested" is the time at which the request arrived.
 //
 // A master may ask to remove all its followers although they still run. That would leave only one copy of each new
 // message. So proposeSet adds these followers back to the proposed in-sync set, and the request succeeds without

@@ -95,8 +95,8 @@ func (l *Liveness) handicapOf(now time.Time, g *Group, r *Replica) handicap {
 	return healthy
 }
 
-// healthier reports whether the first broker (to) is clearly healthier than the second broker (from). The controllers
-// replace a master if another broker is healthier in this sense.
+// healthier reports whether the broker "to" is clearly healthier than the broker "from". The controllers replace a
+// master if another broker is healthier in this sense.
 //
 // Code that changes the master for another reason, such as balancing, must also use this check. If the present master
 // is healthier than the new one, skip the change, because the controllers would undo it at once.
@@ -110,9 +110,9 @@ func (l *Liveness) healthier(now time.Time, g *Group, to, from *Replica) bool {
 	return health.LacksRoom(&l.contactOf(now, g, from).Health) && health.HasRoom(&l.contactOf(now, g, to).Health)
 }
 
-// preferable reports whether broker a would be a better master than broker b. The healthier broker is better. If both
-// are equally healthy, a broker with a complete copy of the master's data is better than a broker with an incomplete
-// copy.
+// preferable reports whether the first of the two given brokers would be a better master than the second. The healthier
+// broker is better. If both are equally healthy, a broker with a complete copy of the master's data is better than a
+// broker with an incomplete copy.
 func (l *Liveness) preferable(now time.Time, g *Group, a, b *Replica) bool {
 	onlyBLacks := l.contactOf(now, g, b).Health.Incomplete && !l.contactOf(now, g, a).Health.Incomplete
 	return l.healthier(now, g, a, b) || (onlyBLacks && !l.healthier(now, g, b, a))

@@ -17,7 +17,8 @@ import (
 // background. So the code that handles a request or a closed connection does not have to wait for the table's lock, and
 // brokers that leave at the same time are removed in one step.
 type unregisterQueue struct {
-	// wake wakes Server.Run when unregistrations are added. It buffers one signal, so add never blocks.
+	// wake is the channel that tells Server.Run about new unregistrations. It buffers one signal, so adding an
+	// unregistration never blocks.
 	wake chan struct{}
 	// mu guards pending.
 	mu      vsync.Mutex
@@ -26,8 +27,8 @@ type unregisterQueue struct {
 
 func newUnregisterQueue() *unregisterQueue { return &unregisterQueue{wake: make(chan struct{}, 1)} }
 
-// add appends unregistrations to the queue. If the queue would then have more than limit entries, add appends none and
-// returns false. A limit of 0 means no limit.
+// add appends unregistrations to the queue. If the queue's length would then exceed the given limit, it appends nothing
+// and returns false. A limit of 0 means no limit.
 func (q *unregisterQueue) add(us []unregistration, limit int) bool {
 	if len(us) == 0 {
 		return true

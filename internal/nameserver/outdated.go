@@ -30,8 +30,8 @@ import (
 // servers may have failed, and an outdated route is better than none.
 
 const (
-	// queryWait is the longest time that a query waits for a registration. It is shorter than the 3 s after which Java
-	// clients give up.
+	// queryWait is the longest time that a client's query waits for a missing broker to register. It is shorter than
+	// the 3 s after which Java clients give up.
 	queryWait = 2 * time.Second
 	// outdatedTime is how long the route table may disagree with the controller about a master. After that time, the
 	// routes count as outdated, and clients are sent to another name server. In an ordinary election, the new master
@@ -46,9 +46,9 @@ const (
 	pollEvery = 5 * time.Millisecond
 )
 
-// Masters is a function that asks this process's controller which masters are elected. The result addrs maps the name
-// of each broker group to the address of its master, or to "" if the group has none. The result known is false if the
-// controller has no contact with the raft leader of the controllers, so that addrs may be outdated.
+// Masters is a function that asks this process's controller which masters are elected. The first result maps the name
+// of each broker group to the address of its master, or to "" if the group has none. The second result is false if the
+// controller has no contact with the raft leader. The addresses may then be outdated.
 type Masters func() (addrs map[string]string, known bool)
 
 var errNoLeader = errors.New("its controller has no contact with a leader")
@@ -73,7 +73,7 @@ type masterCheck struct {
 	// since is when the route table began to differ from the decisions of the controllers. It is zero while there is no
 	// difference.
 	since time.Time
-	// waitUntil is when queries stop waiting for missing registrations.
+	// waitUntil is the time until which route queries may wait for brokers that have not registered yet.
 	waitUntil time.Time
 	// clients holds the ids of the connections that have sent a query.
 	clients map[uint64]struct{}
@@ -181,11 +181,10 @@ func (t *routeTable) compare(masters map[string]string) (c comparison) {
 	return c
 }
 
-// query returns the router.Route for a request that reads the route table. The parameter handle is the function that
-// answers the request.
+// query returns the router.Route for a request that reads the route table. The given handler answers the request.
 //
 // If a broker that is missing from the route table is expected to register soon, the request waits for that broker, for
-// at most queryWait. The function "handle" may return router.ErrWouldBlock, and is then called again later.
+// at most queryWait. The handler may return router.ErrWouldBlock, and is then called again later.
 func (m *masterCheck) query(
 	code int32, name string, access router.Access, handle router.HandlerFunc, lane *router.Lane,
 ) router.Route {
@@ -294,7 +293,7 @@ func (s *Server) watchRoutes(ctx context.Context) {
 // The argument "seen" maps the id of each connection to the time at which closeClients first saw it. closeClients
 // returns the updated map, which the caller passes to the next call.
 //
-// If the argument unused is true, closeClients also closes connections on which nothing was ever sent. This is needed
+// If the argument "unused" is true, closeClients also closes connections on which nothing was ever sent. This is needed
 // for Java clients of version 5, which connect to every name server in advance, every 3 s. Such a client could
 // otherwise send its next query on the spare connection, and get the outdated routes of this name server again.
 func (s *Server) closeClients(seen map[uint64]time.Time, unused bool) map[uint64]time.Time {

@@ -44,7 +44,8 @@ const (
 	// redirectTimeout is how long a redirected query waits for the name servers of the mirror. It is shorter than the
 	// timeout of Java clients, which is 3 seconds.
 	redirectTimeout = 2500 * time.Millisecond
-	// maxRedirected is the maximum number of queries that wait for the name servers of the mirror at the same time.
+	// maxRedirected limits the client queries that this name server forwards to another cluster. At most this many
+	// queries may wait for a response at the same time.
 	maxRedirected = 10_000
 )
 
@@ -52,7 +53,8 @@ const (
 // from this cluster to its mirror, but still have the address of this name server.
 type redirector struct {
 	fs vfs.FS
-	// path is the file that stores the redirect. If it is "", the redirect is kept only in memory.
+	// path is the file that stores the addresses to which queries are forwarded. If it is "", the addresses are kept
+	// only in memory.
 	path    string
 	log     *slog.Logger
 	client  *remoting.Client
@@ -160,9 +162,9 @@ func (r *redirector) serveSet(x *remoting.Exchange) (*remoting.Command, error) {
 	return &remoting.Command{}, r.set(to)
 }
 
-// addTo adds redirect support to the request handlers of a name server, and returns the new list. It appends the
-// handlers of GET_REDIRECT and SET_REDIRECT. It also wraps the handlers of queries, so that they forward to the mirror
-// while a redirect is set.
+// addTo extends the request handlers of a name server, so that it can redirect its clients to a mirror cluster. It
+// appends the handlers of GET_REDIRECT and SET_REDIRECT, and returns the new list. It also wraps the handlers of
+// queries, so that they forward each query to the mirror while a redirect is set.
 func (r *redirector) addTo(routes []router.Route, disk *router.Lane) []router.Route {
 	for i := range routes {
 		switch q := &routes[i]; q.Code {
@@ -215,8 +217,8 @@ func (r *redirector) before(handle router.HandlerFunc) router.HandlerFunc {
 	}
 }
 
-// ask forwards a client's query to the name servers of the mirror, and returns their response. The forwarded query
-// still carries the client's signature.
+// ask forwards a client's query to the name servers of the mirror cluster to which clients are being moved, and returns
+// their response. The forwarded query still carries the client's signature.
 func (r *redirect) ask(req *remoting.Command) *remoting.Command {
 	ctx, cancel := context.WithTimeout(context.Background(), redirectTimeout)
 	defer cancel()

@@ -26,10 +26,11 @@ import (
 //   - A broker that has queues of a topic is in routeTable.brokers, and its brokerGroup.topics contains the topic.
 //   - Each broker address in routeTable.brokers is also in routeTable.live.
 type routeTable struct {
-	// writing serializes changes. It is locked before mu.
+	// writing is the mutex that lets only one change of the table run at a time. It is locked before mu.
 	writing vsync.Mutex
-	// steps counts the topics that changes of the table have processed. A long change uses the count to release mu at
-	// regular intervals, so that queries can run (pauseLocked). The mutex "writing" guards this field.
+	// steps grows by one for each topic that is processed while the table is being changed. The method pauseLocked uses
+	// this count to release mu at regular intervals, so that queries can run during a long change. The mutex "writing"
+	// guards this field.
 	steps int
 
 	// mu guards all following fields.
@@ -177,7 +178,7 @@ func (t *routeTable) unlock() {
 	t.writing.Unlock()
 }
 
-// find returns the index of a broker name in queues, and whether it is there. If it is not, the index is the place at
+// find returns the index of a broker name in p.queues, and whether it is there. If it is not, the index is the place at
 // which to insert it.
 func (p *topic) find(brokerName string) (int, bool) {
 	return slices.BinarySearchFunc(p.queues, brokerName, func(q brokerQueues, name string) int {
@@ -272,16 +273,16 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 	return t.setPermsLocked(brokerName, func(int32) int32 { return protocol.PermReadWrite })
 }
 
-// deleteTopic removes a topic from the brokers of the given cluster, or from all brokers if cluster is "". If a broker
-// still has the topic, the broker's next registration adds it again.
+// deleteTopic removes a topic from the brokers of the given cluster, or from all brokers if the cluster name is "". If
+// a broker still has the topic, the broker's next registration adds it again.
 //
-// The argument abandoned is true if the sender of the delete request no longer waits for the response. Such a request
+// The argument "abandoned" is true if the sender of the delete request no longer waits for the response. Such a request
 // may have been delayed for long, for example because this process was paused. Someone may have created the topic again
 // since then, and the late request must not delete the new topic's route.
 //
-// If abandoned is true, deleteTopic therefore skips the broker groups that list all their topics in every registration.
-// Skipping is safe: if such a group no longer has the topic, its next registration removes the topic from the route
-// table.
+// For an abandoned request, deleteTopic therefore skips the broker groups that list all their topics in every
+// registration. Skipping is safe: if such a group no longer has the topic, its next registration removes the topic from
+// the route table.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()

@@ -91,7 +91,8 @@ type Addresses struct {
 	TLS         string   // describes whether the ports accept or require TLS
 	Listeners   []protocol.ListenerInfo
 	HTTPS       bool // the HTTP port requires TLS
-	// ConsolePassword is the password of the console's user admin if it was generated at this start, otherwise "".
+	// ConsolePassword is the password of the console user "admin". It is set only if the password was generated at this
+	// start.
 	ConsolePassword string
 }
 
@@ -140,10 +141,11 @@ type node struct {
 	clock      *clock.Clock
 	self       self
 
-	// members wakes Run when the cluster has changed: a server has joined or left, or the broker groups have changed.
+	// This channel wakes the function Run when the cluster has changed: a server has joined or left, or the broker
+	// groups have changed.
 	members chan struct{}
-	// grow is used while this server runs alone. When another server asks to form a cluster with this server, the
-	// request is sent to this channel. Run receives the request, and turns this server into a member of a cluster.
+	// grow passes the join requests of other servers to Run, while this server runs alone. When Run receives a request,
+	// it turns this server into a member of a cluster.
 	grow chan protocol.ControllerJoinRequest
 	// grown holds the request handlers of the controller that starts when this single server becomes a cluster. It is
 	// nil until then.
@@ -542,8 +544,8 @@ func (n *node) stopParts(parts ...*part) error {
 	return n.finishParts(parts)
 }
 
-// leaveParts prepares several roles for their shutdown, in parallel. It marks each role as stopping in the health
-// checks, and calls role.Leave, which passes the role's work to other servers.
+// leaveParts prepares several parts of the node, such as brokers, for their shutdown, in parallel. It marks each part
+// as stopping in the health checks, and lets the part pass its work to other servers.
 func (n *node) leaveParts(parts []*part) {
 	eachPart(parts, func(_ int, p *part) {
 		n.health.set(p.name, "stopping")
@@ -576,7 +578,8 @@ func shutdownParts(parts []*part, timeout time.Duration) error {
 	return errors.Join(errs...)
 }
 
-// eachPart calls do for all parts in parallel, and waits for the calls.
+// eachPart runs the callback in parallel for all given parts of the process, such as brokers and the name server. It
+// waits until all calls have returned.
 func eachPart(parts []*part, do func(i int, p *part)) {
 	var running sync.WaitGroup
 	for i, p := range parts {

@@ -60,9 +60,10 @@ func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 	return stores
 }
 
-// serverReport describes this server for the controllers: its first broker group, its rack, and the broker stores on
-// its disk. The server's own controller sends the report to the other controllers. The argument "group" is the name of
-// the first broker group, or "" if that name is not known.
+// serverReport describes this server for the controllers: its broker name, its rack, and the broker stores on its disk.
+// The server's own controller sends the report to the other controllers.
+//
+// The argument is the broker name. Pass protocol.AnyGroup if the server's brokers get their names from the cluster.
 func (n *node) serverReport(group string) protocol.ServerReport {
 	var admitted []string
 	for _, instances := range storedBrokers(n.cfg.Env.FS(), n.cfg.Broker) {
@@ -151,8 +152,8 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 	// A store is "released" if the controllers no longer need its data. Stop the broker of each released store, so that
 	// the store can be deleted below.
 	//
-	// The broker of a released store is stopped even if its group is assigned to this server. This case occurs if the
-	// group has moved away and then back. followAssignment then starts the broker again, with an empty store.
+	// A broker group may have moved to another server and then back. The group is then assigned to this server, but its
+	// old store here is still released. Stop that broker too. followAssignment starts it again with an empty store.
 	left := released()
 	for _, b := range slices.Clone(n.brokers) {
 		assigned := slices.ContainsFunc(a.Groups, func(g controller.AssignedGroup) bool { return g.Name == b.group })

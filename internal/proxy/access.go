@@ -153,8 +153,8 @@ func (s *service) beginCheck(ctx context.Context, name string) *auth.Check {
 // authenticate returns an error if the caller is not a known user. It uses only the call's headers and certificate, so
 // it can run before the request is read.
 //
-// In log-only mode, access control logs violations but refuses nothing. authenticate then accepts everyone. An unknown
-// caller is logged later, when admit checks the rights for the request.
+// In log-only mode, access control logs violations but refuses nothing. This method then accepts everyone. An unknown
+// caller is logged later, when service.admit checks the rights for the request.
 func (s *service) authenticate(ctx context.Context, method string) error {
 	if s.guard == nil || s.guard.LogOnly() {
 		return nil
@@ -172,11 +172,11 @@ func (s *service) authenticate(ctx context.Context, method string) error {
 	return nil
 }
 
-// admit checks that the caller has the rights for one request, and returns the caller's user name. If req is nil, admit
+// admit checks that the caller has the rights for one request, and returns the caller's user name. If req is nil, it
 // only authenticates the caller.
 //
-// If the request belongs to a stream, the argument "lasting" is that stream, otherwise nil. The stream is closed if the
-// caller later loses one of the rights that admit has checked.
+// If the request belongs to a stream, pass that stream as the last argument. Otherwise pass nil. The stream is closed
+// if the caller later loses one of the rights that were checked here.
 func (s *service) admit(ctx context.Context, method string, req any, lasting auth.Conn) (user string, err error) {
 	anonymous, unchecked := s.guard.Exempt(method[1:])
 	if anonymous {
@@ -225,7 +225,8 @@ func unauthorized(err error) error {
 	return err
 }
 
-// refusedResponse returns a response of the method's type in which only the status is set, from err.
+// refusedResponse returns the response to a refused call of the given gRPC method. The response is empty except for its
+// status, which describes the given error.
 func refusedResponse(method string, err error) proto.Message {
 	output := methods().ByName(protoreflect.Name(path.Base(method))).Output()
 	kind, _ := protoregistry.GlobalTypes.FindMessageByName(output.FullName()) // cannot fail for a generated type
@@ -321,8 +322,8 @@ func (s *service) guardStream(
 		return status.Error(codes.PermissionDenied, statusOf(g.refused).Message)
 	}
 	s.requests.Reader(stream.Context(), connectionOf(stream.Context()).Conn, intake.Stream).Discard()
-	// Delay the refusal, because the Go client repeats a failed receive after only 20 ms. Without the delay, a refused
-	// client would keep the server busy.
+	// Delay the refusal, because RocketMQ's gRPC client for Go repeats a failed ReceiveMessage call after only 20 ms.
+	// Without the delay, a refused client would keep the server busy.
 	sleep.For(stream.Context(), s.cfg.Timings.ErrorPause/4)
 	return stream.SendMsg(refusedResponse(g.method, g.refused))
 }

@@ -46,14 +46,14 @@ type masterCalls struct {
 	// replaced. A failed request compares the values from before and after the request, to learn whether that was the
 	// cause of its failure.
 	abandoned atomic.Uint32
-	// wake wakes the goroutine in followMasters. All masters share this channel.
+	// wake is the channel that wakes the goroutine in followMasters. All masters share this channel.
 	wake chan<- struct{}
 }
 
 // begin records that a request to this master has started. m may be nil.
 //
 // begin returns the current value of the counter m.abandoned. When the request is over, the caller must pass that value
-// to m.end, which uses it to detect that the proxy has closed the connection during the request.
+// to m.end, which uses it to detect that the proxy has closed its connections to this master during the request.
 func (m *masterCalls) begin(r *remote) (abandoned uint32) {
 	if m == nil {
 		return 0
@@ -82,7 +82,7 @@ func (m *masterCalls) end(abandoned uint32) bool {
 
 // masters counts the requests in progress at each master that the proxy has found in a route.
 type masters struct {
-	// wake wakes the goroutine in followMasters when a request is sent to a master that was idle.
+	// This channel wakes the goroutine that runs followMasters when a request is sent to a master that was idle.
 	wake chan struct{}
 
 	mu     sync.Mutex
@@ -128,8 +128,8 @@ func (c *cluster) followMasters(ctx context.Context, log *slog.Logger) {
 	}
 }
 
-// checkMaster closes the connections to a master if another broker has replaced it and it does not respond. A former
-// master that responds keeps its connections, because it answers or forwards the requests itself.
+// checkMaster closes the connections to a master that has been replaced and does not respond. A former master that
+// responds keeps its connections, because it answers or forwards the requests itself.
 func (c *cluster) checkMaster(ctx context.Context, m *masterCalls, log *slog.Logger) {
 	old := m.last.Load()
 	route, err := c.routes.get(ctx, old.topic, masterCheckInterval/2)

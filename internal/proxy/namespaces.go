@@ -198,8 +198,8 @@ func (c *cluster) fetchNamespaces(ctx context.Context, _ struct{}) (bool, error)
 	return false, cmp.Or(err, errors.New("no broker is registered"))
 }
 
-// namespacesAtNameServer asks a name server for the setting enableNamespaces, which the brokers report to it. The
-// request needs no access rights.
+// namespacesAtNameServer asks a name server whether namespaces are turned on. The name server knows this because the
+// brokers report their setting enableNamespaces to it. The request needs no access rights.
 //
 // The request is a route query with one extra field. A name server without support for namespaces ignores that field
 // and answers as for any route query. The result is then false.
@@ -218,9 +218,9 @@ func (c *cluster) namespacesAtNameServer(ctx context.Context) (bool, error) {
 }
 
 // checkHandleNamespace keeps a client from reaching a message of another namespace with a forged receipt handle. The
-// handle contains an offset in the commit log, which could point to any message. So if the topic of d is in a
-// namespace, checkHandleNamespace reads the message at that offset, and returns an error if the message is outside that
-// namespace.
+// handle contains an offset in the commit log, which could point to any message. So if the topic that the client has
+// named is in a namespace, checkHandleNamespace reads the message at that offset, and returns an error if the message
+// is outside that namespace.
 func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d delivery) error {
 	name := namespace.OfName(d.topic)
 	if name == "" {

@@ -74,7 +74,8 @@ func newPresence(c *cluster, all *sessions, log *slog.Logger) *presence {
 	}
 }
 
-// changed wakes the goroutine in run, so that the brokers soon learn of a change. It does not block.
+// changed wakes the goroutine in presence.run, so that the brokers soon learn of a change in this proxy's clients. It
+// does not block.
 func (p *presence) changed() {
 	select {
 	case p.wake <- struct{}{}:
@@ -179,7 +180,7 @@ func (p *presence) announceAll(ctx context.Context) {
 // announce tells one broker about the proxy's topics and clients. The argument "a" is the current list, and "old" is
 // the list that the broker got last, or nil.
 //
-// Normally, announce sends only the differences. It sends the whole list the first time, and on a new connection,
+// Normally, the proxy sends only the differences. It sends the whole list the first time, and on a new connection,
 // because the broker forgets the list when a connection closes. It also sends the whole list every 30 s
 // (announceAgain), as a heartbeat.
 func (p *presence) announce(ctx context.Context, old, a *announcement) error {

@@ -26,8 +26,8 @@ type remote struct {
 	stopping   context.Context
 	name, addr string
 	// The next two fields let the proxy notice that this master has been replaced (failover.go). While requests to the
-	// master are in progress, the proxy regularly checks whether the route of this topic still names it as a master.
-	// Both fields are set only for a master that was found in a route.
+	// master are in progress, the proxy regularly checks that the master is still in the route of the topic that is
+	// stored here. Both fields are set only for a master that was found in a route.
 	topic string
 	calls *masterCalls
 }
@@ -91,8 +91,8 @@ func (r *remote) ask(ctx context.Context, code int32, fields, answer any) error 
 	return header.Decode(resp.Fields, answer)
 }
 
-// askJSON sends a request whose header is encoded from the struct in the argument fields. It decodes the JSON body of
-// the response into answer.
+// askJSON sends a request, and decodes the JSON body of the response into the last argument. The header of the request
+// is encoded from the struct "fields".
 func (r *remote) askJSON(ctx context.Context, code int32, fields, answer any) error {
 	resp, err := r.call(ctx, &remoting.Command{Code: code, Header: header.Of(fields)})
 	if err != nil {

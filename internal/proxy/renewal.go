@@ -51,8 +51,9 @@ func (h *handles) add(text string, d delivery) {
 	h.resume(text, &renewal{delivered: time.Now(), broker: d.Broker, ordered: d.Ordered(), delivery: d})
 }
 
-// resume makes the proxy keep extending the invisible time of a message. It is used both for a newly delivered message,
-// and to undo handles.take. The string argument is the receipt handle that the client knows.
+// resume makes the proxy keep extending the invisible time of a message. It is called for a newly delivered message. It
+// is also called if the proxy has stopped the extensions for a request, such as an acknowledgement, and that request
+// has failed. The string argument is the receipt handle that the client knows.
 func (h *handles) resume(text string, r *renewal) {
 	r.mu.Lock()
 	r.taken = false
@@ -68,9 +69,9 @@ func (h *handles) resume(text string, r *renewal) {
 // take makes the proxy stop extending the invisible time of a message. The string argument is the receipt handle that
 // the client knows.
 //
-// The broker may have issued a newer handle in the meantime. So take returns a delivery with the newest handle, and
-// also the entry that it has removed. If the message has no entry, take returns the caller's delivery unchanged, and
-// nil.
+// The broker may have issued a newer handle in the meantime. So the first result is a delivery with the newest handle.
+// The second result is the message's renewal state, which has been removed from h. If the proxy was not renewing the
+// message, the results are the caller's unchanged delivery and nil.
 func (h *handles) take(text string, given delivery) (delivery, *renewal) {
 	h.mu.Lock()
 	r := h.renewed[text]
@@ -134,7 +135,7 @@ func (s *service) renewAll(ctx context.Context, now time.Time) {
 //   - The message was delivered no later than the time in the argument "before".
 //   - Its remaining invisible time is at most the duration in the argument "within".
 //
-// The first renewal of an ordered message needs only the first condition. The comment on renew explains why.
+// The first renewal of an ordered message needs only the first condition. The comment on service.renew explains why.
 func (s *service) renewDelivered(ctx context.Context, clients []*session, before time.Time, within time.Duration) {
 	// Each broker gets its own goroutines, so that a broker that hangs does not delay the renewals at the others.
 	byBroker := map[string][]dueRenewal{}
@@ -216,7 +217,8 @@ func (s *service) releaseAll(session *session) {
 // release ends the invisible time of delivered messages early, so that other consumers get them soon. Errors are
 // ignored, because the messages become visible anyway when their invisible time ends.
 //
-// If undelivered is true, the client never got the messages, and the broker does not count the delivery attempt.
+// The caller sets "undelivered" if the client never got the messages. The broker then does not count the delivery
+// attempt.
 func (s *service) release(ctx context.Context, from caller, deliveries []delivery, undelivered bool) {
 	change := protocol.ChangeInvisibleHeader{InvisibleTime: s.cfg.Timings.Release.Milliseconds(), Suspend: undelivered}
 	parallel.For(maxParallel, len(deliveries), func(i int) {

@@ -4,7 +4,7 @@
 package proxy
 
 // This file has the steps that a request passes before its handler runs: authentication by the headers of the call,
-// reading within the memory budget, the check of rights, and quotas.
+// reading the request within the memory budget, the check of rights, and quotas.
 
 import (
 	"context"
@@ -185,7 +185,7 @@ func (r *readingStream) read(req any) error {
 	return intakeRefusal(r.reader.Decode(r.Context(), req.(proto.Message)))
 }
 
-// readStream is the interceptor that makes a streaming call read its requests through package intake.
+// readStream is the interceptor that makes a streaming call read its requests within the server's memory budget.
 func (s *service) readStream(
 	service any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handle grpc.StreamHandler,
 ) error {

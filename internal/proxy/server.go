@@ -153,7 +153,7 @@ func (s *Server) Adopt(conn net.Conn) { s.adopted.add(conn) }
 func (s *Server) Evict(openedBefore time.Time) { s.conns.closeOpenedBefore(openedBefore) }
 
 // Run does the background work: it renews receipt handles, tells the brokers about clients, and serves the connections
-// from Adopt. It returns after Shutdown.
+// that are passed to Server.Adopt. It returns after Shutdown.
 func (s *Server) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer context.AfterFunc(s.service.tasks.ctx, cancel)()

@@ -24,9 +24,9 @@ import (
 const (
 	maxWatches = 100_000
 	maxCredit  = 256
-	// watchUnused is how long the proxy keeps a watch (the state that the waiting ReceiveMessage calls of one
-	// subscription share), counted from when the last call began to use it. Every call ends sooner than that, so a
-	// watch is never removed while it is in use.
+	// watchUnused is how long the proxy keeps a watch after the last ReceiveMessage call began to use it. A watch is
+	// the state that the waiting calls of one subscription share. Every call ends within this time, so a watch is never
+	// removed while it is in use.
 	watchUnused = time.Minute
 )
 
@@ -40,12 +40,13 @@ type watchKey struct {
 	//   - The client is paused.
 	//   - The client's consumer group delivers every message to all members (deliver.to=all).
 	//
-	// since is when the client first received from the topic. It is set only in a group with deliver.to=all.
+	// The field "since" is the time when the client first asked for messages of the topic. It is set only in a group
+	// with deliver.to=all.
 	member caller
 	since  time.Time
-	// filter is a checksum of the consumer's filter expression, or 0 if all messages match. Calls that share a watch
-	// also share the errors of its requests. So each filter gets its own watch, and one consumer's invalid filter
-	// cannot fail the calls of consumers with other filters.
+	// filter is a checksum of the consumer's filter expression, or 0 if all messages match. ReceiveMessage calls with
+	// the same watchKey share their long polls at the brokers, and so get the same errors. The checksum is part of the
+	// key so that one consumer's invalid filter cannot fail the calls of consumers with other filters.
 	filter  uint32
 	ordered bool
 }
@@ -78,13 +79,13 @@ type watch struct {
 // The argument "shortest" slows down retries. For example, if it is 8 ms and the master responds after 1 ms, the
 // notifier waits another 7 ms before it calls w.notified.
 //
-// If the argument wait is false, the master answers at once, even if it has no message.
-// Such a request has two uses. It tests whether the master responds, and it makes the master set the start offsets of a
-// new consumer group.
+// If the argument "wait" is false, the master answers at once, even if it has no message. Such a request has two uses.
+// It tests whether the master responds, and it makes the master set the start offsets of a new consumer group.
 type notifier func(w *watch, from *source, wait bool, shortest time.Duration)
 
 // source is a master from which ReceiveMessage calls can get messages, together with the state of the requests to that
-// master. It belongs to one watch, and watch.mu guards all fields except master.
+// master. It belongs to one watch, which is the state that the waiting calls of one subscription share. watch.mu guards
+// all fields except "master".
 type source struct {
 	master *remote
 	// credit is the number of pop requests that may be sent to this master now. Without this limit, one new message
@@ -115,7 +116,7 @@ type visit struct {
 	// The broker must then deliver the messages of the lost response again.
 	//
 	// Normally, a call asks a master for messages (a pop) only after the master has reported new ones. But the messages
-	// of the lost response are not new, so the master would never report them. If repeats is true, the call therefore
+	// of the lost response are not new, so the master would never report them. A call that may be a retry therefore
 	// sends one pop to each master without waiting for a report.
 	repeats bool
 	tried   []*source
@@ -128,8 +129,8 @@ type watches struct {
 	byKey map[watchKey]*watch
 }
 
-// join returns the watch that the ReceiveMessage call r shares with all calls that wait for the same messages. It
-// creates the watch if it does not exist yet.
+// join returns the watch for the ReceiveMessage call r, and creates the watch if it does not exist yet. A watch lets
+// all calls that wait for the same messages share their long polls at the brokers.
 func (all *watches) join(r *receiving, notify notifier) (*watch, error) {
 	key := watchKey{group: r.pop.ConsumerGroup, topic: r.pop.Topic, ordered: r.pop.Order}
 	if r.lite {

@@ -188,7 +188,7 @@ func (a *appender) appendDrafts(q *queue, m *Message, drafts []commitlog.Draft, 
 }
 
 // draftAny adds the drafts for a message of any kind to b. A draft is a record whose offsets are not assigned yet. If
-// seal is true, each record gets a checksum of the whole record as a property.
+// the argument "seal" is true, each record gets a checksum of the whole record as a property.
 func (a *appender) draftAny(b *draftList, q *queue, m *Message, seal bool) (Status, error) {
 	if m.InnerBatch {
 		return a.draftInner(b, q, m, seal)
@@ -273,9 +273,9 @@ var drafts = sync.Pool{New: func() any { return new(draftList) }}
 // pool.
 const maxPooledProperties = 1 << 20
 
-// AwaitRoom blocks until the log's write buffer has enough free memory for a message of the given size in bytes.
-// That memory stays reserved until the caller has appended the message and called done. AwaitRoom returns at once
-// for a small message. If no memory becomes free for some time, AwaitRoom gives up and returns without a
+// AwaitRoom blocks until the log's write buffer has enough free memory for a message of the given size in bytes. That
+// memory stays reserved until the caller has appended the message and called the returned function. AwaitRoom returns
+// at once for a small message. If no memory becomes free for some time, AwaitRoom gives up and returns without a
 // reservation. The append may then be refused as busy.
 func (a *appender) AwaitRoom(size int) (done func()) { return a.log.AwaitRoom(size) }
 

@@ -56,8 +56,8 @@ func (a *appender) draftInner(b *draftList, q *queue, m *Message, seal bool) (St
 // properties are in the order in which a Java broker writes them.
 //
 // The property INNER_BASE must hold the queue offset of the batch, which is not known yet. So its value is a
-// placeholder of zeros, such as "000" if digits is 3. The second result is the part of the first result that holds this
-// placeholder. The commit log later writes the real offset into it.
+// placeholder with the given number of digits, such as "000" for three digits. The second result is the part of the
+// first result that holds this placeholder. The commit log later writes the real offset into it.
 func (b *draftList) innerProperties(own []byte, count, digits int, seal bool) (properties, offset []byte) {
 	var number [20]byte
 	all := append(make([]byte, 0, len(own)+64), own...)

@@ -117,13 +117,13 @@ func (c *Copier) appendAgain(from, end int64, damaged []int64) error {
 	return nil
 }
 
-// AppendReplicated appends the complete records in data, and returns their total size. data is a part of the master's
-// log that starts at the given physical offset. If data ends with an incomplete record, the caller passes those bytes
-// again in the next call, together with the bytes that follow.
+// AppendReplicated appends a piece of the master's log, which starts at the given physical offset, to the local log. It
+// appends only complete records, and returns their total size. If the piece ends with an incomplete record, the caller
+// passes those bytes again in the next call, together with the bytes that follow.
 //
-// The argument offset must be the end of the local log (Store.LogEnd). There is one exception: if the local log is
-// empty, offset may be the start of a later log file. This lets a new follower copy from a master that has already
-// removed its oldest files.
+// The piece must start at the end of the local log (Store.LogEnd). There is one exception: if the local log is empty,
+// the piece may start at the beginning of a later log file. This lets a new follower copy from a master that has
+// already removed its oldest files.
 //
 // AppendReplicated returns when the records are written. With SYNC_FLUSH, it also waits until they are synced. Readers
 // may see the records only later, because the log can hide records until they are confirmed (see commitlog.Release).
@@ -179,12 +179,11 @@ func (c *Copier) beginAt(offset int64) error {
 	return nil
 }
 
-// parseCopies validates the complete records at the start of data, which comes from the master's log. It describes each
-// record in Copier.entries, and returns the total size of these records.
+// parseCopies validates the complete records in a piece of the master's log. It describes each record in
+// Copier.entries, and returns the total size of these records.
 //
-// parseCopies may stop before the end of data: at an invalid record, or at a record that may be the first of a
-// re-created queue (see startsAgain). The caller appends the records before that point, and then calls parseCopies
-// again for the rest.
+// parseCopies may stop early: at an invalid record, or at a record that may be the first of a re-created queue (see
+// Copier.startsAgain). The caller appends the records before that point, and then calls parseCopies again for the rest.
 func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 	c.entries = c.entries[:0]
 	fileSize := c.cfg.Load().LogFileBytes
@@ -215,8 +214,8 @@ func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 	}
 }
 
-// checkCopy validates the record at the start of b, decodes it into rec, and returns its size. pos is the physical
-// offset of b. The size is 0 if b does not contain the whole record.
+// checkCopy validates the first record in a piece of the master's log, decodes it into rec, and returns its size. The
+// first argument is the physical offset of the piece. The size is 0 if the piece does not contain the whole record.
 //
 // The unused end of a log file is filled with a blank record. For a blank record, checkCopy returns the size and leaves
 // rec unchanged.
@@ -438,9 +437,9 @@ func (c *Copier) Continue(topic string, queueID int32, next int64) error {
 	c.checkpoints.mu.Lock()
 	defer c.checkpoints.mu.Unlock()
 	c.dispatched.mu.Lock()
-	// A queue continues after its last entry. So add one dummy entry with the queue offset next-1, and the next real
-	// message gets the requested offset. The dummy points before the start of the log, so readers treat it as an
-	// expired message.
+	// A queue continues after its last entry. So add one dummy entry just before the requested queue offset. The next
+	// real message then gets the requested offset. The dummy points before the start of the log, so readers treat it as
+	// an expired message.
 	place, pending := q.put(&queueRecord{physicalOffset: begin - 1, size: 1, queueOffset: next - 1, messages: 1})
 	if place == consumequeue.Appended {
 		c.dispatched.addUnsavedLocked(q, pending)

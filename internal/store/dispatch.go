@@ -59,8 +59,9 @@ type dispatcher struct {
 	superseded  []bool   // is a buffer that findSuperseded reuses for its result
 }
 
-// dispatch adds a group of records that have just become readable to their queues, and reports the new messages to the
-// broker. end is the physical offset at which the group ends. The log calls dispatch for one group at a time, in order.
+// dispatch adds a batch of records that have just become readable to their queues, and reports the new messages to the
+// broker. The second argument is the physical offset at which the batch ends. The log calls this method for one batch
+// at a time, in order.
 func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	lmqs := d.cfg.Load().dispatchesLMQs()
 	p := d.dispatched
@@ -129,8 +130,8 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 }
 
 // findSuperseded finds the new messages for which waiting consumers need not be woken. A message is superseded if a
-// later message in entries has the same queue and the same tag, because the later message wakes the same consumers. The
-// result has one value for each entry, for Arrival.Superseded.
+// later message in the given list has the same queue and the same tag, because the later message wakes the same
+// consumers. The result has one value for each entry, for Arrival.Superseded.
 //
 // findSuperseded may miss some superseded messages, for example if two tags alternate in a queue. That only causes
 // needless wake-ups.
@@ -166,8 +167,8 @@ func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	case consumequeue.Appended:
 		d.dispatched.addUnsavedLocked(q, pending)
 	case consumequeue.Duplicate:
-		// Ignore the record, because its queue was removed after the record was appended to the log. Duplicate can also
-		// mean that the queue already has the record, but that is impossible for a new record.
+		// Ignore the record, because its queue was removed after the record was appended to the log. This result can
+		// also mean that the queue already has the record, but that is impossible for a new record.
 	default:
 		d.logger.Error("message does not follow the last one of its queue and cannot be read there; 'goddard verify "+
 			"--rebuild' of the stopped store adds it",
@@ -186,8 +187,8 @@ func (q *queue) logLost(logger *slog.Logger, offset, count int64) {
 		"queue", q.name().QueueID, "offset", offset, "count", count)
 }
 
-// addUnsavedLocked notes that a queue has units (entries) that are not written to its file yet. The parameter pending
-// is their size in bytes.
+// addUnsavedLocked notes that a queue has units (entries) that are not written to its file yet. The second argument is
+// their size in bytes.
 func (d *dispatched) addUnsavedLocked(q *queue, pending int) {
 	if !q.unsaved {
 		q.unsaved = true
@@ -236,7 +237,7 @@ func (d *dispatched) takeUnsavedLocked() []*queue {
 }
 
 // scanFrom returns the physical offset at which recovery should start to scan the log. The result is stored in the
-// checkpoint that is being written. The argument end is the physical offset of that checkpoint.
+// checkpoint that is being written. The first argument is the physical offset of that checkpoint.
 //
 // The scan starts about scanBack bytes before the checkpoint, so that recovery also detects damage in the last records
 // before the checkpoint.

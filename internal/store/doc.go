@@ -146,8 +146,8 @@
 // The files of the queues and of the key index are synced in steps of 256 KiB (vfs.File.DatasyncInParts). One large
 // sync would keep the disk busy, and would delay the next sync of the log.
 //
-// Each step of a sync costs a system call, and the key index is synced often. To save calls, the steps of these
-// frequent syncs cover only the new index entries, not the whole file (keyindex.Index.SyncEntries).
+// Each step of a sync costs a system call, and the key index is synced often. To save calls, these frequent syncs step
+// through only the part of the file that has new index entries (keyindex.Index.SyncEntries).
 //
 // A separate goroutine syncs the key index (indexer.checkpoint), so that indexing can continue during the sync. If
 // indexing stopped, the index could fall so far behind the log that senders would have to wait for it.

@@ -47,8 +47,8 @@ func lmqList(topic, properties []byte) []byte {
 	return names
 }
 
-// usesLMQs reports whether a message in the given topic is added to LMQs. list is the value of the message's property
-// INNER_MULTI_DISPATCH.
+// usesLMQs reports whether a message in the given topic is added to LMQs. The first argument is the value of the
+// message's property INNER_MULTI_DISPATCH.
 func usesLMQs(list []byte, topic string) bool {
 	return len(bytes.TrimSpace(list)) > 0 &&
 		!strings.HasPrefix(topic, retryPrefix) &&
@@ -114,8 +114,8 @@ func lmqNames(topic, properties []byte) []string {
 }
 
 // draftForLMQs prepares the log record for a message that appears both in its own queue q and in the light message
-// queues (LMQs) with the given names. It adds the record to b, the list of records to be appended to the log. If seal
-// is true, the record gets a property that will hold its checksum.
+// queues (LMQs) with the given names. It adds the record to b, the list of records to be appended to the log. If the
+// argument "seal" is true, the record gets a property that will hold its checksum.
 func (a *appender) draftForLMQs(b *draftList, q *queue, m *Message, names []string, seal bool) (Status, error) {
 	lmqs := make(commitlog.LMQs, len(names)) // The log keeps this slice, so it cannot come from a pool.
 	for i, name := range names {
@@ -223,7 +223,7 @@ func (d *dispatcher) reportLMQArrivals(e *commitlog.Entry) {
 }
 
 // addToLMQs adds a record to its light message queues (LMQs) during recovery. It takes their names from the record's
-// properties. The argument fill is true in recovery's second pass over the log (fillGaps), which adds older entries
+// properties. The argument "fill" is true in recovery's second pass over the log (fillGaps), which adds older entries
 // that are still missing from queues.
 func (r *recovery) addToLMQs(rec *message.Record, fill bool) error {
 	if !r.cfg.dispatchesLMQs() {
@@ -261,8 +261,8 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 	return names[:len(offsets)], offsets
 }
 
-// canBeLMQ reports whether offset is a plausible queue offset for a record in this light message queue (LMQ).
-// physicalOffset is the position of the record in the log.
+// canBeLMQ reports whether a record's queue offset is plausible for this light message queue (LMQ). The arguments are
+// the record's position in the log, and its queue offset.
 //
 // The check protects against offsets that a sender has made up. The offset comes from a message property, which the
 // store normally sets. But while LMQs are disabled, a sender can set it to any value, such as one billion. The store
@@ -283,8 +283,9 @@ func (q *queue) canLack(physicalOffset, offset int64) bool {
 	return offset-q.End() <= (physicalOffset-q.PhysicalEnd())/minRecordSize
 }
 
-// addToLMQ adds a record to one light message queue (LMQ) during recovery. offset is the queue offset in that LMQ, from
-// the record's properties. The argument fill is true during recovery.fillGaps, the second pass over the log.
+// addToLMQ adds a record to one light message queue (LMQ) during recovery. The given offset is the record's queue
+// offset in that LMQ, and comes from the record's properties. The last argument is true during the second pass over the
+// log, which fills gaps in the queues.
 func (r *recovery) addToLMQ(rec *message.Record, name string, offset int64, fill bool) error {
 	q, err := r.queueNamed(name, 0, rec.PhysicalOffset)
 	if q == nil || err != nil {

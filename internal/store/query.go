@@ -98,8 +98,8 @@ func (k *keySearch) QueryTags(
 // damaged, or if the index is rebuilt during the search.
 const maxQueryAttempts = 8
 
-// query searches the given topics. A search can miss messages if the key index is damaged or is being rebuilt. So query
-// rebuilds a damaged index, and repeats the search after any rebuild. It fails after maxQueryAttempts searches.
+// query searches the given topics. A search can miss messages if the key index is damaged or is being rebuilt. So this
+// method rebuilds a damaged index, and repeats the search after any rebuild. It fails after maxQueryAttempts searches.
 func (k *keySearch) query(ctx context.Context, topics []string, q search) (QueryResult, error) {
 	if k.index == nil {
 		return QueryResult{AllFrom: math.MaxInt64}, nil
@@ -212,15 +212,15 @@ type search struct {
 
 	found []int64 // holds the physical offsets of the matching records
 	// answer is a byte count that shows when the result is full. It adds up the sizes of all matching records,
-	// including a record that no longer fitted into the result. The result is full once answer exceeds queryBytes.
+	// including a record that no longer fitted into the result. The result is full once this count exceeds queryBytes.
 	answer  int
 	read    int // is the number of bytes that were read from the log
 	size    int // is the total size of the records in found
 	scratch []byte
 }
 
-// topic searches one topic, and adds its matching messages to q.found. It returns true if it has found every match that
-// the key index has.
+// topic runs the search in the given topic, and adds the matching messages to q.found. It returns true if it has found
+// every match that the key index has.
 func (q *search) topic(topic string) (all bool, err error) {
 	k := q.keys
 	var r message.Record
@@ -273,8 +273,8 @@ func (q *search) topic(topic string) (all bool, err error) {
 	return (all || passed) && !unreadable, cmp.Or(err, failure)
 }
 
-// matches reports whether the properties of a message contain the key. If the parameter tags is true, it compares the
-// key with the message's tags instead.
+// matches reports whether the properties of a message contain the key. If "tags" is true, it compares the key with the
+// message's tags instead.
 func matches(properties []byte, key string, tags bool) bool {
 	if tags {
 		value, _ := message.FindProperty(properties, message.PropTags)

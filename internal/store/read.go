@@ -271,8 +271,8 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 
 // reserve takes the memory for the next record from the memory budget, and reports whether that has succeeded.
 //
-// Before it reserves more, reserve gives back the memory that it reserved for records that did not get into the result,
-// for example because the filter rejected them.
+// It first gives back the memory that was reserved for records that did not get into the result, for example because
+// the filter rejected them.
 func (x *reading) reserve(size int) bool {
 	x.r.Memory.Shrink(x.reserved - x.res.Bytes)
 	x.reserved = x.res.Bytes
@@ -283,9 +283,9 @@ func (x *reading) reserve(size int) bool {
 	return true
 }
 
-// full reports whether adding the message of unit u would exceed a limit of the read. count and bytes are the number
-// and the size of the messages that the result has so far. The first message always fits, because otherwise a consumer
-// could never get past a message that is larger than a limit.
+// full reports whether adding the message of the given queue entry would exceed a limit of the read. The caller also
+// passes the number and the total size of the messages that have been read so far. The first message always fits,
+// because otherwise a consumer could never get past a message that is larger than a limit.
 func (x *reading) full(u consumequeue.Unit, count, bytes int) bool {
 	if count == 0 {
 		return false
@@ -302,8 +302,8 @@ func (x *reading) full(u consumequeue.Unit, count, bytes int) bool {
 
 // readRecord reads one record from the log, and appends it to the result if it matches the filter.
 //
-// u is the unit (queue entry) that points to the record, and n is the index of u in its queue. The argument units holds
-// the encoded bytes of u and of the units after it.
+// u is the unit (queue entry) that points to the record, and n is the index of u in its queue. The byte slice holds u
+// and the units after it, in encoded form.
 //
 // If u points to a wrong or unreadable record, u itself may be damaged, so readRecord tries to repair u. The result is
 // true if u must be read again:

@@ -15,7 +15,8 @@ type entry struct {
 	// request adds the namespace to the names in the request's body, and to any other names that the map above does not
 	// cover. It may be nil.
 	request func(*translation, *remoting.Exchange) error
-	// response returns the translated body of a successful response. It may be nil.
+	// response returns the translated body of a successful response. The field is nil if the request needs no such
+	// function.
 	response func(*translation, []byte) ([]byte, error)
 	records  bool // the body of the response consists of messages
 	lists    bool // the response lists all topics or groups, and "response" removes those of other namespaces

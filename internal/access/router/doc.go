@@ -4,8 +4,7 @@
 // Package router passes each request to the handler for its request code, and sends the response.
 //
 // Each route declares its Access: which action the request performs on which kind of resource, and whether only a
-// master can serve it. The Gate checks that the caller is allowed this access, before the request reaches a lane or a
-// handler.
+// master can serve it. A [Gate] checks that the caller is allowed this access, before the request is queued or handled.
 //
 // If access control is on, the Gate also authenticates the caller. It then checks the caller's rights to the topics and
 // consumer groups that the request names. The field Route.Rights describes where the request holds these names.

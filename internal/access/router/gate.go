@@ -43,8 +43,8 @@ type Gate struct {
 	// CertUser returns the user that a client's verified TLS certificates identify, or "" if they identify none.
 	// The function may be nil.
 	CertUser func([]*x509.Certificate) string
-	// Decorate wraps the handler of a route with additional code, and returns the changed route. The function New
-	// applies Decorate to every route of a router. Decorate may be nil.
+	// Decorate wraps a request handler with additional code. It gets a Route, which maps a request code to its handler,
+	// and returns the changed Route. The function New applies Decorate to every Route of a router. Decorate may be nil.
 	//
 	// The code that Decorate adds runs only for requests that the Gate has authorized. If a request is forwarded to
 	// another broker, the code runs only at the broker that finally serves the request.
@@ -101,7 +101,7 @@ func (g Gate) reported(c Caller, what string, err error) error {
 }
 
 // CheckSecretKeys returns an error if the caller c is not allowed to read or change the secret keys of users. The
-// argument local is true if the request comes from a machine on which a server of the cluster runs.
+// argument "local" is true if the request comes from a machine on which a server of the cluster runs.
 //
 // Secret keys are protected even while access control is off or only logs its refusals. Otherwise anybody could read or
 // set a secret key now, and use the key later, when access control is enforced.
@@ -169,8 +169,8 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 		}
 	}
 	// Some requests, such as long-polling pulls, keep running long after their rights were checked. If the user loses a
-	// needed right in that time, the Guard ends the request by closing its connection. The call k.Lasts tells the Guard
-	// to watch the connection for that purpose.
+	// needed right in that time, access control (auth.Guard) ends the request by closing its connection. The call below
+	// tells the Guard to watch the connection for that purpose.
 	//
 	// The Guard does not need to watch a connection over which a replica forwards requests to the master. A forwarded
 	// request waits at the master for at most one second, so it ends soon in any case.
@@ -245,7 +245,7 @@ func (g *Gate) caller(x *remoting.Exchange) (c Caller, carried bool) {
 	return c, true
 }
 
-// withoutCaller returns a copy of fields without the fields that carry the identity of a caller.
+// withoutCaller copies the given header fields, and leaves out those that carry the identity of a caller.
 func withoutCaller(fields header.Fields) header.Fields {
 	return slices.DeleteFunc(slices.Clone(fields), func(f header.Field) bool {
 		switch string(f.Key) {

@@ -100,7 +100,7 @@ func (l *Lane) Name() string {
 	return l.cfg.Name
 }
 
-// submit runs the route's handler with a copy of the request x, either now or when a worker is free.
+// submit runs the handler of the request x with a copy of that request, either now or when a worker is free.
 //
 // If the lane is full, submit finds the connection that has the most waiting requests, and refuses its newest request.
 // So a client that floods the lane does not lock out other clients. submit returns an error if it refuses x itself.

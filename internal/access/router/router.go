@@ -125,9 +125,9 @@ func (r *Router) submit(route *route, x *remoting.Exchange) {
 	}
 }
 
-// StopRefusal returns the error for a request that was not executed because the server is stopping. version is the
-// version of the client. Clients newer than RocketMQ 5.3.1 get GO_AWAY, which makes them repeat the request on a
-// new connection.
+// StopRefusal returns the error for a request that was not executed because the server is stopping. The error depends
+// on the given version of the client. Clients newer than RocketMQ 5.3.1 get GO_AWAY, which makes them repeat the
+// request on a new connection.
 func StopRefusal(version int32) *protocol.Error {
 	if version > goAwayVersion {
 		return &protocol.Error{Code: protocol.GoAway, Remark: "please go away"}
@@ -142,9 +142,9 @@ func (r *Router) refuse(x *remoting.Exchange, err error) {
 
 // handle calls the handler and sends its response.
 //
-// If flush is true, the response is written to the connection at once. If flush is false, the response is only queued,
-// so that several responses can be written together. Only the goroutine that reads the connection may pass false,
-// because it writes the queued responses afterwards.
+// If "flush" is true, the response is written to the connection at once. Otherwise the response is only queued, so that
+// several responses can be written together. Only the goroutine that reads the connection may pass false, because it
+// writes the queued responses afterwards.
 func (r *Router) handle(route *route, x *remoting.Exchange, flush bool) {
 	x.Memory = x.Conn.Account().Reservation()
 	defer x.Memory.Release()

@@ -4,7 +4,7 @@
 package clusteradmin
 
 // This file implements the planned cut-over, which moves the clients from a cluster (the source) to its mirror. A
-// cut-over takes the same steps as a Takeover, but for all broker groups of a site:
+// cut-over covers all broker groups of the source, and has these steps:
 //
 //  1. Check: the command verifies that the mirror of each broker group can take over. It does so again before step 4.
 //  2. Forward: the mirror starts to accept clients. It has no master yet, so it forwards each request that needs a
@@ -34,8 +34,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// SmallLag is the maximum replication lag, in bytes, that a slave or a mirror may have when clients are redirected
-// to it.
+// SmallLag is the maximum replication lag, in bytes, that a slave or a mirror may have when clients are redirected to
+// it. The limit applies to each broker group separately.
 const SmallLag = 16 << 20
 
 // CutoverOptions configures a Cutover.
@@ -55,7 +55,8 @@ type CutoverOptions struct {
 	// connection, but a machine that is switched off does not answer at all.
 	Stopped []string
 	// Accepted lists the kinds of differences between the mirror and the source that must not stop the cut-over,
-	// because the operator has accepted them with --accept-loss. See protocol.AcceptableLacks.
+	// because the operator has accepted them with --accept-loss. Only the kinds in protocol.AcceptableLacks can be
+	// accepted.
 	Accepted []string
 	// Allow is called only if the source is a Java cluster. It receives the data and features that the move to the
 	// mirror would lose. If Allow returns an error, the cut-over stops.
@@ -191,8 +192,8 @@ func (c *Cutover) checkSource(ctx context.Context) error {
 	return nil
 }
 
-// awaitCopy waits until every server of the mirror has copied the source's metadata tables (such as topics and
-// consumer groups), and its log is at most SmallLag bytes behind the source's log.
+// awaitCopy waits until every server of the mirror has copied the source's metadata tables (such as topics and consumer
+// groups), and lacks at most SmallLag bytes of the source's log.
 func (c *Cutover) awaitCopy(ctx context.Context) error {
 	stalls := stalls{}
 	for round := 0; ; round++ {
@@ -362,8 +363,8 @@ func (c *Cutover) unfence(ctx context.Context) error {
 	// Ask the mirror for the fencing token of this undo command. The token is a number that is higher for each later
 	// command, so that an outdated command can be recognized.
 	//
-	// The mirror server that responds may not have learned of this command yet, and then reports the id of an older
-	// undo command. So if the id differs, retry for a while before giving up.
+	// The response also has the id of the newest undo command that the responding server knows. That server may not
+	// have learned of this command yet. So if the id belongs to another command, retry for a while before giving up.
 	if err := persist(ctx, func() error {
 		status, err := askMirrorStatus(ctx, c.Mirror.conn, "")
 		if err != nil {

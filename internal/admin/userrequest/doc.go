@@ -3,7 +3,7 @@
 
 // Package userrequest sends the requests that list and change users, and chooses the brokers that get them.
 //
-// The Go SDK uses this package, so it must not import the server's package auth. But auth defines the Go types of the
-// JSON bodies. Each caller therefore supplies the types itself: package accessadmin supplies those of auth, and the SDK
-// supplies this package's User and Command.
+// The Go SDK uses this package, so it must not import the server's package auth. But package auth defines the Go types
+// of the JSON bodies. Each caller therefore supplies the types itself: package accessadmin supplies those of package
+// auth, and the SDK supplies this package's User and Command.
 package userrequest

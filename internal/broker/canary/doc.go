@@ -20,11 +20,14 @@
 //
 // # The states of a lane
 //
-//	                             no member, or deleted
-//	defined ──cut-over──> active ───────cut-over───────> returning ──> fallen back or deleted ──> retired
-//	                        ^                                                 │
-//	                        └─────────────────cut-over────────────────────────┘
-//	                                 a member is back, or created again
+// A lane passes through these states:
+//   - Defined: the user has created the lane, but its rule does not apply yet. A cut-over makes the lane active.
+//   - Active: the lane takes the messages that match its rule. If the lane falls back or is deleted, another cut-over
+//     ends the rule.
+//   - Returning: the rule has ended, and the lane's unfinished messages are being copied to its base.
+//   - Fallen back or deleted: the lane takes no messages. If a member comes back, or the deleted lane is created again,
+//     a cut-over makes the lane active again.
+//   - Retired: the lane is deleted and has returned all messages. Its offsets and retry topics are deleted too.
 //
 // Each master stores the actual state of its lanes in a subgroup.Table. It compares that state with what the user has
 // configured, and moves each lane to its next state (reconcile.go). One goroutine makes all changes. The only exception

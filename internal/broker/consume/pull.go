@@ -47,8 +47,8 @@ type Result struct {
 	// and not from Body. InPlace is set only if Request.SendsFiles is true.
 	InPlace *store.InPlace
 
-	// Resumed is true if the result comes from a later attempt, on another goroutine. It is false if the result was
-	// produced during the call of Reader.Pull.
+	// Resumed is false if the pull was answered during the call of Reader.Pull. It is true if the pull was put aside,
+	// and was run again later on another goroutine.
 	Resumed bool
 	Waited  bool // true if the pull was held until a message arrived or its timeout ended; implies Resumed
 }
@@ -100,7 +100,7 @@ type pulling struct {
 
 var pullings = sync.Pool{New: func() any { return new(pulling) }}
 
-// maxKeptBody is the size, in bytes, of the largest body buffer that is returned to the pool.
+// maxKeptBody is the size, in bytes, of the largest buffer for a response body that is kept for reuse by later pulls.
 const maxKeptBody = 512 << 10
 
 func (p *pulling) release() {
@@ -124,9 +124,9 @@ func (p *pulling) requested() int64 {
 
 // Pull serves a pull. It keeps no reference to req, except to req.Peer and req.Account.
 //
-// If Pull returns an error, reply is not called. Otherwise reply.Answer gets the result, which may be an error
-// response. Answer is called before Pull returns, or later if the pull waits for messages. If the connection closes
-// while the pull waits, Answer is never called.
+// The result is passed to reply.Answer, and may be an error response. That method is called before Pull returns, or
+// later if the pull waits for messages. It is never called if Pull returns an error, or if the connection closes while
+// the pull waits.
 func (h *Reader) Pull(req *Request, reply Reply) error {
 	p := pullings.Get().(*pulling)
 	defer p.release()
@@ -165,7 +165,8 @@ func (h *Reader) serve(p *pulling) error {
 		case errors.Is(err, longpoll.ErrFull):
 			return errTooManyHeld
 		}
-		// The broker is stopping and cannot run the slow filter. Answer without messages.
+		// The pull's filter is expensive to evaluate, and the broker cannot run it any more because it is stopping.
+		// Answer without messages.
 		h.setNoMessage(p)
 	}
 	if p.result.Status == store.Unreadable {
@@ -195,8 +196,8 @@ func (h *Reader) serve(p *pulling) error {
 
 // find looks for the messages of a pull, and sets p.result.
 //
-// If the pull's filter is expensive to evaluate, the first attempt reads nothing and returns slow = true. The caller
-// must then run the pull on a separate goroutine, where it does not delay other pulls.
+// If the pull's filter is expensive to evaluate, the first attempt reads nothing and returns true. The caller must then
+// run the pull on a separate goroutine, where it does not delay other pulls.
 func (h *Reader) find(p *pulling) (slow bool, err error) {
 	first := p.held == nil
 	heldSlow := !first && p.held.Slow
@@ -292,7 +293,7 @@ func (h *Reader) setPulled(p *pulling) {
 	h.d.Offsets.SetPulled(p.req.Topic, p.req.Group, p.req.QueueID, h.pullAt(p, p.result.Next))
 }
 
-// pullAt returns a description of the pull p for the table of consumer offsets. The argument next is the queue offset
+// pullAt returns a description of the pull p for the table of consumer offsets. The second argument is the queue offset
 // at which the consumer's following pull will start.
 func (h *Reader) pullAt(p *pulling, next int64) offset.Pull {
 	return offset.Pull{Next: next, At: h.d.Store.TimeOfDay(), By: p.req.Peer.ID()}
@@ -329,8 +330,8 @@ func (h *Reader) keepOffset(p *pulling) {
 	if pullCode(p.result.Status, p.read.Offset) != protocol.PullOffsetMoved {
 		return
 	}
-	// unconfirmed is true if the offset lies among messages that this broker has stored but does not show to consumers
-	// yet. Such an offset is valid, because another replica may already have delivered those messages.
+	// The pull may ask for an offset among the messages that this broker has stored but does not show to consumers yet.
+	// Such an offset is valid, because another replica may already have delivered those messages.
 	unconfirmed := p.read.Offset > p.result.Max && p.read.Offset <= h.d.Store.NextOffset(p.read.Topic, p.read.QueueID)
 	mayLag := !h.d.Role.IsMaster() && !p.cfg.CheckOffsets
 	if unconfirmed || mayLag || h.d.Role.Settling() || h.d.Role.Isolation() != nil {

@@ -26,7 +26,7 @@ func refusePull(code int32, format string, a ...any) *pullRefusal {
 	return &pullRefusal{Error: *protocol.Errorf(code, format, a...)}
 }
 
-// forbidPull returns a refusal with the code NO_PERMISSION. The parameter what says which permission is missing, for
+// forbidPull returns a refusal with the code NO_PERMISSION. The first argument says which permission is missing, for
 // example protocol.ForbiddenTopic.
 func forbidPull(what int32, format string, a ...any) *pullRefusal {
 	return &pullRefusal{Error: *protocol.Errorf(protocol.NoPermission, format, a...), forbidden: what}
@@ -40,7 +40,7 @@ func refusalOf(err *protocol.Error) *pullRefusal {
 	return &pullRefusal{Error: *err}
 }
 
-// admit checks whether the pull p is allowed, and returns a refusal if it is not. Otherwise admit prepares p for
+// admit checks whether a pull is allowed, and returns a refusal if it is not. It also prepares an allowed pull for
 // reading: it sets the topic, the consumer group, the filter and the read request.
 func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
 	if h.d.Refusal != nil {
@@ -177,7 +177,7 @@ func (h *Reader) recheck(p *pulling) *pullRefusal {
 // The answer depends on the kind of group:
 //   - In a group of pull consumers, the client must have joined the group with a heartbeat on conn.
 //   - In a group of push consumers, the connection is not checked, and the result is always true.
-//   - If the group has no members (consumers is nil), the result is false.
+//   - If the group has no members, the first argument is nil and the result is false.
 func isMember(consumers *group.Consumers, conn Peer) bool {
 	return consumers != nil && (consumers.Type != protocol.ConsumeActively ||
 		slices.ContainsFunc(consumers.Members, func(c group.Client) bool { return c.Conn.ID() == conn.ID() }))

@@ -51,8 +51,8 @@ type heldPull struct {
 	waiting bool
 }
 
-// newHeld creates a heldPull from the attempt p. It copies what later attempts need, because p and the request's buffer
-// are reused when the first attempt ends.
+// newHeld creates the state of a pull request that has to wait for messages. It copies what is needed to run the pull
+// again later, because p and the request's buffer are reused as soon as the first run ends.
 func (h *Reader) newHeld(p *pulling) *heldPull {
 	timeout := time.Duration(min(max(p.req.SuspendTimeout, 0), maxHold.Milliseconds())) * time.Millisecond
 	if !p.cfg.LongPolling {
@@ -93,8 +93,8 @@ func (h *Reader) newHeld(p *pulling) *heldPull {
 // hold decides whether a pull is answered now or later. If later, it adds the pull to the pending pulls and returns
 // true. If it returns false, the caller must answer the pull.
 //
-// The caller has just tried to read messages for the pull. It passes wait = true if it has found none and the client
-// has asked for long polling.
+// The caller has just tried to read messages for the pull. The argument "wait" is true if the caller has found no
+// message and the client has asked for long polling.
 //
 // A pull that has already waited once is normally answered. It waits again in these cases:
 //   - Delivery is paused, for example because the consumer group has reached its rate limit, or an operator has paused
@@ -111,9 +111,9 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 	case held == nil && wait:
 		held = h.newHeld(p)
 		// The requested offset may lie before this broker's first message. Normally the consumer is then told to skip
-		// forward. But if another replica may still have the older messages, the pull is held instead (see keepOffset).
-		// A new message at the end of the queue would not help this pull, so resume the pull only when its timeout
-		// ends.
+		// forward. But if another replica may still have the older messages, Reader.keepOffset has changed the result
+		// to "no new message", and the pull is held. A new message at the end of the queue would not help this pull, so
+		// resume the pull only when its timeout ends.
 		if p.result.Min > p.read.Offset {
 			held.DeadlineOnly = true
 		}
@@ -151,11 +151,11 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 	return false, nil
 }
 
-// addPending adds a pull to the pending pulls. Then it checks again for messages, because a message may have arrived
-// between the read and the addition.
+// addPending adds a pull to the pulls that wait for messages. Then it checks the queue again, because a message that
+// arrived just before the pull was added would not wake the pull.
 func (h *Reader) addPending(held *heldPull) error {
-	// Copy three fields of held now. Once PendingPulls.Hold has been called, another goroutine may resume the pull and
-	// change them.
+	// Copy three fields of the pull now. Once PendingPulls.Hold has been called, another goroutine may resume the pull
+	// and change them.
 	conn := held.peer
 	offset := held.Offset
 	quiet := held.DeadlineOnly

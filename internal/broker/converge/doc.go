@@ -23,8 +23,8 @@
 //     the cluster's metadata had the same settings. Every broker of the broker group stores the agreements.
 //   - An import is the first comparison of a broker group's topics and consumer groups with the metadata of new
 //     controllers. An import changes nothing that the broker group already has.
-//   - A marker is a position in the log. The master stored all messages before the marker while its copy of the
-//     metadata was known to be current. Markers are stored with the agreements.
+//   - A marker is a position that the log had reached at a time when the master knew that its copy of the metadata was
+//     current. Markers are stored with the agreements.
 //
 // A master that learns late of a topic's deletion must not delete newer messages. Suppose that a topic is deleted and
 // created again while the master cannot reach the controllers. The messages that the master stores meanwhile may be

@@ -187,7 +187,8 @@ func (m *Members) Consumers(group string) *Consumers {
 	return nil
 }
 
-// ConsumersBytes is like Consumers. It takes no lock and does not allocate.
+// ConsumersBytes is like Members.Consumers, but the group's name is a byte slice. It takes no lock and does not
+// allocate.
 func (m *Members) ConsumersBytes(group []byte) *Consumers {
 	if g := m.consumers.GetBytes(group); g != nil {
 		return g.view.Load()
@@ -266,8 +267,8 @@ func (m *Members) note(conn Peer, f func(*connGroups)) {
 	}
 }
 
-// Each calls visit for every member of a consumer group or producer group. A client in several groups is visited once
-// for each of them.
+// Each calls the given function for every member of a consumer group or producer group. A client in several groups is
+// visited once for each of them.
 func (m *Members) Each(visit func(Client)) {
 	m.consumers.Each(func(_ string, g *consumerGroup) bool {
 		if v := g.view.Load(); v != nil {

@@ -28,8 +28,8 @@ func (t *Table) Pause(h *protocol.PauseMemberHeader) error {
 	return t.settle(n, "paused members")
 }
 
-// PreviewPause returns the settings that a consumer group would have after Table.Pause, without storing them. The
-// argument before holds the group's current settings. If it is nil, the error says that the group does not exist.
+// PreviewPause returns the settings that a consumer group would have after Table.Pause, without storing them. The first
+// argument holds the group's current settings. If it is nil, the error says that the group does not exist.
 func PreviewPause(before *Config, h *protocol.PauseMemberHeader) (*Config, error) {
 	if before == nil {
 		return nil, protocol.Errorf(protocol.SubscriptionGroupNotExist, "group %.255s does not exist", h.Group)
@@ -40,10 +40,10 @@ func PreviewPause(before *Config, h *protocol.PauseMemberHeader) (*Config, error
 // Notify asks the members of a consumer group to rebalance their queues. It does not block.
 func (m *Members) Notify(group string) { m.notify.add(group) }
 
-// Active returns the consumer group without its paused members, which are listed in the group's settings g. If all
-// members are paused, the result has an empty list of members. Active does not modify its receiver.
+// Active returns the consumer group without its paused members, which are listed in the given group settings. If all
+// members are paused, the result has an empty list of members. The receiver is not modified.
 //
-// Both c and g may be nil. The result is nil only if c is nil.
+// Both the receiver and the settings may be nil. The result is nil only if the receiver is nil.
 func (c *Consumers) Active(g *Config) *Consumers {
 	if c == nil || !g.HasPausedMembers() {
 		return c

@@ -57,8 +57,8 @@ type Options struct {
 	// Record replicates the changes of the table. The table calls it for each change, in order, with the encoded
 	// change. Each slave passes these bytes to its own Table.Apply. Record must not block or call methods of the Table.
 	//
-	// Committed blocks until the slaves have all changes that the table has passed to the function Record. Record and
-	// Committed may each be nil.
+	// Committed blocks until the slaves have all changes that the table has passed to the callback "Record". Either
+	// callback may be nil.
 	Record    func(change []byte)
 	Committed func() error
 
@@ -319,7 +319,7 @@ func (t *Table) deleteLocked(name string) uint64 {
 // table's version (RocketMQ's DataVersion).
 func (t *Table) appendLocked(c change) uint64 { return t.stored.AppendLocked(c.at, t.o.Record) }
 
-// settle blocks until change number n of the journal is on disk and the slaves have it. The parameter what describes
+// settle blocks until change number n of the journal is on disk and the slaves have it. The second argument describes
 // the change in error messages.
 func (t *Table) settle(n uint64, what string) error {
 	if err := t.stored.WaitDurable(n); err != nil {

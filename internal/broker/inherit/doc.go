@@ -11,7 +11,8 @@
 // # Terms
 //
 //   - An own setting is one that an operator has set on this broker, for example with a flag or in a file. The broker
-//     keeps this value even if the master has another. The difference is reported before a planned change of master.
+//     keeps this value even if the master has another value. Such a difference is reported before a planned change of
+//     master makes this broker the master.
 //   - An inherited setting is one that no operator has set on this broker. The broker uses the value that it last
 //     copied from a master. If it has copied none, it uses the default.
 //   - A removed setting is one that an operator had set on this broker at an earlier start, but has not set now.

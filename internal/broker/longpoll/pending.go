@@ -36,7 +36,7 @@ type Config struct {
 	Capacity func() int // returns the maximum number of held pulls; each Hold calls it
 	Workers  int        // the maximum number of pulls that are resumed at the same time
 	// SlowWorkers is the maximum number of pulls with slow filters that are resumed at the same time. These pulls run
-	// on separate goroutines, and do not count against the limit above.
+	// on separate goroutines, and do not count against Config.Workers.
 	SlowWorkers int
 	MissDelay   time.Duration // replaces DefaultMissDelay, unless it is 0
 }
@@ -123,7 +123,7 @@ func (l *PendingPulls) Hold(p *Pull) error {
 }
 
 // Arrived resumes the pulls that wait for a new message in a queue. tagsCode is the hash code of the message's tag, and
-// the parameter next is the queue offset that follows the message. Arrived does not block.
+// the argument "next" is the queue offset that follows the message. Arrived does not block.
 func (l *PendingPulls) Arrived(topic string, queueID int32, next, tagsCode int64) {
 	if l.held.Used() == 0 {
 		return
@@ -242,8 +242,8 @@ func (l *PendingPulls) resumeLocked(s *shard, p *Pull) {
 	if p.Slow {
 		r = &l.slow
 	}
-	// add cannot fail here. The capacity is unlimited, and the runners are closed only after the last held pull has
-	// been resumed.
+	// Queuing the pull cannot fail here. The capacity is unlimited, and the workers' queues are closed only after the
+	// last held pull has been resumed.
 	_ = r.add(p, math.MaxInt)
 }
 
@@ -266,7 +266,8 @@ func (l *PendingPulls) removeLocked(s *shard, p *Pull) {
 	l.held.Release(p.ConnID)
 }
 
-// expect makes Run check the deadlines no later than the time due, which is in Unix nanoseconds.
+// expect makes PendingPulls.Run check the deadlines of the held pulls no later than the given time, which is in Unix
+// nanoseconds.
 func (l *PendingPulls) expect(due int64) {
 	for {
 		old := l.nextDue.Load()
@@ -299,8 +300,9 @@ func (l *PendingPulls) Run(ctx context.Context) error {
 			timer.Reset(untilTick(due, now))
 			continue
 		}
-		// Reset nextDue before the shards are checked. During the check, Hold may add a pull and store its deadline in
-		// nextDue. A reset after the check would erase that deadline, and the pull would not be resumed on time.
+		// Reset nextDue before the deadlines of the pending pulls are checked. During the check, Hold may add a pull
+		// and store its deadline in nextDue. A reset after the check would erase that deadline, and the pull would not
+		// be resumed on time.
 		l.nextDue.Store(math.MaxInt64)
 		if due := l.expire(now); due != math.MaxInt64 {
 			l.expect(due)
@@ -310,7 +312,7 @@ func (l *PendingPulls) Run(ctx context.Context) error {
 
 func untilTick(due, now int64) time.Duration { return time.Duration((due-now)/tick*tick + tick) }
 
-// expire resumes the pulls that are due at the time now. It returns the time at which the next pull is due.
+// expire resumes the pulls that are due at the given time. It returns the time at which the next pull is due.
 func (l *PendingPulls) expire(now int64) int64 {
 	next := int64(math.MaxInt64)
 	for i := range l.shards {

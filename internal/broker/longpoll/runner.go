@@ -19,13 +19,13 @@ type runner struct {
 	first, last *Pull
 	waiting     int // the number of pulls in the list
 	running     int
-	// closed is true if the runner is shutting down and accepts no more pulls. The method wait sets it.
+	// closed is true if the runner is shutting down and accepts no more pulls. It is set by runner.wait.
 	closed bool
 	idle   *sync.Cond // created by wait, and signaled when the last goroutine has ended
 }
 
 // add queues the pull p to be resumed by a worker goroutine. It returns ErrFull if the number of queued pulls has
-// reached the argument capacity, and ErrClosed if the runner is shutting down.
+// reached the given capacity, and ErrClosed if the runner is shutting down.
 func (r *runner) add(p *Pull, capacity int) error {
 	r.mu.Lock()
 	if r.closed || r.waiting >= capacity {

@@ -5,7 +5,8 @@
 // Such a file must stay as long as one of its messages waits. So the package appends a copy of each waiting message to
 // the end of the log, and the old file is then no longer needed.
 //
-//	retention ──Free──> Mover ──Job──> timer, delay, transaction ──copies──> log
+// Retention calls Mover.Free for the file that it wants to remove. The Mover then passes a Job to the packages "timer",
+// "delay" and "transaction". Each of them appends the copies of its own kind of message.
 //
 // After a waiting message has been copied, the log contains it twice, but only the copy is valid. The copy names the
 // old record that it replaces (see Origin). So a broker can tell from the log alone which record is valid, as it must

@@ -22,8 +22,8 @@ import (
 // of light message queues can contain "@" themselves, so use protocol.SplitGroupKey to split a key.
 const separator = '@'
 
-// Options holds the settings and dependencies of a Table. The functions are called at each use, so their results may
-// change.
+// Options holds the settings and dependencies of a Table. Some settings are functions. The table calls such a function
+// each time it needs the value, so the value may change while the table is open.
 type Options struct {
 	FS vfs.FS // the file system; nil means vfs.OS
 	// Path is the path of consumerOffset.json or of lmqConsumerOffset.json. Its directory must exist.
@@ -65,7 +65,8 @@ type Options struct {
 	// Since must not block. If it is nil, the value is always 0.
 	Since func(topic string) int64
 
-	// FlushInterval returns the time between two writes of the file (flushConsumerOffsetInterval).
+	// FlushInterval returns the time between two writes of the file consumerOffset.json. The setting is
+	// flushConsumerOffsetInterval.
 	FlushInterval func() time.Duration
 	// VersionStep returns the number of offset commits after which the table's version number (Table.Version) is
 	// increased. The setting is consumerOffsetUpdateVersionStep.
@@ -105,9 +106,9 @@ type Table struct {
 	generations generations
 
 	// Three tasks need to know which entries have changed since they last ran. Each task has its own list:
-	//   - unrecorded is read by TakeChanges, so that the changes are written to the log.
-	//   - unsaved is read by Flush, which writes the changes to the offset file.
-	//   - uncounted is read by TakeAdvances, for the statistics.
+	//   - "unrecorded" is read by TakeChanges, so that the changes are written to the log.
+	//   - "unsaved" is read by Flush, which writes the changes to the offset file.
+	//   - "uncounted" is read by TakeAdvances, for the statistics.
 	unrecorded, unsaved, uncounted feed
 	changed                        chan struct{}
 	liteChanged                    atomic.Pointer[func(queue, group string)]
@@ -117,8 +118,8 @@ type Table struct {
 	pending atomic.Int64
 	dirty   atomic.Bool // true if the table has a change that the file lacks
 
-	// The mutex writing is held while the offset file is written. That can take long, because the write may wait for
-	// the slaves. The mutex guards the fields below.
+	// writing is a mutex that is held while the offset file is written. That can take long, because the write may wait
+	// for the slaves. The mutex guards the fields below.
 	writing vsync.Mutex
 	file    *statefile.Table
 	// saving holds the changed entries that are being written to the offset file at this moment.
@@ -166,7 +167,7 @@ func (t *Table) Publish(topic, group []byte, queue int32, offset int64) {
 // offset file, as it can in RocketMQ.
 const MaxStray = 64
 
-// CommitStray commits an offset for a queue id that does not exist in the topic. The argument queues is the number of
+// CommitStray commits an offset for a queue id that does not exist in the topic. The argument "queues" is the number of
 // queues that the topic has. A group may have offsets for at most MaxStray such ids. If this commit would exceed that
 // limit, CommitStray changes nothing and returns false.
 func (t *Table) CommitStray(topic, group []byte, queue, queues int32, offset int64) (kept bool) {
@@ -215,11 +216,11 @@ func (e *entry) strayLocked(queues int32) (n int) {
 	return n
 }
 
-// commit sets the committed offset of a queue. If the argument "revises" is true and the offset changes, commit also
-// increases the entry's revision. The revision tells the POP service that someone else has changed the offsets.
+// commit sets the committed offset of a queue. If the argument "revises" is true, a change of the offset also increases
+// the entry's revision number. The POP service uses that number to notice changes that it has not made itself.
 //
-// commit returns false, and changes nothing, if e has been removed from the table in the meantime. The caller must then
-// look up the entry again, and repeat the commit.
+// If the entry has been removed from the table in the meantime, the method changes nothing and returns false. The
+// caller must then look up the entry again, and repeat the commit.
 func (e *entry) commit(t *Table, queue int32, offset int64, revises bool) bool {
 	e.mu.Lock()
 	if e.gone {
@@ -322,7 +323,7 @@ func (t *Table) Clone(topic, from, to string) (changed bool) {
 func (t *Table) TopicsOf(group string) []string { return t.TopicsWithout(group, "") }
 
 // TopicsWithout returns the topics in which a consumer group has committed offsets, sorted by name. It leaves out the
-// lite topics that belong to the topic named parent. If parent is "", it leaves out nothing.
+// lite topics that belong to the given parent topic. If the name of the parent topic is "", it leaves out nothing.
 //
 // The call stays fast even if the parent topic has very many lite topics. Their names share a prefix, so they are next
 // to each other in the sorted index, and TopicsWithout jumps over that whole range.

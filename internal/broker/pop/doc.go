@@ -13,12 +13,16 @@
 // topic. In a consumer group that orders messages by key, a lease blocks only the messages that have the same key. See
 // keys.go.
 //
+// The first row of the drawing shows the path of a request. The Service changes the table of cursors and leases. The
+// journal writes these changes to the log as a state record. When that record is committed, the client gets its
+// response.
+//
 //	request ──> Service ──> table ──changes──> journal ──> state record ──committed──> response
 //	               │          └──> group offset = lowest unacknowledged offset
 //	               └──> polls: requests that wait for a message
 //
-// The type table is a pure state machine: it uses no clock, no lock and no store. Its code is in table.go,
-// queue.go, leases.go and change.go.
+// The type "table" is a pure state machine: it uses no clock, no lock and no store. Its code is in table.go, queue.go,
+// leases.go and change.go.
 //
 // To rebuild the POP state, the broker loads a snapshot, and then replays the changes from the log in order.
 //

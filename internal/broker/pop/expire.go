@@ -23,7 +23,8 @@ import (
 )
 
 const (
-	// expiryBatch is the maximum number of ended leases that one round of the expiry task handles.
+	// expiryBatch limits one round of the background task that handles messages whose invisible time has ended. It is
+	// the maximum number of messages in a round.
 	expiryBatch = 1024
 	// expiryBytes limits the memory that the expiry task uses. After the task has appended this many bytes of messages
 	// to retry and dead-letter topics, it waits until they are stored before it reads more.
@@ -65,9 +66,9 @@ func (s *Service) dropOrphans(ctx context.Context) error {
 // removes a lease only after the copy is in the log, so a crash cannot lose the message.
 type expirer struct {
 	*Service
-	// found prevents duplicate retries after a crash or failover. The previous master may have copied a message, but
-	// stopped before it removed the lease. So found caches the newest copies that an earlier master has stored in each
-	// retry or dead-letter queue. The method copiedBefore fills the cache.
+	// found is a cache that prevents duplicate retries after a crash or failover. The previous master may have copied a
+	// message, but stopped before it removed the lease. So the cache lists the newest copies that an earlier master has
+	// stored in each retry or dead-letter queue. The method copiedBefore fills the cache.
 	//
 	// The key of the inner map identifies the original message: it is the message's physical offset plus 1. The value
 	// is the time when the earlier master stored the copy.
@@ -146,7 +147,7 @@ func (s *Service) retries(group string) int32 {
 }
 
 // round handles up to expiryBatch popped messages whose lease (invisible time) has ended without an acknowledgement. It
-// returns how many leases it has removed. The second result is true if round has reached its limit, so that more such
+// returns how many leases it has removed. The second result is true if the limit expiryBatch was reached, so more such
 // messages may be waiting.
 func (e *expirer) round() (removed int, full bool, err error) {
 	e.mu.Lock()

@@ -37,8 +37,8 @@ func (waiterFunc) Flush()                {}
 // next record.
 //
 // If a state record cannot be written, its changes stay in table.out, and the next record repeats them. Dropping the
-// changes could lose messages. For example, the log could miss the lease of message 5, but contain a later change that
-// moves the cursor to 7. After a restart, message 5 would be before the cursor and have no lease. It would count as
+// changes could lose messages. For example, the log could miss the change that marks message 5 as unacknowledged, but
+// contain a later change that says that all messages before 7 were delivered. After a restart, message 5 would count as
 // acknowledged, and would never be retried.
 type journal struct {
 	// waiters holds the callers that wait until all changes made so far are committed to the log.
@@ -51,13 +51,13 @@ type journal struct {
 	// unconfirmed is true if a state record must be written to the log even though it has no changes to carry.
 	// Committing such an empty record proves that this broker is still the master and can write its log.
 	//
-	// For example, unconfirmed is set when a consumer acknowledges a message for which this broker has no lease.
-	// Perhaps another broker has become the master and granted that lease. So before this broker reports success, it
-	// must prove that it is still the master.
+	// For example, this field is set when a consumer acknowledges a message for which this broker has no lease. Perhaps
+	// another broker has become the master and granted that lease. So before this broker reports success, it must prove
+	// that it is still the master.
 	//
-	// The field unconfirmed is also set when a state record cannot be written, so that the broker tries another write.
-	// The broker refuses pops until a write succeeds, and a refused pop produces no change to write. So without this
-	// field, the broker might refuse pops forever.
+	// This field is also set when a state record cannot be written, so that the broker tries another write. The broker
+	// refuses pops until a write succeeds, and a refused pop produces no change to write. So without this field, the
+	// broker might refuse pops forever.
 	unconfirmed bool
 }
 
@@ -90,8 +90,9 @@ func (s *Service) changeableLocked() error {
 	return nil
 }
 
-// unlock unlocks s.mu after code that may have changed cursors or leases. It starts the goroutine that writes the
-// changes to the log, and wakes the background tasks that have new work.
+// unlock unlocks s.mu after code that may have changed a consumer group's position in a queue, or the leases of popped
+// messages. It starts the goroutine that writes the changes to the log, and wakes the background tasks that have new
+// work.
 func (s *Service) unlock() {
 	j := &s.journal
 	if !j.writing && !j.closed && s.started.Load() && (len(s.table.out.buffer) > 0 || len(j.waiters) > 0) {
@@ -120,7 +121,7 @@ func (s *Service) commitAndUnlock(w Waiter) {
 	s.unlock()
 }
 
-// commit blocks until all changes of cursors and leases that were made so far are committed in the log.
+// commit waits until all changes of the POP state that were made so far are committed in the log.
 func (s *Service) commit() error {
 	done := make(chan error, 1)
 	s.mu.Lock()

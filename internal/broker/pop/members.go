@@ -118,9 +118,9 @@ func (s *Service) admitMember(p *poll, c settings) error {
 // every message (deliver.to=all), and so has its own offsets. It sets the offsets in all queues of a topic and of its
 // retry topics, and blocks until they are committed.
 //
-// Normally the member starts at the time given by the argument since, in Unix milliseconds. The exception is the first
-// member that reads the topic. If the group has offsets from before deliver.to=all was set, this member starts at those
-// offsets, so that the group's unread messages are not skipped.
+// Normally the member starts at the given time, in Unix milliseconds. The exception is the first member that reads the
+// topic. If the group has offsets from before deliver.to=all was set, this member starts at those offsets, so that the
+// group's unread messages are not skipped.
 func (s *Service) startMember(n name, since int64) error {
 	continues := !s.d.Broadcast.HasReader(n.base(), n.topic)
 	starts := map[key]int64{}
@@ -164,8 +164,8 @@ func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader
 		return err
 	}
 	err = s.admitMember(p, c)
-	// If the offsets cannot be set now, the client's first pop sets them. It uses the same start time, so the client
-	// misses no message.
+	// If the new member's offsets cannot be set now, its first pop sets them. The member misses no message through this
+	// delay, because the offsets are still computed from the time at which it began to receive.
 	if errors.Is(err, errNotStarted) {
 		return nil
 	}
@@ -223,8 +223,8 @@ func groupOfHandle(group string, reviveQueue int32) (string, error) {
 const maxMemberProperty = 100
 
 // nameMember records to which member of a consumer group a retry or dead letter belongs. This is needed if every member
-// gets every message (deliver.to=all), because the members share their retry and dead-letter topics. The member's label
-// is stored in the property ORIGIN_MEMBER.
+// gets every message (deliver.to=all), because the members share their retry and dead-letter topics. The given label
+// identifies the member, and is stored in the property ORIGIN_MEMBER.
 //
 // The properties must stay within the given limit, in bytes. To make room, nameMember may remove properties that the
 // broker or a client library has added. If that is not enough, it returns false and leaves m unchanged.

@@ -37,7 +37,7 @@ type queue struct {
 	// checkAt is the time, in Unix milliseconds, when the expiry task must next look for ended leases in this queue.
 	checkAt int64
 
-	// The fields below are used only by Service. The methods of the struct named table do not use them.
+	// The fields below are used only by Service. The methods of the type "table" do not use them.
 
 	// reading is held by the pop that is reading messages of this queue from the store.
 	reading vsync.Mutex
@@ -54,8 +54,9 @@ type queue struct {
 	published int64
 }
 
-// floor returns the lowest offset whose message the group has not finished. That is the lowest offset that has a lease.
-// If there are no leases, it is the cursor.
+// floor returns the lowest offset whose message the consumer group has not finished. A message that is popped but not
+// finished has a lease, so this is the lowest offset with a lease. If there are no leases, it is the offset of the
+// first message that was never popped.
 func (q *queue) floor() int64 {
 	if q.leases.count == 0 {
 		return q.cursor
@@ -73,12 +74,12 @@ type demand struct {
 }
 
 // exhausted reports whether a message of an ordered queue has used up its retries, so that the current delivery is its
-// last one. The argument retries is the consumer group's maximum number of retries.
+// last one. The argument is the consumer group's maximum number of retries.
 func (l *lease) exhausted(retries int32) bool { return !l.uncounted && l.redeliveries >= retries }
 
 // nextRedeliveries returns the redelivery count that the message would have if it were delivered again now. Normally
-// that is the current count plus 1. The count stays the same if the lease has not ended yet, or if the next delivery
-// must not use up a retry (l.uncounted).
+// that is the current count plus 1. The count stays the same if the message's invisible time has not ended yet, or if
+// the next delivery must not use up a retry (l.uncounted).
 func (l *lease) nextRedeliveries(now int64) int32 {
 	if l.visibleAt <= now && !l.uncounted && l.redeliveries < math.MaxInt32 {
 		return l.redeliveries + 1
@@ -106,8 +107,8 @@ func (q *queue) locked(d *demand, now int64) bool {
 
 // plan decides which messages a pop may take from a queue. There are three outcomes:
 //   - The pop may take new messages, which the group has never received. plan returns fresh = true.
-//   - An ordered pop must first redeliver messages that are not acknowledged yet. plan returns their leases in the
-//     result "again", but no more than the argument limit allows.
+//   - An ordered pop must first redeliver messages that are not acknowledged yet. The result "again" holds their
+//     leases, up to the given limit.
 //   - An ordered pop has to wait, and gets no messages (see queue.locked). plan returns nil, false.
 func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, fresh bool) {
 	switch {
@@ -204,8 +205,8 @@ const (
 	unknown                     // no consumer has received the message
 )
 
-// find returns the lease of the message at offset, and the state of the receipt handle that consists of offset and
-// popTime. q may be nil.
+// find looks up a receipt handle, which consists of a message's queue offset and the time of the pop. It returns the
+// lease of that message and the state of the handle. q may be nil.
 func (q *queue) find(offset, popTime int64) (lease, handleState) {
 	if q == nil || offset < 0 || offset >= q.cursor {
 		return lease{}, unknown
@@ -245,8 +246,9 @@ type renewal struct {
 	holder     string // the id of the client that holds the message, or ""
 }
 
-// renew changes the end time of the lease that belongs to a receipt handle. A lease that has already ended cannot be
-// renewed, because the expiry task may already be copying its message to the retry or dead-letter topic.
+// renew changes how long a delivered message stays invisible, by moving the end of its lease. The message is identified
+// by the values from its receipt handle. A lease that has already ended cannot be renewed, because the expiry task may
+// already be copying its message to the retry or dead-letter topic.
 func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (lease, handleState) {
 	l, state := q.find(offset, popTime)
 	if state != current {
@@ -278,13 +280,13 @@ type expiry struct {
 
 // ended finds the leases that have ended by the time "now", for the expiry task.
 //
-// The result "list" holds the leases whose messages must be copied to a retry or dead-letter topic, but no more than
-// the argument limit allows. The caller must pass each of these leases to table.finish or table.postpone.
+// The result "list" holds the leases whose messages must be copied to a retry or dead-letter topic, up to the given
+// limit. The caller must pass each of these leases to table.finish or table.postpone.
 //
 // The result "ordered" lists the ordered queues in which a lease may have ended. In an ordered queue, a lease makes
 // other pops wait. Those pops may now be able to take messages.
 //
-// The argument retries returns the maximum number of retries of a consumer group.
+// The callback returns the maximum number of retries of a consumer group.
 func (t *table) ended(now int64, limit int, retries func(group string) int32) (list []expiry, ordered []*queue) {
 	for len(t.active) > 0 && t.active[0].checkAt <= now && len(list) < limit {
 		q := t.active[0]
@@ -307,7 +309,8 @@ func (t *table) ended(now int64, limit int, retries func(group string) int32) (l
 	return list, ordered
 }
 
-// finish removes a lease whose message has been copied to another topic, or is no longer in the store.
+// finish removes a lease, which is the record of a delivered but unacknowledged message. It is called when the message
+// has been copied to another topic, or is no longer in the store.
 func (t *table) finish(q *queue, l lease) {
 	if q.has(l) {
 		t.do(q, atOffset(opRemove, l.offset))

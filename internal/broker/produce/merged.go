@@ -41,8 +41,8 @@ var ErrDeclined = &protocol.Error{Code: multisend.Declined, Remark: "send each m
 // StartMerged checks the messages of a request, and appends them to the log. It does not block, and keeps no reference
 // to req. The caller must call Store.Commit afterwards, which starts writing the appended messages.
 //
-// If StartMerged returns nil, it calls reply once, when all messages have their results. That may happen before
-// StartMerged returns. If it returns an error, it has stored nothing and never calls reply.
+// If StartMerged returns nil, it calls the given MergedReply once, when all messages have their results. That may
+// happen before StartMerged returns. If it returns an error, it has stored nothing and never calls the MergedReply.
 func (h *Sender) StartMerged(req *MergedRequest, reply MergedReply) error {
 	if refusal := h.d.Role.Refusal(); refusal != nil {
 		return refusal
@@ -187,7 +187,7 @@ func (a *heldAppends) add(m *store.Message, slot *mergedSlot) {
 	a.slots = append(a.slots, slot)
 }
 
-// appendAll appends to the log all messages that the method add has collected. Messages for the same queue keep their
+// appendAll appends to the log all messages that have been collected so far. Messages for the same queue keep their
 // order.
 func (a *heldAppends) appendAll() {
 	if len(a.messages) == 0 {

@@ -30,7 +30,8 @@ type Pending struct {
 	messageType stats.MessageType
 	innerBatch  bool
 	oneway      bool
-	// returned is true if a consumer has sent the message to its retry topic, after failing to process the original.
+	// returned is true if a consumer has failed to process a message, and has sent this copy to its group's retry
+	// topic.
 	returned bool
 	// many is true if the store wrote this message together with many others. One goroutine would take too long to send
 	// all their responses, so other goroutines send them. See Pending.Many.

@@ -112,8 +112,8 @@ func (h *Sender) copyExists(to redelivery.Target) time.Duration {
 	return h.d.Levels().Delay(to.Level) - time.Millisecond
 }
 
-// answer returns the response code and remark for a send-back request. m is the copy of the message for the retry or
-// dead-letter topic, and the argument a is the outcome of storing m.
+// answer returns the response code and remark for a send-back request. Its arguments are the copy of the message for
+// the retry or dead-letter topic, and the outcome of storing that copy.
 //
 // answer reports success even if no slave is available, as long as the master has stored the copy. The reason is that a
 // client reacts to an error by sending the message to the retry topic itself. The master would then store and deliver

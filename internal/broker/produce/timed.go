@@ -12,7 +12,7 @@ import (
 )
 
 // timed reports whether a message asks for delivery at a certain time. A copy of a timed message that was already
-// delivered, such as a retry, still has the timer properties. It must not wait again, so timed returns false for it.
+// delivered, such as a retry, still has the timer properties. It must not wait again, so the result is false for it.
 func (p *sentProperties) timed() bool {
 	return !p.wasTimed && (p.delaySec != nil || p.delayMs != nil || p.deliverMs != nil)
 }

@@ -51,12 +51,12 @@ func (h *Sender) End(req *protocol.EndTransactionRequest, from Origin, reply red
 	}
 }
 
-// These constants control how End waits for a half message that is being moved. The broker sometimes moves a half
-// message to the end of the log, so that an old log file can be deleted (package move). End checks every movePoll
-// whether the move has finished, for at most moveWait.
+// These constants control how a transaction's commit or rollback (Sender.End) waits for a half message that is being
+// moved. The broker sometimes moves a half message to the end of the log, so that an old log file can be deleted
+// (package "move"). Sender.End checks every movePoll whether the move has finished, for at most moveWait.
 //
-// End waits instead of returning an error, because most producers never read the response to a commit or rollback. They
-// would not notice the error, and would not send the request again.
+// The broker waits instead of returning an error, because most producers never read the response to a commit or
+// rollback. They would not notice the error, and would not send the request again.
 const (
 	movePoll = 2 * time.Millisecond
 	moveWait = 2 * time.Second

@@ -4,10 +4,11 @@
 // Package purge removes the oldest messages of a topic, or all of them, at the request of an operator. See
 // docs/operate/purge.md.
 //
-// A purge is a position in the log (store.Purge). The store and the tier hide the topic's messages below that position,
-// as they hide expired messages. No queue offset changes. The positions are a replicated table of package state.
+// A purge is recorded as a position in the log (store.Purge). The local store and tiered storage hide the topic's
+// messages below that position, as they hide expired messages. No queue offset changes. The positions of all purges are
+// kept in a table, which package broker/state replicates to the slaves.
 //
-// Three rules keep a purge away from the messages that are sent after it:
+// Three rules prevent a purge from hiding the messages that are sent after it:
 //
 //   - The request names the newest message to remove, and not "all messages". So a repeated request removes nothing
 //     more. The master refuses the request if its log has lost that message.

@@ -4,6 +4,9 @@
 // Package redelivery appends copies of messages that are already in the log: delayed messages that are due, retries,
 // and dead letters.
 //
+// The first row of the drawing shows the path of a delayed message, and the second row that of a retry or dead letter.
+// Each row names where the work comes from, then the two parts of this package that handle it, and then three steps.
+//
 //	queue of a system topic ──> Follower ──> Deliverer ──> append ──> wait until stored ──> move the Position
 //	request of a client ──────> Requests ──> Copy ───────> append ──> wait until stored ──> answer
 //

@@ -6,7 +6,7 @@
 //
 // # Terms
 //
-//   - The status of a broker is one of following, promoting, leading and resigned (status.go). All other parts of the
+//   - The status of a broker is "following", "promoting", "leading" or "resigned" (status.go). All other parts of the
 //     broker ask Role for the status.
 //   - The mode says who decides the status. In static mode, the settings decide (static.go). In failover mode, the
 //     controllers decide (failover.go).

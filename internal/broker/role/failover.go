@@ -24,10 +24,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// failover makes a broker a master or a follower, as the controllers decide. It implements the interface mode for
-// brokers that have controllers. The broker passes through these states:
-//
-//	register ──> waiting <──> follower ──> master ──> the broker is opened again (see ReopenError)
+// failover makes a broker a master or a follower, as the controllers decide. It implements the interface "mode" for
+// brokers that have controllers. After the broker has registered with the controllers, it is in one of three states:
+//   - Waiting: the broker knows no master, and waits for the controllers to decide its role.
+//   - Follower: the broker copies from the master. It can become the master, or go back to waiting.
+//   - Master: the broker accepts messages. When it loses this role, it is closed and opened again (see ReopenError).
 //
 // A follower becomes the master without closing its store. But a replaced master must reopen its store before it
 // becomes a follower, because its log, queues and tables may contain messages that the new master lacks. Reopening
@@ -41,8 +42,8 @@ type failover struct {
 	vitals   vitals
 	// instance is a random text that identifies this start of the broker.
 	instance string
-	// previous lists the ids of the broker's earlier starts, as saved on its disk. Each start has a random id, see the
-	// field named instance.
+	// previous lists the ids of the broker's earlier starts, as saved on its disk. The broker chooses a new random id
+	// at each start.
 	//
 	// The controllers use this list of start ids to detect a broker that runs on an old copy of its data. For example,
 	// the controllers have seen the starts A and B, and the disk is then restored from a copy made before B. The broker
@@ -72,7 +73,7 @@ type failover struct {
 	kept        faultlog.Fault // No follower keeps up, but the controllers keep the followers in the in-sync set.
 	unelected   faultlog.Fault // This master has resigned, but no other master was elected.
 
-	// ready is closed when the controllers have admitted the broker to its replica group.
+	// ready is closed when the controllers have admitted the broker to its broker group.
 	ready chan struct{}
 	// wake receives a value when followDecisions has something to do.
 	wake chan struct{}
@@ -85,8 +86,8 @@ type failover struct {
 	handOver chan struct{}
 	// fullSince is the time at which the disk of this master ran out of space. Only mayRemoveEarly uses it.
 	fullSince time.Time
-	// registration is the number that the controllers have given to this start of the broker. It is set before ready is
-	// closed.
+	// registration is the number that the controllers have given to this start of the broker. It is set before the
+	// channel f.ready is closed.
 	registration int64
 
 	mu vsync.Mutex
@@ -109,7 +110,7 @@ type failover struct {
 	failed error
 	// settled is the offset at which the log ended when this broker was elected master. Consumers may already have
 	// received the messages before this offset from the old master. But this broker cannot deliver these messages until
-	// the other replicas have confirmed them. The method settling reports whether the broker still waits for that.
+	// the other replicas have confirmed them. failover.settling reports whether the broker still waits for that.
 	settled int64
 	// numbers maps the id of each broker in the group to its registration number. The controllers give a broker a
 	// number at each start, and send these numbers to the master.
@@ -215,8 +216,8 @@ func (f *failover) open(
 	return nil
 }
 
-// saveReopening copies two facts from the argument e to the identity file, so that they survive a crash: the offset at
-// which the log has to be truncated, and the reason why the broker may have lost messages.
+// saveReopening copies two facts from the given error to the store's file brokerIdentity, so that they survive a crash:
+// the offset at which the log has to be truncated, and the reason why the broker may have lost messages.
 func (f *failover) saveReopening(e *ReopenError) error {
 	change := func(s *replication.Saved) {
 		s.Suspect = cmp.Or(e.suspect, s.Suspect)
@@ -229,9 +230,9 @@ func (f *failover) saveReopening(e *ReopenError) error {
 	if !vfs.Exhausted(err) || !e.truncate || e.end >= 0 || !e.old {
 		return err
 	}
-	// The disk is too full to save the identity file. But this broker's log is so far behind that it must be discarded
-	// anyway: it holds only messages that the master has already removed. So delete the log now to free space, and try
-	// to save again.
+	// The disk is too full to save the replica's state in config/replica.json. But this broker's log is so far behind
+	// that it must be discarded anyway: it holds only messages that the master has already removed. So delete the log
+	// now to free space, and try to save again.
 	if err := store.SetAside(f.d.FS, &f.d.Files, ""); err != nil {
 		return err
 	}
@@ -245,7 +246,8 @@ func groupTiming() replication.Timing {
 }
 
 // damaged is called when the store, while it opens, finds that records are missing from the log at the given offset. It
-// saves in the identity file that this broker may have lost messages. It implements store.Group.Damaged.
+// records in the store's file brokerIdentity that this broker may have lost messages. It implements
+// store.Group.Damaged.
 func (f *failover) damaged(offset int64) error {
 	f.suspect = cmp.Or(f.suspect, DamagedAt(offset))
 	return f.identity.Save(func(s *replication.Saved) { s.Suspect = f.suspect })
@@ -263,8 +265,8 @@ func (f *failover) logOpened() error {
 		return err
 	}
 	newest := f.identity.Epoch
-	// Goddard saves each epoch in the identity file before it adds the epoch to the log. A Java broker does not update
-	// that file. So if the log has a newer epoch than the file, a Java broker has run on this store.
+	// Goddard saves each epoch in config/replica.json before it adds the epoch to the log. A Java broker does not
+	// update that file. So if the log has a newer epoch than the file, a Java broker has run on this store.
 	if e := f.epochs.All(); len(e) > 0 && e[len(e)-1].Number > newest {
 		newest = e[len(e)-1].Number
 		f.suspect = cmp.Or(f.suspect, "its newest epoch is not known to it")
@@ -286,7 +288,7 @@ func (f *failover) start() error {
 	return nil
 }
 
-// closed records in the identity file that the store was closed cleanly, so all confirmed messages are on disk.
+// closed records in config/replica.json that the store was closed cleanly, so all confirmed messages are on disk.
 //
 // With ASYNC_FLUSH, a broker confirms messages that are only in memory, and a reboot of the machine can lose them. If
 // the broker starts after a reboot and finds no record of a clean close, it assumes that it has lost messages.
@@ -326,7 +328,7 @@ func (f *failover) join(d replication.Decision, masterAddr string) {
 }
 
 // learn records the controllers' decision on who is the master and which replicas are in sync. If this broker's role
-// changes, learn wakes followDecisions, which makes the switch. A master that has been replaced stops accepting
+// changes, the method wakes followDecisions, which makes the switch. A master that has been replaced stops accepting
 // messages at once. A decision that is older than the known one has no effect.
 func (f *failover) learn(d replication.Decision, masterAddr string) {
 	f.mu.Lock()
@@ -504,7 +506,7 @@ func (f *failover) begin() ([]background.Task, error) {
 }
 
 // lead makes the broker the master of its group for the given epoch, and returns the background tasks of a master. The
-// arguments begin and end are the physical offsets at which the log currently starts and ends.
+// last two arguments are the physical offsets at which the log currently starts and ends.
 func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error) {
 	if err := f.state.CatchUp(); err != nil {
 		return nil, err

@@ -48,8 +48,8 @@ func (f *failover) runMirror(ctx context.Context) error {
 	return f.epochs.Begin(replication.Epoch{Number: protocol.MirrorEpoch})
 }
 
-// endsInMirror reports whether the whole log is still a copy of another cluster's log. That is the case after a mirror
-// has been promoted to take over from that cluster, until one of the mirror's own masters writes to the log.
+// endsInMirror reports whether everything in this broker's log was copied from another cluster, of which this cluster
+// is or was a mirror. After the mirror is promoted, this stays true until one of its own masters writes to the log.
 func (f *failover) endsInMirror() bool {
 	all := f.epochs.All()
 	return f.d.Mirror != nil && len(all) == 1 && all[0].Number == protocol.MirrorEpoch

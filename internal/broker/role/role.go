@@ -48,10 +48,10 @@ type Deps struct {
 	Broker func() registration.Broker
 	// Identity returns the role and id with which the broker runs, and those that are configured for its next start.
 	Identity func() (running, configured Identity)
-	// Assign sets the role and id of the broker. It changes both the running and the configured Identity.
+	// Assign sets the role and id of the broker, both for the current run and for the next start.
 	Assign func(Identity) error
 
-	// Server is the id of the server. See protocol.RegisterReplicaRequest.
+	// Server is the id of the server on which this broker runs. See protocol.RegisterReplicaRequest.Server.
 	Server string
 	// Groups is the minimum number of broker groups in which each server of the cluster should run a broker.
 	Groups int
@@ -77,9 +77,9 @@ type Deps struct {
 	State      *state.State
 	Inventory  *inventory.Inventory
 	Background *background.Group
-	// Isolated is called repeatedly while this master is cut off from the cluster, see Role.Isolation.
+	// Isolated is called repeatedly while this master is cut off from the cluster, and so may have been replaced.
 	Isolated func()
-	// Subscription returns a client's subscription to a topic. The argument conn identifies the client's connection.
+	// Subscription returns a client's subscription to a topic. The client is identified by the id of its connection.
 	// The result is nil if the broker knows no such subscription, or if the consumer group must not read the topic.
 	Subscription func(conn uint64, group, topic string) *protocol.SubscriptionData
 	// MemberID returns the client id of the consumer that has joined the group through the connection with the id conn.
@@ -132,8 +132,8 @@ func (m *member) formats() protocol.Formats {
 	return protocol.Formats{Format: dataformat.Current, StoredFormat: m.d.Format.Stored()}
 }
 
-// mode decides whether the broker is a master or a slave. It has two implementations: the type static follows the
-// settings, and the type failover follows the controllers.
+// mode decides whether the broker is a master or a slave. It has two implementations: the type "static" follows the
+// settings, and the type "failover" follows the controllers.
 type mode interface {
 	// open is called before the store is opened. It reads the files that the implementation needs, such as the list of
 	// epochs. It then fills in its arguments, which are the options of the store and of replication.
@@ -159,7 +159,7 @@ type mode interface {
 	//   - up to which log offset messages may be acknowledged to producers and read by consumers
 	//   - what a new message must wait for before it is acknowledged
 	//
-	// update does not block.
+	// The method does not block.
 	update()
 	// applyIdentity puts changes of the settings brokerRole and brokerId into effect. It reports whether there were any
 	// changes. It does not block.
@@ -168,7 +168,8 @@ type mode interface {
 	// have delivered. These messages are already in its log, but they become readable only when the other replicas have
 	// confirmed them.
 	settling() bool
-	// inSync reports whether the follower with the given id counts as in sync. behind is its lag in bytes.
+	// inSync reports whether the follower with the given id counts as in sync. The second argument is the follower's
+	// lag in bytes.
 	inSync(id, behind int64) bool
 	// unready returns the reason why the broker is not ready, for example that it is not in sync with its master. It
 	// returns "" if the broker is ready.
@@ -176,7 +177,7 @@ type mode interface {
 	// beginDrain tells the controllers that this broker will stop soon. If the broker is the master, beginDrain tries
 	// to pass the master role to another broker, and reports whether that has succeeded. See Role.HandOver.
 	beginDrain() (handedOver bool)
-	// leave is called before this broker stops. If the broker is the master and has controllers, leave passes the
+	// leave is called before this broker stops. If the broker is the master and has controllers, the method passes the
 	// master role to another broker.
 	leave()
 
@@ -264,7 +265,7 @@ func (r *Role) Run(ctx context.Context) error {
 // Clients stay connected during the promotion. The slave may still hold client requests that it could not forward to
 // the old master. It serves these requests itself as soon as it is the master.
 //
-// The callback ready is called when the broker's tables (topics, offsets and so on) are complete. It can return a
+// The callback is called when the broker's tables (topics, offsets and so on) are complete. It can return a
 // *protocol.Error to make the new master refuse messages for now, with that error as the reason.
 func (m *member) promote(kind Kind, ready func() (*protocol.Error, error)) error {
 	m.advance(following, promoting, ErrFollower)
@@ -363,7 +364,7 @@ func (r *Role) ApplyIdentity() bool { return r.mode.applyIdentity() }
 // returns "" if the broker is ready.
 func (r *Role) Unready() string { return r.mode.unready() }
 
-// HandOver prepares the broker for a planned stop, while the server keeps serving for a while. It tells the controllers
+// HandOver prepares the broker for a planned stop, but does not stop it from serving clients. It tells the controllers
 // not to elect this broker. If the broker is the master, HandOver also tries to pass the master role to another broker.
 //
 // HandOver returns true if another broker has taken over. This broker then forwards the requests of its clients,
@@ -387,9 +388,9 @@ type ReopenError struct {
 	Reason string
 	// UseEdits is true if an operator has edited the broker's state files while it was stopped, and the broker group
 	// has now accepted these edits. The broker has started with the unedited content, so it must be opened again to
-	// load the edited files. See inventory.Options.
+	// load the edited files. See inventory.Options.UseEdits.
 	UseEdits bool
-	// truncate is true if the log has to be cut at the offset in the field end.
+	// truncate is true if the commit log has to be truncated. The next field says at which offset.
 	truncate bool
 	// end is the physical offset at which the log must be truncated. The value -1 means that the whole log is unusable.
 	end int64

@@ -5,8 +5,9 @@
 // a replica group.
 //
 // The package uses these terms:
-//   - A table is one stateful part of a broker, see Table. Examples are topics, consumer groups, deletions, queue ends,
-//     offsets, delayed messages, transactions, timers, the catalog of tiered storage, and POP leases.
+//   - A table is one stateful part of a broker, see Table. Examples are topics, consumer groups, deletions, the end
+//     offsets of queues, consumer offsets, delayed messages, transactions, timers, the catalog of tiered storage, and
+//     POP leases.
 //   - A copy is the transfer of all tables, page by page, from the master to a slave that has just connected.
 //   - A record is a change of a table that the master writes to the message log, see package statelog. A slave first
 //     copies the tables, and then applies the records that were written later.

@@ -12,10 +12,11 @@
 //   - The "place" of a broker group is its directory in the archive. The directory records which cluster owns it. Only
 //     that cluster uploads and deletes objects there.
 //
-// An upload takes this path:
-//
-//	master   log ──> object ──upload──> archive ──read back──> record of the catalog ──committed──> catalog
-//	replica                                                                           └───────────> catalog
+// An upload has these steps:
+//  1. The master builds an object from the records in its log.
+//  2. The master uploads the object to the archive, and reads it back.
+//  3. The master appends a record to its log that announces the new object.
+//  4. When that record is committed, the master and the replicas add the object to their catalogs.
 //
 // Brokers use an uploaded file only after the master has added it to the catalog, the replicated list of archived
 // files. This rule protects against an old master that keeps uploading because it has not noticed a failover yet. The

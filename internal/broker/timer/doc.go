@@ -7,7 +7,7 @@
 // A timed message waits in the topic rmq_sys_wheel_timer. The Scheduler reads the queue of that topic, and adds each
 // message to the Index. The Index divides time into slots of one second (timerPrecisionMs), and keeps each message in
 // the slot in which it is due. The Scheduler loads a slot shortly before the slot begins, and delivers its messages
-// with millisecond precision.
+// with millisecond precision. The drawing shows the places through which a message passes:
 //
 //	queue of rmq_sys_wheel_timer ──> Index ──> slot in memory ──> topic of the message
 //	           ^                                     │

@@ -16,13 +16,12 @@
 //
 // # Ending a transaction
 //
-// The Manager keeps a list of the pending transactions in memory. It adds a transaction as soon as the half message is
-// readable in the log, before the producer gets the response to its send. So a producer's commit or rollback cannot
-// arrive before the Manager knows the transaction.
+// The type Manager keeps a list of the pending transactions in memory. It adds a transaction as soon as the half
+// message is readable in the log, before the producer gets the response to its send. So a producer's commit or rollback
+// cannot arrive before the Manager knows the transaction.
 //
-// To end a transaction, the broker appends a marker to the log, called the op message. A rollback appends only this
-// marker. A commit appends two messages in one call of the store's AppendTogether: first the message for consumers, and
-// then the marker.
+// A rollback appends only the op message to the log. A commit appends two messages in one call of the store's
+// AppendTogether: first the message for consumers, and then the op message.
 //
 // A crash in the middle of a commit can leave the message for consumers in the log, but lose the op message that marks
 // the transaction as ended. The transaction would then look pending, and could be committed twice. So at the next

@@ -5,10 +5,11 @@
 //
 //   - Connection and ClusterFlags hold the flags that select a cluster, and connect to that cluster. Their Explain
 //     methods extend an error with advice on how to fix the problem.
-//   - A context holds the address and the credentials of a cluster. A user saves it with a name. See ReadContexts.
+//   - ReadContexts reads the user's contexts. A context holds the address and the credentials of a cluster, saved under
+//     a name.
 //   - Confirmation, Watching and Settling are the flags --yes, --watch and --settle.
 //   - CheckArgs and ParseValues set up argument checks, shell completion and the syntax of values for a whole command
 //     tree.
-//   - Attempt and UsageError distinguish invalid arguments from other errors. The program exits with code 2 if the
-//     arguments were invalid.
+//   - The types Attempt and UsageError distinguish invalid arguments from other errors. The program exits with code 2
+//     if the arguments were invalid.
 package command

@@ -314,8 +314,8 @@ func ParseSetFlags(values []string) (config.Layer, error) {
 	return layer, nil
 }
 
-// listenLayer converts the flag --listen into the setting bindAddress. The layer is empty if the flag is not set. Flags
-// for a single port, such as --broker-listen, override this setting.
+// listenLayer converts the flag --listen into the setting bindAddress. The result is empty if the flag is not set.
+// Flags for a single port, such as --broker-listen, override this setting.
 func (f *serverFlags) listenLayer(flags *pflag.FlagSet) (config.Layer, error) {
 	layer := config.Layer{Source: config.FromFlag}
 	where := "--listen"

@@ -44,7 +44,7 @@ type settings struct {
 	firstKey bool
 	// accessFault is the reason why access control cannot be enforced, or nil.
 	//
-	// The method load stores this error here instead of returning it, because only some of its callers must fail. A
+	// serverFlags.load stores this error here instead of returning it, because only some of its callers must fail. A
 	// starting server refuses to start, but a running server must still be able to reload its settings.
 	accessFault error
 
@@ -115,7 +115,7 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 	return s, nil
 }
 
-// loadServer completes the settings of a process that runs a name server, a broker or a controller.
+// loadServer fills s with the settings of a process that runs a name server, a broker or a controller.
 func (f *serverFlags) loadServer(
 	s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, own []config.KV,
 ) error {
@@ -197,8 +197,9 @@ func (f *serverFlags) applyLayers(s *settings, flags *pflag.FlagSet, below, abov
 	if err := f.controllerOfFile(s, flags); err != nil {
 		return err
 	}
-	// Apply the changes made at run time. They could not be read earlier, because the path of their file is itself a
-	// setting. Then apply the environment and the flags again, so that they override these changes.
+	// Apply the settings that admin requests changed during earlier runs of the server. These changes are saved in a
+	// file. That file could not be read earlier, because its path is itself a setting. Then apply the environment and
+	// the flags again, so that they override these changes.
 	kept, err := s.node.Kept()
 	if err != nil {
 		return err
@@ -477,8 +478,8 @@ func (s *settings) checkReach() error {
 		return nil
 	}
 	source, where := s.loaded.Source(target, "namesrvAddr")
-	// Skip the check if an operator has changed namesrvAddr while the broker was running. The broker accepted the value
-	// then, so it would be a surprise if the same value made the next start fail.
+	// Accept any value of namesrvAddr that an operator has set while the broker was running. The broker accepted the
+	// value then, so it would be a surprise if the same value made the next start fail.
 	if source == config.FromRequest {
 		return nil
 	}

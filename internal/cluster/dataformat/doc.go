@@ -13,7 +13,7 @@
 //   - The finished format is the newest format that the broker may write. Package broker/upgrade raises it only when an
 //     upgrade is finished. So during an upgrade, the previous version of Goddard can still open the data directory.
 //   - A member is another broker of the replica group. A member that reports no format, such as a RocketMQ broker, is
-//     assumed to understand only the oldest format, Base.
+//     assumed to understand only the oldest format, which is the constant Base.
 //   - A peer is a member that has a replication connection to this broker.
 //
 // RocketMQ has no counterpart, and ignores the files of this package. See docs/internals/formats/version.md.

@@ -97,11 +97,11 @@ func (t *Table) decide(c *Change) ([]Entry, error) {
 	return changed, nil
 }
 
-// accepts reports whether table t should store the entry e, which is imported from another table. It returns true in
-// two cases:
-//   - t has no entry with the same kind and key.
-//   - t has an older version of the entry. This means that the stored entry was imported from the same source as e, and
-//     has a lower Origin.Revision.
+// accepts reports whether this table should store an entry that is imported from another table. It returns true in two
+// cases:
+//   - This table has no entry with the same kind and key.
+//   - This table has an older version of the entry. This means that both entries come from the same source, and the
+//     stored entry has a lower Origin.Revision.
 func (t *Table) accepts(e *Entry) bool {
 	old := t.entries[e.name()]
 	if old == nil {
@@ -115,7 +115,7 @@ func (t *Table) accepts(e *Entry) bool {
 // which the recovered cluster imports later. The import must be able to tell which version of an entry is newer.
 //
 // So SetOrigin saves two values in the field Origin of each entry: the given id of the old cluster, and the entry's
-// present revision. If the argument keep is true, entries that already have an Origin stay unchanged.
+// present revision. If the argument "keep" is true, entries that already have an Origin stay unchanged.
 //
 // An Origin makes an entry larger, so the table may reach its size limit, MaxTable. From then on, SetOrigin leaves
 // topics and consumer groups without an Origin. Entries of all other kinds are handled first, and always get an Origin.
@@ -180,7 +180,7 @@ func (t *Table) forget() {
 	}
 }
 
-// collect returns the entries for which keep returns true, in any order.
+// collect returns the entries for which the callback returns true, in any order.
 func (t *Table) collect(keep func(*Entry) bool) []Entry {
 	var list []Entry
 	for _, e := range t.entries {

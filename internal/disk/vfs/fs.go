@@ -14,7 +14,7 @@ import (
 // FS is a file system. Names are paths of the operating system. Errors are *fs.PathError or wrap a syscall.Errno, so
 // that errors.Is works with fs.ErrNotExist, syscall.ENOSPC and others.
 type FS interface {
-	// Open opens a file. flag is os.O_RDWR or os.O_RDONLY, optionally with os.O_CREATE and os.O_EXCL.
+	// Open opens a file. The flag is os.O_RDWR or os.O_RDONLY, optionally with os.O_CREATE and os.O_EXCL.
 	Open(name string, flag int) (File, error)
 	MkdirAll(dir string) error
 	ReadDir(dir string) ([]fs.DirEntry, error) // returns the entries sorted by name
@@ -32,7 +32,7 @@ type FS interface {
 	// thousands of files one by one.
 	SyncAll(dir string) error
 
-	// Usage returns how full the file system of path is.
+	// Usage returns the disk usage of the file system that contains the given path.
 	Usage(path string) (Usage, error)
 	// Lock creates a file if necessary, and locks its first byte against other processes and other callers in this
 	// process. It does not block: it returns ErrLocked if the lock is held.
@@ -54,12 +54,13 @@ type File interface {
 	Allocate(off, n int64) error
 	// Zero fills [off, off+n) with zeros and frees its blocks.
 	Zero(off, n int64) error
-	// Datasync syncs the content and the metadata needed to read it. Sync also syncs all other metadata.
+	// Datasync syncs the file's content, and only the metadata that is needed to read that content. File.Sync syncs the
+	// content and all metadata.
 	Datasync() error
 	Sync() error
 	// DatasyncInParts is like Datasync, but writes a small part of the file at a time. This takes longer, but a sync of
-	// another file on the same disk does not have to wait for the whole file. If pause is not nil, it is called after
-	// each part with the time that the part took.
+	// another file on the same disk does not have to wait for the whole file. If the callback is not nil, it is called
+	// after each part with the time that the part took.
 	//
 	// Each part costs a system call, even if none of its bytes have changed. To limit the number of calls, only the
 	// byte range [off, off+n) is written in small parts. The rest of the file is then synced in a single step.

@@ -30,8 +30,9 @@ type promotion struct {
 // run promotes the broker group g, and blocks until the group has a master. It chooses the server that becomes the
 // first master, and stores that choice in the controllers' state.
 //
-// If an earlier promotion has already stored a choice, run only waits for the master. The exception is a promotion with
-// --force while the group still has no master: the chosen server may be lost, so run chooses again.
+// If an earlier promotion has already stored a choice, this method only waits for the master. The exception is a
+// promotion with --force while the group still has no master: the chosen server may be lost, so the choice is made
+// again.
 func (p *promotion) run(ctx context.Context, g controller.MirroredGroup) error {
 	if g.Phase != protocol.MirrorPromoted || (p.request.Force && p.master() == "") {
 		if !p.request.Force {
@@ -73,7 +74,7 @@ func (p *promotion) master() string {
 	return masters[p.request.Group]
 }
 
-// leads reports whether the group has a master that serves clients.
+// leads reports whether the broker group that is being promoted has a master that serves clients.
 func (p *promotion) leads(ctx context.Context) bool {
 	addr := p.master()
 	if addr == "" {

@@ -8,8 +8,8 @@
 // # Terms
 //
 //   - Site: one of the two clusters, the source or its mirror.
-//   - Kept flag: a --mirror flag that names the same site as it did at the server's previous start. The operator may
-//     simply have forgotten to remove the flag after the promotion.
+//   - Leftover flag, or kept flag: a --mirror flag that names the same site as it did at the server's previous start.
+//     The operator may simply have forgotten to remove the flag after the promotion.
 //   - Demotion: a site stops serving clients, renames its old files, and becomes a mirror (package oldsite).
 //   - Conflict: both sites accept messages for the same broker group. Only an operator can end a conflict, because
 //     two sites cannot form a majority that decides which site is right.

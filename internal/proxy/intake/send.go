@@ -4,8 +4,9 @@
 package intake
 
 // This file has a fast decoder for the "usual send", which is a small SendMessage request with one message. The decoder
-// that protobuf generates is slower for three reasons. It needs an extra pass over the request to estimate the memory
-// (see census), it fills maps by reflection, and it allocates each string and each nested message separately.
+// that protobuf generates is slower for three reasons. It needs an extra pass over the request to estimate how much
+// memory decoding will take (census.go), it fills maps by reflection, and it allocates each string and each nested
+// message separately.
 //
 // The numbers in the switch statements are the field numbers of apache/rocketmq/v2/definition.proto.
 
@@ -207,11 +208,12 @@ type fields struct {
 // more reports whether another field can be read.
 func (f *fields) more() bool { return len(f.rest) > 0 && !f.unusual }
 
-// require makes the fast decoder give up if ok is false. The message is then left to protobuf's generated decoder.
+// require checks a condition on which this package's fast decoder depends. If the condition is false, the fast decoder
+// gives up, and protobuf's generated decoder handles the message.
 func (f *fields) require(ok bool) { f.unusual = f.unusual || !ok }
 
 // skip advances past the n bytes that a function of package protowire has parsed. These functions return a negative n
-// for malformed input, and skip then makes the fast decoder give up.
+// for malformed input. In that case, the decoder in this file gives up on the request.
 func (f *fields) skip(n int) {
 	f.require(n >= 0)
 	f.rest = f.rest[max(n, 0):]

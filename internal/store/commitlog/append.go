@@ -258,7 +258,7 @@ func (l *Log) newGroupLocked() *group {
 }
 
 // encodeLocked turns a draft (a record without offsets) into a finished record. It assigns the offsets, encodes the
-// record into dst, and adds the record to the batch that waits to be written. The argument now is the store time in
+// record into dst, and adds the record to the batch that waits to be written. The argument "now" is the store time in
 // milliseconds.
 func (l *Log) encodeLocked(d *Draft, c *Counter, now int64, dst *chunk) *Entry {
 	if d.Counter != nil {

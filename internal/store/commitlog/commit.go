@@ -65,8 +65,8 @@ func (l *Log) writeAndSettle(g *group) error {
 	return nil
 }
 
-// stored reports to the log's owner that a batch of records is written, and with sync flush also synced. The store uses
-// this callback (Config.Stored) to record the checksums of the records. The caller holds Log.writing.
+// stored tells the store that a batch of records is written, and with sync flush also synced. The store uses this
+// callback (Config.Stored) to record the checksums of the records. The caller holds Log.writing.
 func (l *Log) stored(g *group) {
 	if l.cfg.Stored != nil {
 		l.cfg.Stored(g.entries)
@@ -232,8 +232,8 @@ func (l *Log) notifyWaiters(g *group, status Status, err error) {
 	g.notified = true
 }
 
-// notifySome reports the result of an append to some of the senders that wait for a batch of records. The function
-// match selects the records whose senders are notified. The caller holds g.notifying.
+// notifySome reports the result of an append to some of the senders that wait for a batch of records. A sender is
+// notified if the given function returns true for the sender's record. The caller holds g.notifying.
 func (l *Log) notifySome(g *group, status Status, err error, match func(*Entry) bool) {
 	now := time.Since(l.epoch)
 	for i := range g.entries {

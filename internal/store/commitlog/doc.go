@@ -21,11 +21,18 @@
 // With async flush, a log without followers releases a group as soon as the group is written. With sync flush, the
 // group must also be synced first. A second goroutine can then release one group while the next group is being synced.
 //
-//	Append ─> pending group ─Commit─> written ─(sync flush: fdatasync)─> (followers: Confirm) ─> Dispatch ─> waiters
+// So each record goes through these steps:
 //
-// If the log is replicated, records become readable only after the followers have confirmed them (see Release). The log
-// does not stop for that, and writes the next records meanwhile. A follower adds the records of its master with
-// AppendCopies, at the same offsets.
+//  1. Log.Append adds the record to the pending group.
+//  2. The log writes the group to the file.
+//  3. With sync flush, the log syncs the file (fdatasync).
+//  4. With followers, the group waits until they have confirmed it (Log.Confirm).
+//  5. Config.Dispatch makes the records readable.
+//  6. The log calls the waiters.
+//
+// If the log is replicated, records become readable only after the followers have confirmed them (see the type
+// Release). The log does not stop for that, and writes the next records meanwhile. A follower adds the records of its
+// master with AppendCopies, at the same offsets.
 //
 // The physical offset at which the readable records end is called the confirmed position, even in a log without
 // followers. Readers see nothing beyond this offset, and it never decreases.

@@ -22,7 +22,8 @@ type Release struct {
 	// If a message has the option NoWait, its sender is notified without waiting for followers.
 	Wait bool
 	// Timeout is the longest time that records wait for the followers to confirm them (Log.Confirm). After that time,
-	// their senders get FlushSlaveTimeout, and the records become readable if Keep is false. Zero means no limit.
+	// their senders get FlushSlaveTimeout. The records then also become readable, unless the field "Keep" is set. A
+	// timeout of zero means no limit.
 	Timeout time.Duration
 	// Few is true if there are fewer followers than required. Messages are still stored, but their senders get
 	// SlaveNotAvailable instead of OK.
@@ -44,12 +45,9 @@ type Release struct {
 // are already written, and with sync flush also synced. But readers cannot see them yet, and their senders still wait
 // for the result.
 //
-// The drawing shows the two paths that a batch can take after it is written. On the upper path, the batch waits in the
-// list "groups" for the confirmation or a timeout. A batch that has nothing to wait for takes the lower path. Both
-// paths lead from Log.settled to Log.deliver, which makes the batch readable.
-//
-//	write ──> (sync) ──> settled ──> groups ──Confirm, timeout──> deliver
-//	                        └─────────── direct ───────────────────┘
+// When a batch is written, and synced if necessary, Log.settled handles it in one of two ways:
+//   - If the batch has nothing to wait for, Log.deliver makes it readable at once.
+//   - Otherwise the batch first waits in the list releaser.groups, for the followers' confirmation or for a timeout.
 //
 // One goroutine at a time adds batches to the releaser. The batches leave it in the order in which they were added.
 type releaser struct {
@@ -168,8 +166,8 @@ func (r *releaser) waits() bool {
 // settled is called when a group of records has been written, and with sync flush also synced. It is called for one
 // group at a time, in log order.
 //
-// If the group need not wait for followers, settled makes its records readable and notifies their senders. Otherwise it
-// adds the group to the releaser's list of waiting groups.
+// If the records need not wait for followers, this method makes them readable and notifies their senders. Otherwise it
+// adds them to the list of records that wait for the followers' confirmation.
 func (l *Log) settled(g *group) {
 	r := &l.releaser
 	if r.direct.Load() {
@@ -190,7 +188,7 @@ func (l *Log) settled(g *group) {
 
 // release finds the records that no longer have to wait for followers, makes them readable, and notifies their senders.
 //
-// Only one goroutine at a time makes records readable. If another goroutine is already at work, release returns at
+// Only one goroutine at a time makes records readable. If another goroutine is already at work, this call returns at
 // once. That goroutine checks the waiting records once more when it has finished, so no record is forgotten.
 func (l *Log) release() {
 	r := &l.releaser
@@ -323,8 +321,8 @@ func (l *Log) FailWaiting(status Status, err error) {
 	l.release()
 }
 
-// notifyHeld reports status and err to the senders whose records have been waiting for followers for the given duration
-// or longer. The records themselves stay unreadable and continue to wait.
+// notifyHeld reports the given status and error to the senders whose records have been waiting for followers for the
+// given duration or longer. The records themselves stay unreadable and continue to wait.
 func (l *Log) notifyHeld(age time.Duration, status Status, err error) {
 	r := &l.releaser
 	// Hold r.releasing until the senders are notified. Otherwise another goroutine could make one of these groups of
@@ -363,7 +361,7 @@ func (l *Log) releaseAll() {
 	l.notifyHeld(0, ServiceNotAvailable, ErrClosed)
 }
 
-// Cut truncates the log at the physical offset off, which must be the start of a record that is not readable yet. A
+// Cut truncates the log at the given physical offset, which must be the start of a record that is not readable yet. A
 // follower uses Cut to remove records that its master does not have. Nothing may be appended during the call.
 func (l *Log) Cut(off int64) error {
 	l.writing.Lock()
@@ -428,8 +426,8 @@ func (l *Log) zeroFrom(off, end int64) error {
 	return nil
 }
 
-// cut removes the records at or above the physical offset off from the waiting groups. The queue offsets of the removed
-// records will be assigned again, to new records. The caller holds Log.mu.
+// cut shortens the batches that wait for followers: it removes their records at or above the given physical offset. The
+// queue offsets of the removed records will be assigned again, to new records. The caller holds Log.mu.
 func (r *releaser) cut(off int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -59,7 +59,7 @@ func (l *Log) writeLoop() {
 }
 
 // syncPending writes and syncs the records that were appended so far, and returns how long that took. If both steps
-// succeed, it calls passOn. The records then become readable, either at once or after the followers have copied them.
+// succeed, the records become readable, either at once or after the followers have copied them.
 func (l *Log) syncPending() time.Duration {
 	l.writing.Lock()
 	defer l.writing.Unlock()
@@ -115,9 +115,9 @@ type delivery struct {
 	reached chan struct{}
 }
 
-// largeGroup is the number of records from which a synced batch counts as large. Notifying all senders of a large batch
-// takes longer than a disk sync. So passOn may leave that work to a second goroutine, and the next sync can start at
-// once.
+// largeGroup is the minimum number of records in a batch that counts as large. After a large batch is synced, notifying
+// all its senders takes longer than a disk sync. So the log may leave that work to a second goroutine, and start the
+// next sync at once.
 const largeGroup = 256
 
 // passOn takes the next step for a batch of records that has just been synced. That step, Log.settled, makes the
@@ -162,8 +162,8 @@ func (l *Log) awaitDeliveries() {
 	<-d.reached
 }
 
-// SyncTo syncs the log up to the physical offset off. The records below off must already be written. After an error,
-// the log refuses records until the broker restarts.
+// SyncTo syncs the log up to the given physical offset. The records below that offset must already be written. After an
+// error, the log refuses records until the broker restarts.
 func (l *Log) SyncTo(off int64) error {
 	l.syncing.Lock()
 	defer l.syncing.Unlock()

@@ -57,17 +57,17 @@ type Options struct {
 	Undelivered func() int64
 	// Free is called before the removal of a log file that holds messages which the broker still has to deliver, such
 	// as delayed messages. It asks the broker to save these messages by copying them to the end of the log. The
-	// argument end is the physical offset at which the file ends.
+	// argument is the physical offset at which the file ends.
 	//
-	// The result keep is true if the copying is not finished or has failed. The file then stays, even if the disk is
-	// full. If Free is nil, no messages are copied.
+	// The result is true if the copying is not finished or has failed. The file then stays, even if the disk is full.
+	// If this callback is nil, no messages are copied.
 	Free func(end int64) (keep bool)
 	// MayRemoveEarly returns the physical offset up to which log files may be removed before they expire. It lets the
 	// broker protect messages that its broker group still needs. For example, a slave must keep all messages that its
 	// master still has, because they would be lost if the slave became the master without them.
 	//
-	// It is called when space is short, and can take some time. diskFull is true if the disk is too full, and false if
-	// the store exceeds fileReservedBytes. If MayRemoveEarly is nil, early removal has no limit.
+	// MayRemoveEarly is called when space is short, and can take some time. Its argument is true if the disk is too
+	// full, and false if the store exceeds fileReservedBytes. If MayRemoveEarly is nil, early removal has no limit.
 	MayRemoveEarly func(diskFull bool) int64
 	Tier           Tier // is nil if the store has no tiered storage
 	// Removed is called after messages were removed. Cleaned is called at the end of each round of cleaning that has
@@ -128,8 +128,8 @@ func New(o Options, log Log, queues Queues) *Cleaner {
 // These calls may remove expired files at any hour.
 const manualRounds = 20
 
-// CleanSoon allows the next rounds to remove expired log files at any hour of the day. Normally they are removed only
-// in the configured hours, or when the disk is filling up.
+// CleanSoon allows the next calls of Cleaner.Clean to remove expired log files at any hour of the day. Normally they
+// are removed only in the configured hours, or when the disk is filling up.
 func (c *Cleaner) CleanSoon() { c.manual.Store(manualRounds) }
 
 // round holds the state of one call of Cleaner.Clean.
@@ -283,8 +283,8 @@ func (r *round) mayExpire() bool {
 var errUndelivered = errors.New("the first file has delayed, timed or transactional messages that are neither " +
 	"delivered nor moved")
 
-// cause returns the reason to remove the oldest log file, or "" if the file stays. next is the physical offset at which
-// the file ends. expire is true if this round may remove files because of their age.
+// cause returns the reason to remove the oldest log file, or "" if the file stays. The first argument is the physical
+// offset at which the file ends. The second is true if this round of cleaning may remove files because of their age.
 func (r *round) cause(next int64, expire bool) Cause {
 	var why Cause
 	switch {
@@ -338,7 +338,7 @@ func (r *round) tooLarge() bool {
 // early decides whether the oldest log file may be removed to gain space, although it has not expired. The arguments
 // are the physical offset at which the file ends, and the reason for the removal: CauseSize or CauseDisk.
 //
-// If the file may be removed, early returns that reason. If the broker group still needs the file, early returns "".
+// It returns the given reason if the file may be removed, or "" if the broker group still needs the file.
 func (r *round) early(next int64, why Cause) Cause {
 	c := r.c
 	if c.o.MayRemoveEarly == nil {

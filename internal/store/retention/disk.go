@@ -23,7 +23,7 @@ type disks struct {
 	// is least full, because the log can grow as long as one of them has space.
 	log    atomic.Pointer[vfs.Usage]
 	queues atomic.Pointer[vfs.Usage]
-	// fault logs the failures to measure the usage of a disk.
+	// This field logs the errors that occur when the usage of a disk is measured.
 	fault faultlog.Fault
 
 	mu     vsync.Mutex
@@ -150,17 +150,17 @@ func (c *Cleaner) cleaningHelps(level int) bool {
 	files := c.log.Files()
 	gain := int64(files.Len()-1) * files.FileSize()
 	derived := c.queues.Bytes()
-	// If the log and the queues report the same usage, or one usage is unknown, assume that they share a disk. The
-	// removed log files and the removed queue and index files then all free space on that one disk.
+	// The disk usage is measured separately for the log and for the queues. If both results are equal, or one is
+	// unknown, assume that the log and the queues share a disk. The removed log files and the removed queue and index
+	// files then all free space on that one disk.
 	if log == nil || queues == nil || *log == *queues {
 		return reaches(log, gain+derived, level)
 	}
 	return reaches(log, gain, level) && reaches(queues, derived, level)
 }
 
-// reaches reports whether freeing some space would bring the usage of a file system down to a limit. The argument gain
-// is the freed space in bytes, and level is the limit in percent. If the usage u is unknown (nil), reaches returns
-// true.
+// reaches reports whether freeing the given number of bytes would bring the usage of a file system down to the given
+// level, in percent. It returns true if the current usage is unknown (nil).
 func reaches(u *vfs.Usage, gain int64, level int) bool {
 	if u == nil {
 		return true

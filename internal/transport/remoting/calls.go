@@ -28,19 +28,19 @@ type callTable struct {
 	// more shows that the client sends one request at a time. Each caller may then read its own response from the
 	// socket, which saves waking the reader goroutine (see readTurn).
 	//
-	// The counter single is written under mu, and read without the lock.
+	// This counter is written under mu, and read without the lock.
 	single atomic.Int64
 }
 
-// call is a request that was sent and waits for its response. Its callback done runs exactly once, because only the
+// call is a request that was sent and waits for its response. Its callback runs exactly once, because only the
 // goroutine that removes the call from the callTable may run the callback.
 type call struct {
 	done func(*Command, error)
 	// deadline is when the call fails with ErrTimeout. If it is zero, the call waits until the response arrives or the
 	// caller's context ends.
 	deadline time.Time
-	// borrowed is true if the callback done gets the response without a copy. The response then points into the read
-	// buffer, and is valid only until the callback returns.
+	// borrowed is true if the callback gets the response without a copy. The response then points into the read buffer,
+	// and is valid only until the callback returns.
 	borrowed bool
 	// reads is a flag that says who reads the response from the socket: the goroutine that sent the request (true), or
 	// the connection's reader goroutine (false).
@@ -107,7 +107,7 @@ func (c *Conn) waitBelowLimit(ctx context.Context, deadline time.Time) error {
 	return c.out.waitBelowLimitContext(ctx)
 }
 
-// Go sends a request without waiting for the response. It calls the callback done exactly once. The callback gets
+// Go sends a request without waiting for the response. It calls the given callback exactly once. The callback gets
 // either the response, which it may keep, or an error that wraps ErrTimeout, ErrClosed, ErrTooLarge or ErrPeerSlow.
 //
 // The callback must not block. It usually runs on the goroutine that reads the connection, so blocking would delay the
@@ -121,13 +121,13 @@ func (c *Conn) Go(req *Command, timeout time.Duration, done func(*Command, error
 	}
 }
 
-// Queue is like Go, but only buffers the request, so that many requests can be written together. The response that the
-// callback done receives points into the connection's read buffer. So it is valid only until the callback returns.
+// Queue is like Conn.Go, but only buffers the request, so that many requests can be written together. The response that
+// the callback receives points into the connection's read buffer. So it is valid only until the callback returns.
 //
 // Call Flush to write the buffered requests. In two places you can omit Flush, because the goroutine that reads the
 // connection runs your code and flushes afterwards:
 //   - In the connection's request handler.
-//   - In a done callback that has received a response.
+//   - In the callback of a request that has received a response.
 func (c *Conn) Queue(req *Command, timeout time.Duration, done func(*Command, error)) {
 	k := call{done: done, deadline: time.Now().Add(timeout), borrowed: true}
 	if _, err := c.start(req, k, false); err != nil {
@@ -168,8 +168,8 @@ func (c *Conn) requestMeta(id, flag int32) meta {
 	}
 }
 
-// start adds the call k to the table of pending calls, and sends the request req. If flush is false, the request is
-// only buffered. If start returns an error, the call's callback k.done never runs.
+// start adds a call to the table of pending calls, and sends its request. If "flush" is false, the request is only
+// buffered. If an error is returned, the call's callback never runs.
 func (c *Conn) start(req *Command, k call, flush bool) (id int32, err error) {
 	id, err = c.calls.add(c, k)
 	if err != nil {
@@ -298,7 +298,7 @@ func (t *callTable) failAll(err error) {
 	}
 }
 
-// setTimerLocked sets the timer so that the method expire runs at the given time.
+// setTimerLocked sets the timer so that the next check for calls that have timed out runs at the given time.
 func (t *callTable) setTimerLocked(c *Conn, at time.Time) {
 	t.next = at
 	if t.timer == nil {

@@ -59,8 +59,8 @@ type Config struct {
 	// broker to a client, such as a transaction check, can contain the broker's own address. The client may be unable
 	// to reach that address, so the listener replaces it.
 	EditRequest func(*Conn, *Command) *Command
-	// ProxyProtocolFrom lists the addresses of the load balancers that may send a PROXY header; see ParseAddresses. If
-	// a connection from another address begins with such a header, the server closes it.
+	// ProxyProtocolFrom lists the addresses of the load balancers that may send a PROXY header. If a connection from
+	// another address begins with such a header, the server closes it. [ParseAddresses] builds the list from strings.
 	ProxyProtocolFrom []netip.Prefix
 	// HTTP2, if set, takes over each accepted connection whose client speaks HTTP/2, such as a gRPC client. The
 	// function is called on a new goroutine, and must close the connection.
@@ -106,8 +106,8 @@ type Config struct {
 	// while the connection is still open, and gets its response.
 	FullHold time.Duration
 
-	// callGap is the longest time between two responses for which a client still counts as sending its requests in
-	// quick succession.
+	// callGap is used to detect that a client sends its requests in quick succession. That is the case if each response
+	// arrives at most this long after the previous response.
 	//
 	// While a client sends one request at a time in quick succession, each caller reads its own response from the
 	// socket. This saves the cost of waking the connection's reader goroutine (see readTurn).

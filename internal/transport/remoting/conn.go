@@ -34,8 +34,8 @@ type Conn struct {
 	handler  Handler
 	accepted bool // true on the server side, false on the side that has dialled
 
-	// sender determines the IP address and port of the client. If the client connects through a load balancer, sender
-	// reads them from the PROXY header at the start of the connection. Only the reader goroutine uses the field.
+	// sender determines the IP address and port of the client. If the client connects through a load balancer, they are
+	// read from the PROXY header at the start of the connection. Only the reader goroutine uses the field.
 	sender admission.Peer
 
 	peerCertificates []*x509.Certificate // the client's certificates; set before its first request is handled
@@ -89,7 +89,7 @@ type remoteAddr struct {
 	port netip.AddrPort
 	// origin describes the client if it has connected through package listener, which serves all brokers on one port.
 	// The peer of this connection may then be a server that only relays the client's requests. For all other
-	// connections, origin is nil.
+	// connections, this field is nil.
 	origin *Origin
 }
 
@@ -103,9 +103,9 @@ func NewConn(nc net.Conn, h Handler, cfg Config) *Conn {
 }
 
 // startConn returns a connection on the socket nc, and starts its reader goroutine.
-//   - w checks the connection for timeouts.
-//   - accepted is true on the server side, and false on the side that has dialled.
-//   - ended is called when the connection has ended.
+//   - The watchdog checks the connection for timeouts.
+//   - The argument "accepted" is true on the server side, and false on the side that has dialled.
+//   - The callback is called when the connection has ended.
 func startConn(nc net.Conn, h Handler, cfg *Config, w *watchdog, accepted bool, ended func()) *Conn {
 	raw := rawConn(nc)
 	if !accepted {
@@ -117,8 +117,8 @@ func startConn(nc net.Conn, h Handler, cfg *Config, w *watchdog, accepted bool, 
 	return c
 }
 
-// newConn returns a connection without starting its reader goroutine. The argument raw gives direct access to the file
-// descriptor of nc. It is nil if nc is not a plain TCP or Unix socket.
+// newConn returns a connection without starting its reader goroutine. The argument "raw" gives direct access to the
+// file descriptor of nc. It is nil if nc is not a plain TCP or Unix socket.
 func newConn(
 	nc net.Conn, raw syscall.RawConn, h Handler, cfg *Config, w *watchdog, accepted bool, ended func(),
 ) *Conn {
@@ -155,7 +155,7 @@ func (c *Conn) open() {
 }
 
 // end cleans up a connection. It closes the socket for the given reason, waits for the connection's goroutines, and
-// fails all calls that still wait for a response. The reader goroutine calls end just before it exits.
+// fails all calls that still wait for a response. The reader goroutine calls this method just before it exits.
 func (c *Conn) end(reason error) {
 	defer c.ended()
 	defer close(c.done)
@@ -177,8 +177,8 @@ func (c *Conn) end(reason error) {
 
 // shut closes the connection, which ends the reader goroutine. It does nothing if the connection is already closed.
 //
-// The argument reason is stored in c.reason. If the error only says that one side has closed the connection, such as
-// io.EOF, shut stores nil.
+// The given error says why the connection is closed, and is stored in c.reason. An error that only says that one side
+// has closed the connection, such as io.EOF, is stored as nil.
 func (c *Conn) shut(reason error) {
 	if !c.closed.CompareAndSwap(false, true) {
 		return
@@ -291,7 +291,7 @@ func (c *Conn) Backlogged() bool { return c.out.overLimit() }
 // Received returns the number of bytes received so far.
 func (c *Conn) Received() uint64 { return c.received.Load() }
 
-// Opened returns when the connection was opened.
+// Opened returns the time at which the connection was opened.
 func (c *Conn) Opened() time.Time { return c.opened }
 
 // ID returns a number that no other connection of this process has.

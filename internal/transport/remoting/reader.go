@@ -43,8 +43,8 @@ func (c *Conn) read() error {
 	return c.drain()
 }
 
-// batch handles all complete frames in the read buffer. If the peer reads the responses too slowly, batch blocks until
-// the peer has caught up.
+// batch handles all complete frames in the read buffer. If the peer reads the responses too slowly, the method blocks
+// until the peer has caught up.
 func (c *Conn) batch() error {
 	for {
 		slow, err := c.framesAndFlush()
@@ -70,8 +70,8 @@ func (c *Conn) batch() error {
 }
 
 // framesAndFlush handles the complete frames in the read buffer, calls the hook Config.AfterBatch, and writes the
-// responses. It returns slow = true if it has stopped early because too many responses are waiting for the peer to read
-// them.
+// responses. The first result is true if it has stopped early because too many responses are waiting for the peer to
+// read them.
 func (c *Conn) framesAndFlush() (slow bool, err error) {
 	handled, slow, err := c.frames()
 	if handled {
@@ -83,12 +83,12 @@ func (c *Conn) framesAndFlush() (slow bool, err error) {
 // frames decodes and handles each complete frame in the read buffer, without blocking. It returns handled = true if
 // there was at least one frame.
 //
-// If the peer reads so slowly that the unsent responses reach Config.OutgoingLimit, frames leaves the remaining input
-// in the buffer and returns slow = true.
+// If the peer reads so slowly that the unsent responses reach Config.OutgoingLimit, this method leaves the remaining
+// input in the buffer and returns slow = true.
 //
-// On the client side, the goroutine that has sent a request may call frames itself to read its response (see readTurn).
-// That goroutine belongs to the application, so it must not run request handlers. If it finds a request from the
-// server, frames stops and leaves the request to the connection's reader goroutine.
+// On the client side, the goroutine that has sent a request may call this method itself to read its response (see
+// readTurn). That goroutine belongs to the application, so it must not run request handlers. If it finds a request from
+// the server, the method stops and leaves the request to the connection's reader goroutine.
 func (c *Conn) frames() (handled, slow bool, err error) {
 	c.x.Arrived = time.Now()
 	c.memory.setAwaitsInput(false)
@@ -218,8 +218,8 @@ const (
 	lingerTime = 200 * time.Millisecond
 	// activeTime is how long a client counts as active after its last request. An active client may send another
 	// request just as a stopping server closes the connection. So the server takes two precautions for active clients:
-	//   - If Config.FullHold is set, the server delays its responses for that whole time, even if the client pauses.
-	//     This applies only to clients that do not support GO_AWAY.
+	//   - If Config.FullHold is set, the server delays its responses for the duration in that field, even if the client
+	//     pauses. This applies only to clients that do not support GO_AWAY.
 	//   - The server makes Java clients repeat their unanswered requests at another broker.
 	activeTime = 5 * time.Second
 )
@@ -228,8 +228,8 @@ const (
 // which close their connections themselves when the server asks them to (see announceStop).
 //
 // If the server simply closed the socket, a request that is just being sent would get no response. A Java client would
-// then report an error or wait for its timeout. So drain first makes the client stop sending, and closes the connection
-// only afterwards.
+// then report an error or wait for its timeout. So the server first makes the client stop sending, and closes the
+// connection only afterwards.
 func (c *Conn) drain() error {
 	// The first step of closing the connection is to make the client stop sending. If the client supports the response
 	// code GO_AWAY, answer its next requests with that code. The client then uses another connection.
@@ -290,13 +290,13 @@ func (c *Conn) drain() error {
 }
 
 // readUntilQuiet handles requests until the client has stopped sending. That is the case when all requests are answered
-// and the connection has been silent for some time. The argument quiet is the length of that silence.
+// and the connection has been silent for some time. The argument "quiet" is the length of that silence.
 //
-// A busy client may never be silent, so the argument limit says how long to wait for silence. After that time,
+// A busy client may never be silent, so the argument "limit" says how long to wait for silence. After that time,
 // readUntilQuiet returns as soon as all requests are answered and the socket has no more data to read.
 //
-// The argument holds is true if the caller is delaying all responses on this connection. The delay must not last long,
-// because the client is waiting. So in this case readUntilQuiet returns once the time limit has passed, even if
+// The argument "holds" is true if the caller is delaying all responses on this connection. The delay must not last
+// long, because the client is waiting. So in this case readUntilQuiet returns once the time limit has passed, even if
 // requests are still unanswered or arriving.
 func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holds bool) error {
 	began := time.Now()

@@ -7,14 +7,14 @@
 // expression, such as "price > 3 AND region = 'eu'", is compiled once and then evaluated with the properties of
 // each message. A property is either a string or missing.
 //
-// An expression has one of four results: true, false, null or failed. It is null if a property is missing. The result
-// is "failed" if two values cannot be compared, such as a word and a number. A message matches only if the result is
-// true.
+// An expression has one of four results: true, false, null or "failed". The result is null if a property is missing.
+// The result is "failed" if two values cannot be compared, such as a word and a number. A message matches only if the
+// result is true.
 //
 // The grammar and the results are identical to RocketMQ's, including these oddities:
 //   - "NOT a = b" means "(NOT a) = b".
 //   - Text after a complete expression is ignored.
-//   - "a = 3" has the result "failed" if the property a is "3.0", because "3.0" is not an integer.
+//   - "a = 3" has the result "failed" if the property "a" is "3.0", because "3.0" is not an integer.
 //
 // Unlike RocketMQ, this package limits the length, depth and cost of an expression, and the number of cached
 // expressions.

@@ -110,7 +110,7 @@ func (p *parser) accept(kind tokenKind) (bool, error) {
 	return true, p.advance()
 }
 
-// expect consumes the next token, and returns an error if the token does not have the given kind. The parameter want
+// expect consumes the next token, and returns an error if the token does not have the given kind. The string argument
 // describes the expected token in that error.
 func (p *parser) expect(kind tokenKind, want string) error {
 	if p.tok.kind != kind {
@@ -155,7 +155,7 @@ func (p *parser) tooDeep() error {
 // put completes a new node n of the syntax tree by computing its depth and cost. The children of n must already be set.
 // put returns an error if the expression now exceeds MaxDepth or MaxCost.
 //
-// The returned operand holds the node and its range in the source text. The range begins at the argument start, and
+// The returned operand holds the node and its range in the source text. The range begins at the given position, and
 // ends with the last token that the parser has consumed.
 func (p *parser) put(start int, n node) (operand, error) {
 	deepest := uint16(0)

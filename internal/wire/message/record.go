@@ -115,8 +115,8 @@ func RecordSize(r *Record) int {
 // wide reports whether the record is encoded in the V2 layout, which has two bytes for the length of the topic.
 func (r *Record) wide() bool { return r.Magic == MagicV2 || len(r.Topic) > MaxTopicV1 }
 
-// isV6 reports whether the address of host is encoded as an IPv6 address, in 16 bytes. An IPv4-mapped address is
-// encoded as IPv4, as in Java, because many clients support only IPv4.
+// isV6 reports whether the given address is encoded as an IPv6 address, in 16 bytes. An IPv4-mapped address is encoded
+// as IPv4, as in Java, because many clients support only IPv4.
 func isV6(host netip.AddrPort) bool { return host.Addr().Is6() && !host.Addr().Is4In6() }
 
 // AppendRecord appends the encoded record to dst:
@@ -188,7 +188,7 @@ func AppendRecord(dst []byte, r *Record) []byte {
 	return append(dst, r.Properties...)
 }
 
-// appendHost appends the IP address and the port of host to dst. An invalid address is written as 0.0.0.0.
+// appendHost appends an IP address and a port to dst. An invalid address is written as 0.0.0.0.
 func appendHost(dst []byte, host netip.AddrPort) []byte {
 	switch addr := host.Addr().Unmap(); {
 	case addr.Is6():

@@ -44,8 +44,8 @@
 //	go test ./test/simulation/cluster -run Seeds -seeds 9 -with pop,kill  random seeds with these features
 //	go test ./test/simulation/cluster -run Seeds -only single,pop -v -history
 //
-// To add a feature, write a file without a build tag that calls register. See feature_test.go for the hooks, and
-// traffic_basic_test.go for examples.
+// To add a feature, write a file without a build tag that calls the function "register". See feature_test.go for the
+// hooks, and traffic_basic_test.go for examples.
 //
 // Code that runs in the simulation must not hold a contended sync.Mutex while it waits for a timer, the disk or the
 // network. A goroutine that waits for the mutex stops the simulated clock, so the test would hang. Use the locks of

@@ -10,6 +10,9 @@
 // owner can be computed from the rules, the message and its physical offset alone. All readers therefore find the same
 // owner without knowing each other's progress. That is true even in topics that did not exist when a rule was made.
 //
+// In this example, the group "billing" has the lane "billing-canary". From offset 4000 to 9000, the lane gets the
+// messages with env='canary'. From 9000 to 12000, it gets 5 percent of the messages. "billing" gets all other messages.
+//
 //	physical offset   0 ────────── 4000 ────────── 9000 ────────── 12000 ──────────>
 //	billing-canary                  [ env='canary' ) [ 5 percent     )
 //	billing            all          the others       the others       all

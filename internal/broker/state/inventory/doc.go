@@ -26,7 +26,8 @@
 //   - in each pass of scrubbing
 //   - at a stop, so that the next start does not mistake earlier damage for an edit
 //
-// A file that cannot be repaired is a Fault. Package state then copies the table from the master, or rebuilds it.
+// A file that cannot be repaired is reported as a Fault. Package broker/state then copies the file's data from the
+// master, or rebuilds it.
 //
 // A state file can have a journal, which holds its latest changes. Each journal also has a line in the file "inventory"
 // and a second copy in the directory "duplicates". See journal.go.

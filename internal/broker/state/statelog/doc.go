@@ -8,9 +8,8 @@
 // record. The record is replicated like a message, so it survives the same failures as a message. Slaves apply the
 // records in the order of the log, once the records are committed.
 //
-//	master   table ──change──> Recorder ──> log ──committed──> response
-//	                                         │
-//	slave    table <──change── Applier <─────┘
+// At the master, the Recorder appends the record, and the client gets its response when the record is committed. At a
+// slave, the Applier reads the record from the log, and changes the slave's table.
 //
 // A state record describes one change. It consists of the record's kind, a newline, and the complete new state of the
 // changed item, usually in JSON. For example, the record for a changed topic contains all settings of the topic. So it
