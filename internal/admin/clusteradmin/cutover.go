@@ -355,9 +355,9 @@ func (c *Cutover) Undo(ctx context.Context) error {
 // unfence is a step in undoing a cut-over to a mirror. The cut-over has fenced the source cluster, so that it stores no
 // messages. unfence removes that fence, and stops redirecting the source's clients to the mirror.
 //
-// If another 'goddard mirror promote --undo' has started after this command, unfence changes nothing and returns an
-// error. The other command may have finished already, and a new cut-over may have fenced the source again. This
-// outdated command must not remove that new fence.
+// Only the newest 'goddard mirror promote --undo' may remove the fence. In an older command, unfence returns an error.
+// For example, undo A hangs, undo B completes, and a new cut-over fences the source again. When A continues, it must
+// not remove the new fence.
 func (c *Cutover) unfence(ctx context.Context) error {
 	var token int64
 	// Ask the mirror for the fencing token of this undo command. The token is a number that is higher for each later

@@ -278,7 +278,7 @@ type expiry struct {
 	last bool
 }
 
-// ended finds the leases that have ended by the time "now", for the expiry task.
+// ended finds the leases that have expired at the given time. The background task that retries messages calls it.
 //
 // The result "list" holds the leases whose messages must be copied to a retry or dead-letter topic, up to the given
 // limit. The caller must pass each of these leases to table.finish or table.postpone.

@@ -77,7 +77,7 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 	request := &redelivery.Request{
 		ID:         redelivery.RequestID{Topic: to.Topic, TopicSince: since, PhysicalOffset: req.Offset},
 		Reply:      reply,
-		CopyExists: h.copyExists(to),
+		CopyExists: h.duplicateTime(to),
 		Answer:     func(a *store.Appended) (int32, string) { return h.answer(m, a) },
 	}
 	if !h.sentBack.Begin(request) {
@@ -97,15 +97,15 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 // repeats the request within this time, the broker does not store a second dead letter.
 const deadLetterExists = 10 * time.Minute
 
-// copyExists returns for how long a repeated send-back request counts as a duplicate. During that time, the broker does
-// not store a second copy of the message.
+// duplicateTime returns the time during which a repeated send-back request counts as a duplicate. The broker then
+// does not store a second copy of the message.
 //
 // For a retry, a repeated request is a duplicate only until the retry is due. After that, the consumer may have
 // received the message again and failed again, so the same request can ask for a new retry.
 //
-// copyExists subtracts 1 ms from the retry's delay, because store times are rounded down to whole milliseconds. A retry
-// can therefore be delivered up to 1 ms early, and a request that follows it must not count as a duplicate.
-func (h *Sender) copyExists(to redelivery.Target) time.Duration {
+// duplicateTime subtracts 1 ms from the retry's delay, because store times are rounded down to whole milliseconds. A
+// retry can therefore be delivered up to 1 ms early, and a request that follows it must not count as a duplicate.
+func (h *Sender) duplicateTime(to redelivery.Target) time.Duration {
 	if to.Level == 0 {
 		return deadLetterExists
 	}

@@ -321,8 +321,8 @@ func (l *Log) FailWaiting(status Status, err error) {
 	l.release()
 }
 
-// notifyHeld reports the given status and error to the senders whose records have been waiting for followers for the
-// given duration or longer. The records themselves stay unreadable and continue to wait.
+// notifyHeld finds the records that have waited at least "age" for the followers' confirmation. It reports the given
+// status and error to their senders. The records themselves stay unreadable and continue to wait.
 func (l *Log) notifyHeld(age time.Duration, status Status, err error) {
 	r := &l.releaser
 	// Hold r.releasing until the senders are notified. Otherwise another goroutine could make one of these groups of
