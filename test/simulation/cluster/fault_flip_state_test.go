@@ -21,6 +21,14 @@ const idleGroup = "idle-witness"
 // brokerState holds settings and offsets as clients read them. The key names the topic, group or queue.
 type brokerState map[string]string
 
+// addSettings adds the settings of a topic or consumer group, with a separate key for each broker group. A client may
+// later auto-create the same name at another broker group, and that changes none of these keys.
+func addSettings[Config any](state brokerState, subject string, byBroker map[string]Config) {
+	for broker, config := range byBroker {
+		state[subject+" at "+broker] = string(javajson.Marshal(config, javajson.Standard))
+	}
+}
+
 // readState commits offsets for idleGroup, waits until they are on disk, and returns the state before a flip.
 func (w *world) readState() (state brokerState) {
 	w.eventually("create group "+idleGroup, func() error {
@@ -64,10 +72,10 @@ func (w *world) stateAtMasters() (brokerState, error) {
 		return nil, err
 	}
 	for name, configs := range groups {
-		state["group "+name] = string(javajson.Marshal(configs, javajson.Standard))
+		addSettings(state, "group "+name, configs)
 	}
 	if w.hasOperations() {
-		maps.DeleteFunc(state, func(key, _ string) bool { return !strings.HasSuffix(key, idleGroup) })
+		maps.DeleteFunc(state, func(key, _ string) bool { return !strings.HasPrefix(key, "group "+idleGroup+" ") })
 		return state, nil
 	}
 	topics, err := topicadmin.Topics(w.ctx, w.admin())
@@ -79,7 +87,7 @@ func (w *world) stateAtMasters() (brokerState, error) {
 		if err != nil {
 			return nil, err
 		}
-		state["topic "+name] = string(javajson.Marshal(configs, javajson.Standard))
+		addSettings(state, "topic "+name, configs)
 	}
 	offsets, err := groupadmin.Progress(w.ctx, w.admin(), everywhere, idleGroup)
 	for queue, o := range offsets {
