@@ -285,3 +285,43 @@ func TestExpandAfterInterruptedShrink(t *testing.T) {
 		t.Errorf("%+v, %v; want 2 messages to consume", p, err)
 	}
 }
+
+// A second broker gets the topic and messages after the plan was made, as it does by auto-creation.
+func TestExpandKeepsMessagesThatThePlanDidNotKnow(t *testing.T) {
+	t.Parallel()
+	f := newField(t, testcluster.Config{Brokers: 2}, "T", 2, "G")
+	ctx := t.Context()
+	plan, err := groupadmin.PlanReset(ctx, f.Conn, admin.Target{}, "G", "T", nil, groupadmin.Position{})
+	if err == nil {
+		_, err = groupadmin.SetOffsets(ctx, f.Conn, plan)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	changes, _, err := clusteradmin.PlanExpand(ctx, f.Conn, admin.Target{}, "T", 2)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	created := protocol.NewTopicConfig("T")
+	created.ReadQueueNums, created.WriteQueueNums = 4, 4
+	if _, err := topicadmin.SetTopic(ctx, f.Conn, admin.Target{Broker: "broker-b"}, created); err != nil {
+		t.Fatal(err)
+	}
+	f.send("T", groupadmin.QueueRef{Broker: "broker-b", ID: 0}, "a", "b")
+	f.send("T", groupadmin.QueueRef{Broker: "broker-b", ID: 3}, "c")
+	if _, err := clusteradmin.Expand(ctx, f.Conn, "T", changes); err != nil {
+		t.Fatal(err)
+	}
+
+	progress, err := groupadmin.Progress(ctx, f.Conn, admin.Target{}, "G")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for queue, want := range map[int32]int64{0: 2, 3: 1} {
+		p := progress[protocol.MessageQueue{Topic: "T", BrokerName: "broker-b", QueueID: queue}]
+		if lag := p.BrokerOffset - p.ConsumerOffset; lag != want {
+			t.Errorf("queue %d has %d messages to consume, want %d", queue, lag, want)
+		}
+	}
+}

@@ -105,6 +105,13 @@ func Expand(ctx context.Context, a *admin.Conn, topic string, changes []topicadm
 	order := topicadmin.OrderConfOf(ctx, a, topic)
 	done, err := admin.Change("add queues to topic "+topic, queueBrokers(changes), func(b admin.Broker) error {
 		c := changes[slices.IndexFunc(changes, func(c topicadmin.QueueChange) bool { return c.Broker == b })]
+		// The broker may have more queues than the plan knows: a producer may have auto-created the topic since, or the
+		// route was outdated. These queues must stay. The request fails if the broker does not have the topic.
+		if now, err := topicadmin.TopicConfigAt(ctx, a, b.Addr, topic); err == nil {
+			c.Config = c.Config.Clone()
+			c.Config.ReadQueueNums = max(c.Config.ReadQueueNums, now.ReadQueueNums)
+			c.To = max(c.To, now.WriteQueueNums)
+		}
 		final := c.Config.Clone()
 		final.Attributes = nil // unchanged, or given by the first request
 		final.ReadQueueNums, final.WriteQueueNums = max(c.Config.ReadQueueNums, c.To), c.To
@@ -165,12 +172,15 @@ func startAt(ctx context.Context, a *admin.Conn, c topicadmin.QueueChange, group
 
 // startOf returns where the group continues in a new queue. If the queue was removed earlier, its messages were consumed. If it can still be
 // read, as after an interrupted removal, they may not be.
+//
+// A broker that did not have the topic has no removed queues. Any message there has just arrived, and must be consumed.
 func startOf(ctx context.Context, a *admin.Conn, c topicadmin.QueueChange, group, topic string, queue int32) (int64, error) {
 	resp, err := a.Ask(ctx, c.Broker.Addr, &remoting.Command{Code: protocol.QueryConsumerOffset, Header: &protocol.QueryOffsetHeader{
 		ConsumerGroup: []byte(group), Topic: []byte(topic), QueueID: queue,
 	}})
 	if admin.IsCode(err, protocol.QueryNotFound) {
-		if queue >= c.Config.ReadQueueNums {
+		hadTopic := c.From > 0
+		if hadTopic && queue >= c.Config.ReadQueueNums {
 			return endOf(ctx, a, c.Broker, topic, queue)
 		}
 		resp, err = a.Ask(ctx, c.Broker.Addr, &remoting.Command{Code: protocol.GetMinOffset, Header: header.Of(&protocol.QueueHeader{Topic: topic, QueueID: queue})})

@@ -112,7 +112,7 @@ func noticeIneffective(ctx context.Context, a *admin.Conn, b admin.Broker, chang
 	if !attr.Topic.MayBeIneffective(change.Attributes) {
 		return
 	}
-	if now, _ := topicConfigAt(ctx, a, b.Addr, change.TopicName); now != nil { // the user may lack the right
+	if now, _ := TopicConfigAt(ctx, a, b.Addr, change.TopicName); now != nil { // the user may lack the right
 		for _, reason := range attr.Topic.Ineffective(now.Attributes) {
 			a.Notice("topic %s: %s", change.TopicName, reason)
 		}
@@ -281,7 +281,7 @@ func DeleteTopic(ctx context.Context, a *admin.Conn, t admin.Target, topic strin
 // name servers removed the route, and would repeat that only with their next periodic registration.
 func createdAgain(ctx context.Context, a *admin.Conn, topic string, masters []admin.Broker) (queues []protocol.QueueData) {
 	configs, _ := admin.Each("ask for topic "+topic, masters, func(b admin.Broker) (*protocol.TopicConfig, error) {
-		return topicConfigAt(ctx, a, b.Addr, topic) // usually fails, because the topic is gone
+		return TopicConfigAt(ctx, a, b.Addr, topic) // usually fails, because the topic is gone
 	})
 	for i, c := range configs {
 		if c != nil {
@@ -320,7 +320,7 @@ func TopicConfigs(ctx context.Context, a *admin.Conn, t admin.Target, topic stri
 		return nil, err
 	}
 	results, err := admin.Each("ask for topic "+topic, masters, func(b admin.Broker) (*protocol.TopicConfig, error) {
-		return topicConfigAt(ctx, a, b.Addr, topic)
+		return TopicConfigAt(ctx, a, b.Addr, topic)
 	})
 	configs := map[string]*protocol.TopicConfig{}
 	for i, r := range results {
@@ -331,8 +331,8 @@ func TopicConfigs(ctx context.Context, a *admin.Conn, t admin.Target, topic stri
 	return configs, err
 }
 
-// topicConfigAt returns the settings at one broker. Brokers of 4.x only have a request for all topics.
-func topicConfigAt(ctx context.Context, a *admin.Conn, addr, topic string) (*protocol.TopicConfig, error) {
+// TopicConfigAt returns the settings at one broker. Brokers of 4.x only have a request for all topics.
+func TopicConfigAt(ctx context.Context, a *admin.Conn, addr, topic string) (*protocol.TopicConfig, error) {
 	resp, err := a.Ask(ctx, addr, &remoting.Command{
 		Code: protocol.GetTopicConfig, Header: header.Of(&protocol.TopicHeader{Topic: topic}),
 	})
