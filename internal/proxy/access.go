@@ -4,7 +4,8 @@
 package proxy
 
 // This file implements access control. Each call is checked here before its handler runs. The handler then sends its
-// requests to the brokers with the rights of a server, so the brokers do not check the client's rights again.
+// requests to the brokers as a server of the cluster, not as the client. So the brokers do not check the client's
+// rights again.
 
 import (
 	"cmp"
@@ -141,8 +142,8 @@ func userOf(ctx context.Context) string {
 // cancelKey is the context key of the context.CancelFunc that interrupts a telemetry stream.
 type cancelKey struct{}
 
-// beginCheck starts the access check of a call. The check knows the client's address, the signature in the call's
-// headers, and the user in the client's certificate.
+// beginCheck starts the access check of a call. It passes three facts about the caller to the check: the client's
+// address, the signature in the call's headers, and the user in the client's certificate.
 func (s *service) beginCheck(ctx context.Context, name string) *auth.Check {
 	k := s.guard.Begin(auth.Caller{Addr: connectionOf(ctx).remote}, name)
 	k.SignedCall(headerOf(ctx, "authorization"), headerOf(ctx, "x-mq-date-time"))

@@ -8,7 +8,7 @@
 // same process directly, and reaches other masters over the remoting protocol. The routes that the proxy returns
 // contain only the address that the client has connected to, so a client needs just that one address.
 //
-// A failed call still has the gRPC status OK. Its response has a status field with RocketMQ's error code.
+// A failed call normally still has the gRPC status OK. Its response has a status field with RocketMQ's error code.
 //
 // # Terms
 //

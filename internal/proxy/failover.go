@@ -43,8 +43,8 @@ type masterCalls struct {
 	// to learn whether this broker is still the master.
 	last atomic.Pointer[remote]
 	// abandoned counts how often the proxy has closed its connections to this master because the master hung and was
-	// replaced. A failed request compares the values from before and after the request, to learn whether that was the
-	// cause of its failure.
+	// replaced. If the count has changed during a failed request, the proxy knows that it has interrupted that request
+	// itself.
 	abandoned atomic.Uint32
 	// wake is the channel that wakes the goroutine in followMasters. All masters share this channel.
 	wake chan<- struct{}
@@ -68,10 +68,10 @@ func (m *masterCalls) begin(r *remote) (abandoned uint32) {
 	return m.abandoned.Load()
 }
 
-// end records that a request to this master is over. Pass it the value that m.begin returned. m may be nil.
+// end records that a request to this master is over. It reports whether checkMaster has closed the connections to this
+// master during the request, because the master hung and was replaced.
 //
-// If a master hangs and is replaced, the proxy closes its connections to that master. The result is true if that
-// happened during the request.
+// The argument is the value that m.begin returned for the request. m may be nil.
 func (m *masterCalls) end(abandoned uint32) bool {
 	if m == nil {
 		return false

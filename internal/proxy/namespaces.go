@@ -123,7 +123,7 @@ func leaveNamespace(name string, resp any) any {
 		return resp
 	}
 	if command, ok := resp.(*pb.TelemetryCommand); ok {
-		resp = proto.CloneOf(command) // The outbox subtracts the original's size after sending, so keep that size.
+		resp = proto.CloneOf(command) // The send queue (outbox) counts bytes, so the original must keep its size.
 	}
 	eachResource(resp, func(r **pb.Resource, _ resourceKind) {
 		*r = &pb.Resource{ResourceNamespace: name, Name: namespace.Short(name, (*r).Name)}
@@ -165,8 +165,8 @@ func (r *readingStream) SendMsg(resp any) error {
 	return r.ServerStream.SendMsg(resp)
 }
 
-// hasNamespaces reports whether the brokers have the setting enableNamespaces. It may block if no broker runs in this
-// process.
+// hasNamespaces reports whether the setting enableNamespaces is true at the brokers. If no broker runs in this process,
+// the call may block while it asks another server.
 func (c *cluster) hasNamespaces(ctx context.Context) (bool, error) {
 	if c.localNamespaces != nil {
 		if enabled, ok := c.localNamespaces(); ok {
@@ -218,9 +218,10 @@ func (c *cluster) namespacesAtNameServer(ctx context.Context) (bool, error) {
 }
 
 // checkHandleNamespace keeps a client from reaching a message of another namespace with a forged receipt handle. The
-// handle contains an offset in the commit log, which could point to any message. So if the topic that the client has
-// named is in a namespace, checkHandleNamespace reads the message at that offset, and returns an error if the message
-// is outside that namespace.
+// handle contains an offset in the commit log, which could point to any message.
+//
+// The check applies only if the request's topic is in a namespace. It reads the message at the handle's offset, and
+// returns an error if the message is outside that namespace.
 func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d delivery) error {
 	name := namespace.OfName(d.topic)
 	if name == "" {

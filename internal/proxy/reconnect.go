@@ -10,9 +10,9 @@ package proxy
 // renews the lease while the consumer works, and needs the message's receipt handle to do so. But after a restart or a
 // move, the consumer's server does not know these handles.
 //
-// So a lease can also be renewed by the consumer's client id. Each renewal stores that id in the lease, on the broker.
-// Every server regularly sends the ids of its push consumers to the brokers. The brokers look up the leases with these
-// ids, and renew the ones that will expire soon.
+// To solve this, a server can also renew a lease if it knows only the consumer's client id. Each renewal stores that id
+// in the lease, on the broker. Every server regularly sends the ids of its push consumers to the brokers. The brokers
+// look up the leases with these ids, and renew the ones that will expire soon.
 
 import (
 	"context"
@@ -24,13 +24,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// handOverTime limits how long a stopping server spends on extending, one last time, the invisible time of the messages
-// that its push consumers are processing. These requests also tell the brokers which client has which message.
+// handOverTime is the time limit for service.handOver, in which a stopping server renews the leases of its push
+// consumers one last time.
 const handOverTime = 2 * time.Second
 
 // noteRenewing records that a client reads a topic as a push consumer. The server then keeps the client's
-// unacknowledged messages invisible. If the client has just moved here from another server, that includes the messages
-// that it received there.
+// unacknowledged messages invisible. If the client has just moved here from another server, this server also keeps the
+// messages invisible that the client received through the other server.
 //
 // The client's telemetry settings also say that it is a push consumer, but they can arrive too late. Some clients take
 // minutes to send their settings to a new server, and their messages would become visible in the meantime.

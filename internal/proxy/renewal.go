@@ -51,9 +51,11 @@ func (h *handles) add(text string, d delivery) {
 	h.resume(text, &renewal{delivered: time.Now(), broker: d.Broker, ordered: d.Ordered(), delivery: d})
 }
 
-// resume makes the proxy keep extending the invisible time of a message. It is called for a newly delivered message. It
-// is also called if the proxy has stopped the extensions for a request, such as an acknowledgement, and that request
-// has failed. The string argument is the receipt handle that the client knows.
+// resume makes the proxy keep extending the invisible time of a message. The string argument is the receipt handle that
+// the client knows.
+//
+// resume is called for a newly delivered message, and also to undo handles.take. For example, the proxy calls take
+// before it sends an acknowledgement to the broker, and calls resume if the broker cannot be reached.
 func (h *handles) resume(text string, r *renewal) {
 	r.mu.Lock()
 	r.taken = false

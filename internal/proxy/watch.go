@@ -24,9 +24,9 @@ import (
 const (
 	maxWatches = 100_000
 	maxCredit  = 256
-	// watchUnused is how long the proxy keeps a watch after the last ReceiveMessage call began to use it. A watch is
-	// the state that the waiting calls of one subscription share. Every call ends within this time, so a watch is never
-	// removed while it is in use.
+	// watchUnused is how long the proxy keeps a watch (the state that the waiting calls of one subscription share). The
+	// time starts again whenever a ReceiveMessage call joins the watch. Every call ends within this time, so a watch is
+	// never removed while it is in use.
 	watchUnused = time.Minute
 )
 
@@ -35,8 +35,8 @@ type watchKey struct {
 	group, topic string
 	// liteClient is the client id if the ReceiveMessage calls read lite topics, otherwise "".
 	liteClient string
-	// member is usually zero, because all clients with the same subscription wait for the same messages. It identifies
-	// a single client in the two cases in which that client must wait separately:
+	// member is usually zero, so that all clients with the same subscription have the same key and share their long
+	// polls. In two cases, a client needs long polls of its own, and member identifies that client:
 	//   - The client is paused.
 	//   - The client's consumer group delivers every message to all members (deliver.to=all).
 	//
@@ -83,9 +83,8 @@ type watch struct {
 // It tests whether the master responds, and it makes the master set the start offsets of a new consumer group.
 type notifier func(w *watch, from *source, wait bool, shortest time.Duration)
 
-// source is a master from which ReceiveMessage calls can get messages, together with the state of the requests to that
-// master. It belongs to one watch, which is the state that the waiting calls of one subscription share. watch.mu guards
-// all fields except "master".
+// source holds the state of the pop and notification requests that one subscription sends to one master. A watch has
+// one source for each master from which its topic can be read. watch.mu guards all fields except "master".
 type source struct {
 	master *remote
 	// credit is the number of pop requests that may be sent to this master now. Without this limit, one new message
@@ -248,14 +247,15 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 	return claimed, nil
 }
 
-// pause returns how long to wait before the next pop request to a master. The wait prevents a busy loop if the master
-// keeps failing, or keeps reporting messages that a pop then does not find.
+// pause returns the minimum wait between a notification request to a master and the pop request that follows it. The
+// wait prevents a busy loop if the master keeps failing, or keeps reporting messages that a pop then does not find.
 //
 // The wait depends on the number of unsuccessful requests in a row. It is 0 for up to 4 such requests, and 2 ms after
 // the fifth. It then doubles with each further one, up to 256 ms.
 //
-// The wait is limited to 8 ms if the consumer has a filter and the last pop was merely empty. Empty pops are normal for
-// such a consumer, because new messages often do not match. A longer wait would delay the next matching message.
+// The wait is limited to 8 ms if the consumer has a filter and the last pop returned neither a message nor an error.
+// Empty pops are normal for such a consumer, because new messages often do not match. A longer wait would delay the
+// next matching message.
 func (w *watch) pause(s *source) time.Duration {
 	const usualMisses = 4
 	switch {

@@ -17,9 +17,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// scheduleTopic is the topic in which messages with a delay level wait. Each entry of a consume queue has a field
-// called the tags code, which normally holds the hash of the message's tags. In the queues of this topic, it holds the
-// time at which the message is due.
+// scheduleTopic is the topic in which messages with a delay level wait. Its consume queues are special: the field "tags
+// code" of each entry holds the time at which the message is due. In other topics, that field normally holds the hash
+// of the message's tags.
 const scheduleTopic = "SCHEDULE_TOPIC_XXXX"
 
 // maxTopic is the maximum length of a topic name in bytes. Retry topics and dead-letter topics, whose names start with
@@ -42,9 +42,8 @@ type appender struct {
 
 	now func() time.Time // returns the current time for computing the age of messages; see Store.Now
 
-	// stateCounter stands in for a queue's offset counter when the broker writes its own state to the commit log. The
-	// log needs a counter for every append. A message uses the counter of its queue, but a record with broker state
-	// belongs to no queue.
+	// stateCounter is a dummy counter of queue offsets, for the records in which the broker saves its own state. These
+	// records belong to no queue, but Log.Append always requires a counter.
 	stateCounter commitlog.Counter
 	rejected     atomic.Int64 // counts the appends that were refused at once, before any write
 }

@@ -54,7 +54,7 @@ func (c *Copier) Cut(offset int64) error {
 	if err := c.checkpoints.cutLocked(offset); err != nil {
 		return err
 	}
-	c.log.Drain() // A write that is in progress would add checksums after their removal.
+	c.log.Drain() // Finish pending writes first, or they could add checksums after the Cut below.
 	if err := c.checksums.Cut(offset); err != nil {
 		return err
 	}
@@ -64,13 +64,11 @@ func (c *Copier) Cut(offset int64) error {
 // replayBytes is the initial number of bytes that appendAgain reads at once. The number grows if a record is larger.
 const replayBytes = 1 << 20
 
-// appendAgain is called when a replicated store restarts. It keeps the newest records hidden from consumers until the
-// followers have confirmed them. To do so, it reads the records at the physical offsets [from, end) from the log files,
-// and appends them again at the same offsets.
+// appendAgain is called when a replicated store restarts. It reads the records at the physical offsets [from, end) from
+// the log files, and appends them again at the same offsets.
 //
-// The followers may lack the records that were written just before the restart, so consumers must not see them yet. The
-// log hides newly appended records until the followers confirm them, and appending the old records again gives them the
-// same treatment.
+// The purpose is to hide these records from consumers. They were written just before the restart, so the followers may
+// not have them yet. The log hides every newly appended record until the followers confirm it.
 //
 // A crash during the call does no harm, because the same bytes are written to the same place.
 //
@@ -78,8 +76,8 @@ const replayBytes = 1 << 20
 // appendAgain keeps their bytes in the log, but adds them to no queue.
 //
 // appendAgain cannot detect all damage itself, because the checksum inside a record covers only the body. Without the
-// list, a record with damage in another field would be added to a queue. The store would also compute a new checksum
-// over the wrong bytes, which would hide the damage.
+// list of damaged records, a record with damage in another field would be added to a queue. The store would also
+// compute a new checksum over the wrong bytes, which would hide the damage.
 func (c *Copier) appendAgain(from, end int64, damaged []int64) error {
 	files := c.log.Files()
 	limit := int64(replayBytes)
@@ -251,9 +249,9 @@ func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size i
 // startsAgain reports whether a record from the master may be the first message of a re-created queue. That is the case
 // if the record has queue offset 0, and its queue already exists at this follower.
 //
-// If the result is true, the caller must append all earlier records before it handles rec. The earlier records may be
-// the only messages of the old queue. Until they are appended, the old queue looks unused, so restartedQueue would not
-// replace it.
+// If the result is true, the caller must append all earlier records before it handles rec. The reason is that
+// restartedQueue replaces the old queue only if that queue has had messages. The old queue's only messages may be among
+// the earlier records, and they count only after they are appended.
 func (c *Copier) startsAgain(rec *message.Record) bool {
 	if c.cfg.Load().dispatchesLMQs() {
 		names, offsets := storedLMQs(rec)
@@ -308,8 +306,9 @@ func (c *Copier) copiedEntry(rec *message.Record, record []byte) (commitlog.Entr
 // restartedQueue returns the local queue for a record that is copied from the master, and replaces that queue if the
 // master has re-created it.
 //
-// A record with queue offset 0 is the first message of its queue. So if the local queue has already had messages, it is
-// outdated. restartedQueue then deletes it, and returns a new, empty queue.
+// A record with queue offset 0 is the first message of its queue. If such a record arrives for a local queue that has
+// already had messages, the master must have re-created the queue. restartedQueue then deletes the local queue, and
+// returns a new, empty queue.
 func (c *Copier) restartedQueue(topic string, id int32, queueOffset, physicalOffset int64) (*queue, error) {
 	q, err := c.copiedQueue(topic, id, physicalOffset)
 	if q == nil || queueOffset != 0 || c.log.NextOffset(&q.counter) == 0 {

@@ -24,7 +24,7 @@ type dispatched struct {
 	// scanStarts lists positions in the log at which recovery could start its scan after a crash, in ascending order.
 	// Each is the physical offset at which a record begins. The method scanFrom picks one position for each checkpoint.
 	scanStarts []int64
-	bits       []byte // is scratch memory for the filter bits of one record
+	bits       []byte // is a reusable buffer for the result of Deps.FilterBits
 
 	unsaved []*queue // lists the queues with units (entries) that are not written to their files yet
 	// large lists the queues that have collected at least saveBytes bytes of new entries in memory. These entries are
@@ -167,8 +167,8 @@ func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	case consumequeue.Appended:
 		d.dispatched.addUnsavedLocked(q, pending)
 	case consumequeue.Duplicate:
-		// Ignore the record, because its queue was removed after the record was appended to the log. This result can
-		// also mean that the queue already has the record, but that is impossible for a new record.
+		// A new record cannot be a real duplicate. Here, this result means that the queue was removed after the record
+		// was appended to the log. So ignore the record.
 	default:
 		d.logger.Error("message does not follow the last one of its queue and cannot be read there; 'goddard verify "+
 			"--rebuild' of the stopped store adds it",

@@ -43,6 +43,8 @@
 //	checkpointer   checkpointer.go  saves queues and writes checkpoints
 //	indexer        indexer.go       adds keys to the key index
 //
+// Scrubbing is the background check of the stored files for damage.
+//
 // Package retention removes old messages. The file retention.go connects that package to the log and the queues.
 //
 // # Recovery
@@ -69,12 +71,15 @@
 // field checksum, and keeps it in a table beside the log (log_checksums.go). Every read from the files verifies both
 // checksums.
 //
-// A field checksum is written right after its record, so recovery can verify the newest records too.
+// The store writes a field checksum as soon as the record is stored, so recovery can verify the newest records too.
 //
 // A crash can leave the last write incomplete, so recovery normally takes the first invalid record as the end of the
-// log. But two signs show that a record was once written completely: the log was synced beyond the record, or the
-// record has a field checksum (recovery.wasStored). With either sign, the record must have been damaged later, and the
-// scan continues after it.
+// log. But if the record is known to have been complete once, it was damaged later, and the scan continues after it.
+// Recovery knows this in two cases (recovery.wasStored):
+//
+//   - The log was synced beyond the record.
+//   - The record has a field checksum. After a reboot, this counts only with SYNC_FLUSH. With ASYNC_FLUSH, a power cut
+//     may have kept the checksum and lost the record.
 //
 // # Rules for callers
 //
@@ -146,8 +151,8 @@
 // The files of the queues and of the key index are synced in steps of 256 KiB (vfs.File.DatasyncInParts). One large
 // sync would keep the disk busy, and would delay the next sync of the log.
 //
-// Each step of a sync costs a system call, and the key index is synced often. To save calls, these frequent syncs step
-// through only the part of the file that has new index entries (keyindex.Index.SyncEntries).
+// Each step of a sync costs a system call, and the key index is synced often. To save calls, these frequent syncs use
+// steps only for the part of the file that has new index entries (keyindex.Index.SyncEntries).
 //
 // A separate goroutine syncs the key index (indexer.checkpoint), so that indexing can continue during the sync. If
 // indexing stopped, the index could fall so far behind the log that senders would have to wait for it.
@@ -159,8 +164,8 @@
 //
 // The checkpoint file has two sections (checkpoint_file.go). The first is RocketMQ's checkpoint of 48 bytes. The second
 // is Goddard's own data, which lets recovery read only the end of the log. The second section also repeats the 48
-// bytes. A Java broker updates only the first section. So if the two versions of these bytes differ, a Java broker has
-// used the store since Goddard last ran.
+// bytes. A Java broker updates only the first section. So if the first section differs from its copy in the second
+// section, a Java broker has used the store since Goddard last ran.
 //
 // Recovery continues after a damaged record (recovery.afterBadRecord), because one wrong bit must not remove all later
 // messages.

@@ -208,8 +208,7 @@ type fields struct {
 // more reports whether another field can be read.
 func (f *fields) more() bool { return len(f.rest) > 0 && !f.unusual }
 
-// require checks a condition on which this package's fast decoder depends. If the condition is false, the fast decoder
-// gives up, and protobuf's generated decoder handles the message.
+// require makes the fast decoder give up if ok is false. Protobuf's generated decoder then handles the request.
 func (f *fields) require(ok bool) { f.unusual = f.unusual || !ok }
 
 // skip advances past the n bytes that a function of package protowire has parsed. These functions return a negative n

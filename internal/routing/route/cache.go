@@ -104,8 +104,8 @@ func (c *Cache) fetch(ctx context.Context, topic string) (*Route, error) {
 }
 
 // GetOrTemplate returns the route to use for sending to a topic. If the topic does not exist, it returns the route of
-// the template topic, limited to the given number of queues per broker. Each of those brokers auto-creates the topic
-// when it receives its first message for the topic. GetOrTemplate blocks like Get.
+// the template topic (normally TBW102), limited to the given number of queues per broker. Each broker in that route
+// auto-creates the topic when it receives its first message for the topic. GetOrTemplate blocks like Get.
 //
 // If the cached route is older than maxAge, GetOrTemplate requests it again. A maxAge of 0 accepts any age. If the
 // request fails, GetOrTemplate returns the cached route. It does so even if the error is "topic does not exist",

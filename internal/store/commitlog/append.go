@@ -16,7 +16,7 @@ import (
 // ErrQueueRemoved is returned by Append if the queue was removed. The caller looks the queue up again and retries.
 var ErrQueueRemoved = errors.New("the queue was removed")
 
-// ErrDigits is returned by Append if a record's queue offset does not fit the space that was reserved for it. Some
+// ErrDigits is returned by Append if a record's queue offset has more or fewer digits than the caller expected. Some
 // records hold their queue offset as decimal text in a property, and the caller reserves the digits before the offset
 // is assigned. For example, the caller expected offset 99 and reserved two digits, but another sender came first, and
 // the offset is now 100. The caller then calls NextOffset and builds the record again.

@@ -149,9 +149,9 @@ func (l *Log) writeFailed(g *group, err error) {
 	l.mu.Unlock()
 	// Erase the bytes that the failed write may have left in the file.
 	//
-	// Do not erase them if the batch ends at or below the offset Log.kept. After a restart, the store reads its newest
-	// records from the file, up to that offset, and appends them again at the same offsets. So the bytes in that range
-	// are messages that were stored before the restart, and erasing them would lose these messages.
+	// The exception is a batch that ends at or below the offset Log.kept. Such a batch holds old records, which the
+	// store has read from the file after a restart and is appending again at the same offsets. Erasing these bytes
+	// would lose messages that were stored before the restart.
 	nothingWritten := errors.As(err, new(prepareError))
 	if !nothingWritten && g.end > l.kept {
 		l.rest = g.end

@@ -72,13 +72,13 @@
 //
 // # Decisions
 //
-// Disk space is reserved and files are created in advance (reserve.go). So the write that a client waits for neither
-// allocates space nor finds the disk full.
+// Disk space is reserved and files are created in advance (reserve.go). So a write that a client waits for normally
+// does not have to allocate space, and does not fail because the disk is full.
 //
 // The first sync of a reserved disk block takes twice as long as later syncs, because the file system must also record
-// that the block is now in use. So with sync flush, the log writes 256 KiB of zeros after its end (reserve.go). One
-// slow sync then marks all these blocks as used, and the syncs of the records that overwrite the zeros are fast. The
-// log does this only while its recent writes are small.
+// that the block is now in use. So with sync flush, the log fills the 256 KiB after its last record with zeros
+// (reserve.go). One slow sync then marks all these blocks as used, and the syncs of the records that overwrite the
+// zeros are fast. The log does this only while its recent writes are small.
 //
 // With replication, each write is expensive: the master sends a network frame to each slave, and each slave writes the
 // records and reports back. So the log pauses briefly between writes, to collect more records for each write

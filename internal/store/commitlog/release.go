@@ -28,9 +28,9 @@ type Release struct {
 	// Few is true if there are fewer followers than required. Messages are still stored, but their senders get
 	// SlaveNotAvailable instead of OK.
 	Few bool
-	// Keep is true if only a confirmation by the followers can make a message readable. When Timeout expires, the
-	// sender is notified, but the message stays unreadable. Closing the log does not make it readable either. Keep has
-	// an effect only if Wait is true.
+	// Keep is true if a message must stay unreadable until the followers confirm it, however long that takes. When
+	// Timeout expires, the sender is notified, but the message stays unreadable. Closing the log does not make it
+	// readable either. Keep has an effect only if Wait is true.
 	//
 	// A broker group with automatic failover sets Keep. After a failover, the new master may not have an unconfirmed
 	// message. Without Keep, a consumer could read such a message, and the message would then disappear.
@@ -108,7 +108,7 @@ func (l *Log) SetRelease(policy Release) {
 // messages readable and notifies their senders. The call has no effect if an earlier call has passed a higher offset.
 //
 // Normally the calling goroutine does this work. If another goroutine is already making messages readable, that
-// goroutine takes over, and Confirm returns at once.
+// goroutine handles these messages too, and Confirm returns at once.
 func (l *Log) Confirm(offset int64) {
 	r := &l.releaser
 	r.mu.Lock()

@@ -89,9 +89,9 @@ func (l *Log) syncGroup(g *group) error {
 	l.notifySome(g, OK, nil, func(e *Entry) bool { return e.noWait })
 	g.notifying.Unlock()
 	if g.requests > 0 && l.releaser.waits() {
-		// Let the goroutines that send these records to the followers run before the sync starts. The sync blocks this
-		// processor for a while, and would delay them. This way, the master and the followers sync at the same time
-		// instead of one after the other.
+		// Let the goroutines that send these records to the followers run before the sync starts. The master and the
+		// followers then sync at the same time. Otherwise these goroutines could be delayed, because the sync blocks
+		// this processor of the Go scheduler for a while.
 		runtime.Gosched()
 	}
 	began := time.Since(l.epoch)
@@ -120,9 +120,9 @@ type delivery struct {
 // next sync at once.
 const largeGroup = 256
 
-// passOn takes the next step for a batch of records that has just been synced. That step, Log.settled, makes the
-// records readable and notifies their senders, or first lets the records wait for the followers. The caller holds
-// Log.writing, which keeps the batches in log order.
+// passOn passes a batch of records that has just been synced to Log.settled. Log.settled makes the records readable and
+// notifies their senders, or first lets the records wait for the followers. The caller holds Log.writing, which keeps
+// the batches in log order.
 //
 // Usually passOn calls Log.settled directly, and the next sync starts only afterwards. This short delay is useful,
 // because more records then share that sync.
