@@ -139,9 +139,9 @@ func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(n
 
 // both adds two requirements to the access check: the caller needs n.actions on the topic, and on the consumer group.
 //
-// Do not use this method for a request that returns messages. Several consumer groups can share one retry topic. For a
-// shared retry topic, this method checks only the caller's rights on the given group. So the request could return the
-// retried messages of another group, on which the caller has no rights. See auth.Check.AsMember.
+// Do not use this method for a request that could return the retried messages of another consumer group. Several groups
+// can share one retry topic, and this method does not check the caller's rights on the other groups. See
+// auth.Check.AsMember.
 func (n needs) both(topic, group string) {
 	n.check.AsMember([]byte(group))
 	n.topic(topic)

@@ -126,7 +126,8 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	guard := c.gate.Guard
 	caller := auth.Caller(c.gate.Caller(x))
 	// mustBeQueued is true if the offset must point at a real record, that is, a record that has an entry in a consume
-	// queue. This is required of every request that returns or copies a record.
+	// queue. This is required of every request that returns or copies a record, unless access control only logs its
+	// refusals.
 	//
 	// Verifying the offset prevents the following attack. A client sends a message whose body looks like the header of
 	// a long record, and then asks for the record at the offset of that body. This fake record would include the next

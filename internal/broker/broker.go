@@ -205,9 +205,9 @@ type Broker struct {
 
 	// The following parts connect to name servers, controllers and other brokers.
 	//
-	// There are two clients, so that a slow registration cannot delay a heartbeat to a controller. The client
-	// b.registrations only registers this broker with name servers, which can take a second if there are many topics. A
-	// name server may also be a controller. If both requests shared one connection, the heartbeat could time out.
+	// b.registrations is used only to register this broker with name servers, and b.client for everything else. A
+	// registration with many topics can take a second, and a name server may also be a controller. On a shared
+	// connection, a heartbeat to that controller would wait behind the registration, and could time out.
 	client        *remoting.Client
 	registrations *remoting.Client
 	nameServers   *route.NameServers

@@ -91,12 +91,13 @@
 // loses the group does no harm. The next pull creates it again with the same default settings, and its offsets are
 // stored separately.
 //
-// State files are opened only after the data directory is locked (storage.go). Opening a damaged state file renames
-// it. Without the lock, that could happen to a file that another running broker uses.
+// State files are opened only after the data directory is locked (storage.go). The broker renames a state file that it
+// finds damaged. Without the lock, it could rename a file that another running broker uses.
 //
-// A slave passes consumer offsets on to its master, and such an offset may be outdated. To detect that, offsets have a
-// generation (offset/generation.go). A new generation begins when the topic is created again, the offsets are reset,
-// or the consumer group is deleted. The master ignores offsets from older generations.
+// Consumers can commit offsets at a slave, which passes them on to the master later. By then, an offset may be
+// outdated. To detect that, offsets have a generation (offset/generation.go). A new generation begins when the topic is
+// created again, the offsets are reset, or the consumer group is deleted. The master ignores offsets from older
+// generations.
 //
 // Each generation of consumer offsets has a number, which is the end of the log at the time when the generation began.
 // The log keeps growing across elections, so a later generation has a higher number, and no separate counter is needed.

@@ -26,7 +26,8 @@ const (
 // this broker forwards its clients' requests to the new master. Drain blocks until the clients have had time to refresh
 // their routes and find the new master.
 //
-// If this broker is not the master, or no other broker can take over, Drain returns at once and changes nothing.
+// If this broker is not the master, or no other broker takes over, Drain does not wait for clients, and the broker
+// keeps serving them. In every case, a broker with controllers asks them not to elect it.
 func (s *Server) Drain() {
 	b := s.Broker()
 	if !b.role.HandOver() {

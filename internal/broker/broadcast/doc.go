@@ -15,8 +15,9 @@
 //
 // # Rules
 //
-//   - A new client adopts a departed member of the same host, provided that the member's old client has made no request
-//     since the new client first asked for messages. If there is no such member, the client gets a new member.
+//   - A new client adopts a departed member of the same host, or gets a new member if there is none to adopt. A member
+//     cannot be adopted if its old client has asked for messages after the new client's first request. The two clients
+//     then ran at the same time, so the new one is not a restart of the old one.
 //   - When a machine fails, the broker still sees its connections as open for a while, so its old member cannot be
 //     adopted yet. The restarted client therefore gets a new member at first. Once the old member counts as departed,
 //     the client adopts the old member and gives up the new one.

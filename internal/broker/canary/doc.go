@@ -25,14 +25,15 @@
 //   - Active: the lane takes the messages that match its rule. If the lane falls back or is deleted, another cut-over
 //     ends the rule.
 //   - Returning: the rule has ended, and the lane's unfinished messages are being copied to its base.
-//   - Fallen back or deleted: the lane takes no messages. If a member comes back, or the deleted lane is created again,
-//     a cut-over makes the lane active again.
+//   - Fallen back or deleted: the lane takes no messages. If a consumer joins the lane again, or the deleted lane is
+//     created again, a cut-over makes the lane active again.
 //   - Retired: the lane is deleted and has returned all messages. Its offsets and retry topics are deleted too.
 //
 // Each master stores the actual state of its lanes in a subgroup.Table. It compares that state with what the user has
-// configured, and moves each lane to its next state (reconcile.go). One goroutine makes all changes. The only exception
-// is the deletion of a base group, which drops the old rules of that group at once. All progress is stored in the
-// subgroup.Table and in the consumer offsets, so a new master continues where the previous master has stopped.
+// configured, and moves each lane to its next state (reconcile.go). One goroutine makes all changes, with one
+// exception: the request that deletes a base group with its offsets also drops the rules of the group's deleted lanes
+// (Service.RemoveGroup). All progress is stored in the subgroup.Table and in the consumer offsets, so a new master
+// continues where the previous master has stopped.
 //
 // While a rule is being changed, the base group and its lanes get no messages until the new rule is committed
 // (cutover.go). Without this pause, a message could be lost. Suppose that the base group skips a message because the

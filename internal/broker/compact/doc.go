@@ -27,9 +27,9 @@
 // so a new master has nothing to take over. For the same reason, compaction works even if the other brokers of the
 // group are Java brokers or run an earlier release.
 //
-// Compaction removes the older message of a key only after the newer message has been copied from the log to a
-// compaction file (a segment). Until then, a failover may still truncate the log and so remove the newer message. If
-// the older message were gone already, the key would have no message left.
+// Compaction removes the older message of a key only after the newer message has been copied from the log to a segment.
+// Until then, a failover may still truncate the log and so remove the newer message. If the older message were gone
+// already, the key would have no message left.
 //
 // The lock order is: Compactor.working, catalog.saving, catalog.mu.
 //

@@ -165,8 +165,8 @@ func (h *Reader) serve(p *pulling) error {
 		case errors.Is(err, longpoll.ErrFull):
 			return errTooManyHeld
 		}
-		// The pull's filter is expensive to evaluate, and the broker cannot run it any more because it is stopping.
-		// Answer without messages.
+		// The broker is stopping, so the goroutines for expensive filters accept no more pulls. Answer without
+		// messages.
 		h.setNoMessage(p)
 	}
 	if p.result.Status == store.Unreadable {

@@ -240,7 +240,8 @@ func (h *Reader) subscription(p *pulling, consumers *group.Consumers) *pullRefus
 //
 // The result matters when the broker does not know the client's current filter, for example because the pull has a
 // newer subscription version than the client's last heartbeat. If the client filters messages by itself, the broker can
-// safely send it all messages. If it does not, the broker refuses the pull.
+// safely send it all messages. For other clients, the broker refuses a pull whose subscription version is newer than
+// that of the consumer group.
 //
 // If the broker refused every pull with an unknown subscription version, about one Java 5.x consumer in ten would stall
 // for 30 s after its start. A Java client gives its subscription a new version in its first rebalance. It skips the

@@ -121,8 +121,8 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 	case held == nil || !p.wasRead || !p.filtersRecords() || longpoll.Now() >= held.Deadline:
 		return false, nil
 	case held.waiting && p.result.Status == store.NoMatchedMessage:
-		// New messages have arrived, but the SQL92 filter has rejected all of them. Keep holding the pull, and let the
-		// next attempt start after the rejected messages.
+		// New messages have arrived, but the SQL92 filter or the rules of a canary release have rejected all of them.
+		// Keep holding the pull, and let the next attempt start after the rejected messages.
 		//
 		// Also bring the deadline forward. The client can move its offset past the rejected messages only when it gets
 		// a response, and until then they count as lag.

@@ -21,10 +21,11 @@
 //   - A definition is the entry of a topic or consumer group in the cluster's metadata. See metadata.Definition.
 //   - An agreement is a saved copy of the settings of a topic or consumer group, from the last time when the master and
 //     the cluster's metadata had the same settings. Every broker of the broker group stores the agreements.
-//   - An import is the first comparison of a broker group's topics and consumer groups with the metadata of new
-//     controllers. An import changes nothing that the broker group already has.
-//   - A marker is a position that the log had reached at a time when the master knew that its copy of the metadata was
-//     current. Markers are stored with the agreements.
+//   - An import happens when a broker group gets controllers for the first time, or gets new ones. The master then
+//     reports the group's topics and consumer groups to these controllers. An import changes nothing that the broker
+//     group already has.
+//   - A marker is a position in the log. The master wrote everything before this position while its copy of the
+//     metadata was known to be up to date. Markers are stored with the agreements.
 //
 // A master that learns late of a topic's deletion must not delete newer messages. Suppose that a topic is deleted and
 // created again while the master cannot reach the controllers. The messages that the master stores meanwhile may be

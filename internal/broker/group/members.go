@@ -73,8 +73,8 @@ type Members struct {
 	// moving holds the client ids of the producers that have left a stopping server. For a limited time, the broker
 	// expects these producers to reconnect through another server.
 	//
-	// A producer may move again within that time, so the value counts its recent moves. A timer subtracts each move
-	// when its time is over, and removes the entry at 0.
+	// The value is a counter, because a producer may move again within that time. Each move adds 1, and starts a timer
+	// that subtracts 1 again. The entry is removed when the counter reaches 0.
 	moving map[string]int
 	size   int // the memory that all memberships need, in bytes
 }

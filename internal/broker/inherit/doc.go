@@ -15,7 +15,7 @@
 //     master makes this broker the master.
 //   - An inherited setting is one that no operator has set on this broker. The broker uses the value that it last
 //     copied from a master. If it has copied none, it uses the default.
-//   - A removed setting is one that an operator had set on this broker at an earlier start, but has not set now.
+//   - A removed setting was an own setting at an earlier start of this broker, but the operator no longer sets it.
 //
 // To remove a setting, an operator must remove it from every broker of the broker group. Suppose that all brokers run
 // with a flag, and one broker is restarted without it. That broker inherits the value as long as any other broker still

@@ -97,9 +97,9 @@ func (l *PendingPulls) shard(topic string, queueID int32) *shard {
 // Hold adds p to the held pulls. A message that arrives from now on resumes p. A message that arrived just before the
 // call does not. So after Hold, the caller must check the queue again, and call Wake if there is a new message.
 //
-// Hold returns ErrFull if the connection already holds too many pulls. All connections share Config.Capacity places for
-// held pulls. To leave room for the others, a connection gets another place only while it has fewer places than are
-// still free. For example, with 1000 places, one connection can hold at most 500 pulls.
+// Hold returns ErrFull if the connection already holds too many pulls. Config.Capacity limits the pulls of all
+// connections together. To leave room for other connections, a connection may add a pull only while its number of held
+// pulls is below the unused capacity. For example, with a capacity of 1000, one connection can hold at most 500 pulls.
 func (l *PendingPulls) Hold(p *Pull) error {
 	if !l.held.Take(p.ConnID, l.cfg.Capacity()) {
 		return ErrFull
