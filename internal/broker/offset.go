@@ -48,7 +48,8 @@ type offsetHandler struct {
 //
 // If the group has no committed offset and the queue is new, the result is 0. The group then also gets the messages
 // that were sent just before its first consumer connected. A queue counts as new if its message at offset 0 still
-// exists and was stored recently (see store.Store.Recent).
+// exists and was stored recently (see store.Store.Recent). A client can turn this rule off with the field
+// SetZeroIfNotFound.
 //
 // A consumer lane is a group that takes some of another group's messages (see package canary). A lane has a start
 // position in the commit log. If the lane has no committed offset, this method converts that position to a queue

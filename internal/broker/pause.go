@@ -50,8 +50,8 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		}
 	}
 	pause := func(before *group.Config) (*group.Config, error) {
-		// The pause may also apply to other brokers that do not know this consumer group yet. The argument "before" is
-		// then nil, and these brokers get the consumer group with the settings that it has here.
+		// The pause may also apply to other brokers. For a broker that does not have the consumer group yet, "before"
+		// is nil. In that case, start from the settings that the group has on this broker.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,
@@ -77,7 +77,7 @@ func (b *Broker) groupReplaced(before, after *group.Config) {
 	}
 }
 
-// pausedMembers returns a map from the name of a consumer group to the list of its paused members. The last argument
+// pausedMembers returns a map from the name of a consumer group to the list of its paused members. The argument "only"
 // names the group to report, or is "" for all groups. Groups without paused members are left out.
 func pausedMembers(groups *group.Table, only string) map[string][]string {
 	list := []*group.Config{groups.Get(only)}

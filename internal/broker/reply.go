@@ -73,9 +73,9 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	// to the waiting client. It does not pass the reply on to the new master, because that client may not have
 	// connected to the new master yet.
 	//
-	// The broker also pushes the reply while no new master has been elected yet. If it refused, the sender would retry
-	// with other brokers. But all masters of a stopping server resign together, so these brokers might refuse too, and
-	// the sender could run out of retries before the election ends.
+	// The broker pushes the reply even if the election of the new master has not ended yet. If it refused, the sender
+	// would retry with other brokers. But all masters of a stopping server resign together, so these brokers might
+	// refuse too, and the sender could run out of retries before the election ends.
 	pushOnly := h.role.Resigned()
 	m, result, err := h.sender.PrepareReply(&req, pushOnly)
 	if err != nil {

@@ -28,8 +28,8 @@ type Options struct {
 	FS vfs.FS // the file system; nil means vfs.OS
 	// Path is the path of consumerOffset.json or of lmqConsumerOffset.json. Its directory must exist.
 	Path string
-	// Before is the previous path of the offset file, or "". If there is no file at Path, the file at Before is renamed
-	// to Path.
+	// Before is the path at which an earlier run may have stored the offset file, or "". If there is no file at Path,
+	// the file at Before is renamed to Path.
 	//
 	// This keeps the offsets when an operator changes enableLmq, because that setting selects the name of the file:
 	// consumerOffset.json or lmqConsumerOffset.json.
@@ -98,8 +98,8 @@ type Table struct {
 	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
 	byTopic, byGroup index
 	deleted          deletedTopics
-	// unsavedMarks holds the names of the deleted topics whose entry in the map t.deleted has changed, and still has to
-	// be saved to disk.
+	// The map t.deleted records which groups had read each deleted topic. unsavedMarks holds the names of the topics
+	// whose entry in that map has changed since the last save.
 	unsavedMarks map[string]struct{}
 	version      protocol.DataVersion
 
@@ -118,8 +118,8 @@ type Table struct {
 	pending atomic.Int64
 	dirty   atomic.Bool // true if the table has a change that the file lacks
 
-	// writing is a mutex that is held while the offset file is written. That can take long, because the write may wait
-	// for the slaves. The mutex guards the fields below.
+	// writing guards the fields below, and is held while the offset file is written. A write can take long, because it
+	// may wait for the slaves.
 	writing vsync.Mutex
 	file    *statefile.Table
 	// saving holds the changed entries that are being written to the offset file at this moment.
@@ -258,8 +258,8 @@ func (t *Table) count() {
 	}
 }
 
-// Query returns the offset at which a consumer group continues in a queue. Usually that is the committed offset. If the
-// offset was reset and the consumer has not followed the reset yet, it is the target of the reset.
+// Query returns the offset at which a consumer group continues in a queue. Usually that is the committed offset. If an
+// offset reset is still pending, Query returns the offset that the reset has set.
 //
 // Query returns false if there is no offset, or if the committed offset is negative.
 func (t *Table) Query(topic, group string, queue int32) (int64, bool) {

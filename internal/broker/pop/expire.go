@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	// expiryBatch limits one round of the background task that handles messages whose invisible time has ended. It is
-	// the maximum number of messages in a round.
+	// expiryBatch is the maximum number of messages that the expiry task handles in one round. The expiry task (see
+	// expirer) retries the messages whose invisible time has ended.
 	expiryBatch = 1024
 	// expiryBytes limits the memory that the expiry task uses. After the task has appended this many bytes of messages
 	// to retry and dead-letter topics, it waits until they are stored before it reads more.
@@ -81,8 +81,8 @@ type expirer struct {
 	wasReset map[key]bool
 }
 
-// copyQueue is the key of the cache that lists the messages that an earlier master has already copied to a retry or
-// dead-letter queue. The key consists of that queue and the name of the consumer group.
+// copyQueue names a retry or dead-letter queue, and the consumer group whose messages are copied to that queue. It is
+// the key of the cache expirer.found.
 //
 // In a group with deliver.to=all, every member receives every message, so the same message can be copied to the queue
 // once for each member. To tell these copies apart, the key has the member's internal name instead of the group's name.
@@ -270,8 +270,8 @@ func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
 	return e.isDue(&c.expiry) && !e.copiedBefore(c), nil
 }
 
-// isDue reports whether the message of an ended lease still has to be copied to the retry or dead-letter topic. It returns
-// false if the lease has been removed or changed in the meantime, for example by a late acknowledgement.
+// isDue reports whether a message whose lease has ended still has to be copied to the retry or dead-letter topic. It
+// returns false if the lease has been removed or changed in the meantime, for example by a late acknowledgement.
 //
 // isDue also returns false if the topic or the consumer group has been deleted. As a side effect, it then discards the
 // group's cursor and leases in the queue. The messages do not count as acknowledged, so the group's committed offset
@@ -325,8 +325,9 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		limit -= maxMemberProperty
 	}
 	if len(m.Properties) > limit {
-		// The two properties that were just added do not fit within the size limit, so remove them again. Without them,
-		// a message that has PropRetryTopic would look like the retry of a pull consumer. So remove that property too.
+		// PropFirstPopTime and PropOriginGroup, which were just added, exceed the size limit, so remove them again.
+		// Remove PropRetryTopic too. If a message has PropRetryTopic but no PropOriginGroup, retry.Filter treats it as
+		// the retry of a pull consumer, and hides it from POP consumers.
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	last := x.last

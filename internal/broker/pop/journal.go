@@ -90,9 +90,8 @@ func (s *Service) changeableLocked() error {
 	return nil
 }
 
-// unlock unlocks s.mu after code that may have changed a consumer group's position in a queue, or the leases of popped
-// messages. It starts the goroutine that writes the changes to the log, and wakes the background tasks that have new
-// work.
+// unlock unlocks s.mu. Call it instead of s.mu.Unlock if cursors or leases may have changed. It also starts the
+// goroutine that writes the changes to the log, and wakes the background tasks that have new work.
 func (s *Service) unlock() {
 	j := &s.journal
 	if !j.writing && !j.closed && s.started.Load() && (len(s.table.out.buffer) > 0 || len(j.waiters) > 0) {

@@ -8,8 +8,8 @@ package pop
 //
 // With deliver.to=all, each member needs its own cursors, leases and offsets. So the field name.group holds an internal
 // name for the member (see package broadcast) instead of the group's name. The members still share the settings,
-// quotas, statistics, traces, and retry and dead-letter topics. These use the group's real name, which name.base
-// returns.
+// quotas, statistics, traces, and retry and dead-letter topics. For everything that is shared, the code uses the
+// group's real name, which name.base returns.
 
 import (
 	"context"
@@ -41,7 +41,8 @@ func (s *Service) groupExists(n name) bool {
 // isPaused reports whether an operator has paused the consumer that sent the request.
 //
 // A notification request only asks whether there are messages. A proxy sends a single notification request, without a
-// member id, on behalf of many clients. So isPaused returns false for notification requests without a member id.
+// member id, on behalf of many clients. Pausing that request would affect all of these clients. So isPaused returns
+// false for notification requests without a member id.
 func (s *Service) isPaused(r *request) bool {
 	g := s.d.Groups.Get(r.base())
 	if !g.HasPausedMembers() || (r.member.MemberID == "" && !r.takes) {

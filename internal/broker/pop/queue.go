@@ -91,8 +91,8 @@ func (l *lease) nextRedeliveries(now int64) int32 {
 //   - A consumer still holds a message of the queue: the message's lease, or invisible time, has not ended.
 //   - A message has no retries left, and has not been moved to the dead-letter topic yet.
 //
-// A pop does not wait for the leases that it created itself in an earlier try. This happens when a client has not
-// received the response to a pop, and sends the pop again with the same attempt id.
+// The first case does not apply to a repeated pop. If a client gets no response to a pop, it sends the pop again with
+// the same attempt id. The existing leases then belong to that client, so it need not wait for them.
 func (q *queue) locked(d *demand, now int64) bool {
 	repeated := q.ordered && d.attempt != "" && d.attempt == q.attempt
 	for l := range q.leases.from(0) {

@@ -5,8 +5,9 @@
 // record no traces themselves. It does so for topics that have the attribute trace=true.
 //
 // The start of a delivery is recorded as the event SubBefore of package trace, and its end as SubAfter. Both events
-// must have the same request id. The id is computed from the position of the message. So after a failover, the new
-// master computes the same id, and can record the end of a delivery that the old master began.
+// must have the same request id. The id is computed from the consumer group, and from the message's physical offset and
+// redelivery count. So after a failover, the new master computes the same id, and can record the end of a delivery that
+// the old master began.
 //
 // Like the trace events of clients, these events are buffered in memory and never delay a consumer. They are lost
 // if the broker is overloaded, or if the master stops.

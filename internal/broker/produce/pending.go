@@ -24,7 +24,7 @@ type Pending struct {
 
 	topic         string // the topic in which the message is stored
 	storedQueueID int32  // the queue in which the message is stored
-	// queueID is the queue that the response names. It differs from storedQueueID if the message was redirected to
+	// queueID is the queue that the response names. It can differ from storedQueueID if the message was redirected to
 	// another topic, for example to wait there for its delivery time.
 	queueID     int32
 	messageType stats.MessageType

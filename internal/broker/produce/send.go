@@ -21,9 +21,9 @@ type Request struct {
 	Origin
 	Body   []byte
 	Oneway bool // the client wants no response, so the result has no message ids
-	// MayWait makes one exception for a request that must not block its goroutine (Origin.Inline). With MayWait, Start
-	// may block until the log has enough free buffer memory for a large message. Set MayWait only if this blocking
-	// cannot delay other connections.
+	// MayWait allows Start to block until the log has enough free buffer memory for a large message. It matters only if
+	// Origin.Inline is set, which otherwise forbids all blocking. Set MayWait only if this blocking cannot delay other
+	// connections.
 	MayWait bool
 }
 

@@ -116,8 +116,9 @@ func (h *Sender) duplicateTime(to redelivery.Target) time.Duration {
 // the retry or dead-letter topic, and the outcome of storing that copy.
 //
 // answer reports success even if no slave is available, as long as the master has stored the copy. The reason is that a
-// client reacts to an error by sending the message to the retry topic itself. The master would then store and deliver
-// the message twice. While the slave is down, this would happen at every retry: 2 copies, then 4, then 8.
+// client reacts to an error by sending the message to the retry topic itself. The master would then have two copies,
+// its own and the client's, and would deliver both. While the slave is down, this would happen at every retry: 2
+// copies, then 4, then 8.
 func (h *Sender) answer(m *store.Message, a *store.Appended) (code int32, remark string) {
 	h.inFlight.Add(-1)
 	h.count(m.Topic, m.QueueID, stats.Delay, a)

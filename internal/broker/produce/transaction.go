@@ -145,8 +145,9 @@ func (s *sending) writeHalf() (drop func(name []byte) bool) {
 // The property with the delay level is removed, because a Java broker loses half messages that have a delay level.
 //
 // PropCheckTimes and PropPreparedQueueOff are removed, because only brokers may set them. They mark the copy of a half
-// message that a Java broker stores when it checks a transaction. If a client's message kept them, this broker would
-// mistake it for such a copy after a restart, and would let it replace the real half message with the same id.
+// message that a Java broker stores when it checks a transaction. After a restart, this broker lets a marked copy
+// replace the half message with the same id. So a client that could set these properties could replace another half
+// message.
 func notStoredHalf(name []byte) bool {
 	switch string(name) {
 	case message.PropDelay, message.PropCheckTimes, message.PropPreparedQueueOff:

@@ -11,11 +11,13 @@
 // Three rules prevent a purge from hiding the messages that are sent after it:
 //
 //   - The request names the newest message to remove, and not "all messages". So a repeated request removes nothing
-//     more. The master refuses the request if its log has lost that message.
+//     more. If the master's log has lost the named message, for example in a crash, newer messages may have taken its
+//     place. The master then refuses the request.
 //   - After a power cut, or at a replica that has not caught up, the log can end before the position of a purge. New
 //     messages would then be stored below that position, and be hidden. So the position is lowered to the point where
 //     the new messages begin (table.confine).
-//   - A re-created topic has all its messages above the position, so the purge of the deleted topic is harmless.
+//   - If a purged topic is deleted and created again, the new topic's messages are stored above the position of the old
+//     purge. So that purge does not hide them.
 //
 // The lock order is: Service.purging, table.saving, table.mu, the locks of the store.
 //

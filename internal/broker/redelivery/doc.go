@@ -5,7 +5,7 @@
 // and dead letters.
 //
 // The first row of the drawing shows the path of a delayed message, and the second row that of a retry or dead letter.
-// Each row names where the work comes from, then the two parts of this package that handle it, and then three steps.
+// Follower, Deliverer, Position, Requests and Copy are defined in this package.
 //
 //	queue of a system topic ──> Follower ──> Deliverer ──> append ──> wait until stored ──> move the Position
 //	request of a client ──────> Requests ──> Copy ───────> append ──> wait until stored ──> answer

@@ -42,8 +42,9 @@
 //     receives (pace.go). For example, with a limit of 10 MB/s and producers that send 20 MB/s, the replica receives
 //     30 MB/s. Reason: if it received only 10 MB/s in total, it would never catch up.
 //
-//   - A master considers itself cut off from the cluster when it asks the controllers to remove a follower from the
-//     in-sync set, and gets no answer (Replica.Isolated). Reason: only the controllers' leader can answer that request.
-//     Heartbeats would not reveal the problem, because any controller answers them. A master that is cut off together
-//     with one of three controllers would still get answers to its heartbeats.
+//   - When a follower stops responding, the master asks the controllers to remove it from the in-sync set. If that
+//     request gets no answer either, the master considers itself cut off from the cluster (Replica.Isolated). Reason:
+//     this request is a better test than a heartbeat. Only the controllers' leader can answer the request, but any
+//     controller answers heartbeats. A master that is cut off together with one of three controllers would still get
+//     answers to its heartbeats.
 package replication

@@ -26,7 +26,7 @@
 // complete tables once, when it connects to its master (State.runCopies). After that, the slave learns of changes from
 // the log, to which the master writes them as state records.
 //
-// In two cases, a slave has to copy the complete tables from its master again:
+// A slave copies the complete tables again whenever it may have missed a change, for example in these cases:
 //   - The master is a Java broker, which does not write the changes of its tables to the log.
 //   - The slave has failed to apply a change from the log. Its tables are then out of date, so it cannot be elected
 //     until the copy is done (failover.watchTables).
@@ -38,14 +38,14 @@
 // A new master then finds out which delayed and timed messages the old master has already delivered (State.Lead,
 // redelivery.FindDelivered).
 //
-// After an election, a former master may have to cut off the end of its log, which its followers had not confirmed. The
-// saved progress of delayed messages, timed messages and transactions must not depend on that part.
+// After an election, a former master may have to cut off the records at the end of its log that its followers had not
+// confirmed. This could lose a message whose delivery the master has already saved as done.
 //
 // For example, a master delivers a delayed message by appending a copy of it to the log. Suppose that it saves the
 // message as delivered, and the copy is then cut off. No broker would deliver the message again, so it would be lost.
 //
-// To prevent such a loss, a master saves its progress with delayed messages, timed messages and transactions only after
-// its followers have confirmed the records that it has appended for them (State.Tasks, redelivery.Deliverer).
+// To prevent this loss, the master first waits until its followers have confirmed the copy. Only then does it save the
+// message as delivered. The same rule applies to timed messages and transactions (State.Tasks, redelivery.Deliverer).
 //
 // With asynchronous replication, truncating the log after an election can remove the commit or rollback of a
 // transaction. Before the log is truncated, transaction.Manager.Rewind therefore marks such transactions as pending
@@ -65,21 +65,20 @@
 // # Decisions
 //
 //   - A follower becomes the master without closing its store, because its log only grows. A replaced master closes
-//     its store and opens it again (broker/reopen.go). Reason: it may have to undo changes in all its tables, and the
-//     recovery that runs when a store is opened already does that.
+//     its store and opens it again (broker/reopen.go). Reason: the replaced master may have to undo changes in all its
+//     tables. Opening the store runs the recovery code, which already does that.
 //
-//   - When a broker reads a damaged record, it replaces only that record, with the copy of another broker. Reason:
-//     truncating the log there would also remove intact records, and the other broker's copies of those may be
-//     damaged.
+//   - When a broker reads a damaged record, it replaces only that record, with a copy from another broker. Reason:
+//     truncating the log there would also remove intact records, and the other broker's copies of those may be damaged.
 //
 //   - If a damaged record lies after the last checkpoint, the broker truncates its log, and copies the rest again from
 //     the master (failover.repair, failover.unusable). Reason: recovery has already built the queues and tables from
 //     that part of the log, and has left out the damaged message. If the broker only replaced the record, the message
 //     would still be missing from its queue.
 //
-//   - A broker replaces a damaged record only with the copy of a broker whose log has the same epoch at that offset
-//     (Role.LogPart). Reason: if the epochs differ, different masters have written the two logs at that offset, so the
-//     other log may hold a different message there.
+//   - A broker takes the replacement for a damaged record from another broker only if both logs have the same epoch
+//     (the term of one master) at that offset (Role.LogPart). Reason: if the epochs differ, different masters have
+//     written the two logs at that offset, so the other log may hold a different message there.
 //
 //   - When a follower receives damaged bytes, it asks the master whether the master's own log is damaged there
 //     (damaged_log.go). If so, the follower stores the bytes unchanged, because the two logs must stay identical. If
@@ -108,6 +107,6 @@
 //   - A slave keeps track of the pending transactions (transaction/follow.go). Reason: as a new master, it must accept
 //     commits and rollbacks at once.
 //
-//   - A slave keeps no index of timed messages (timer/progress.go). Reason: a new master can build that index while it
-//     already delivers.
+//   - A slave keeps no index of timed messages (timer/progress.go). Reason: a new master can start to deliver timed
+//     messages while it is still building that index.
 package role

@@ -59,8 +59,8 @@ type failover struct {
 	// elect no other master for a short time. See replication.Replica.Leased.
 	weak bool
 
-	// savedLog holds the id of the broker group's log. It is an atomic copy of the field identity.Log, so that any
-	// goroutine can read the id.
+	// savedLog holds the id of the broker group's log. All replicas of the group have the same id (see
+	// replication.Saved.Log). savedLog is a copy of identity.Log that any goroutine may read.
 	savedLog atomic.Pointer[string]
 	// noRoom is true if the broker group is being moved to this server, and the last call of roomFor has found too
 	// little disk space for the group's log.
@@ -98,7 +98,7 @@ type failover struct {
 	refusal string
 	// master is the address of the master that the newest decision of the controllers names.
 	master string
-	// changed is true if the controllers have decided a new role, and the broker has not taken that role yet.
+	// changed is true if the controllers have given this broker a new role, and the broker has not switched to it yet.
 	changed bool
 	// led is true if the broker has been the master at any time since it was opened, even if it has been replaced
 	// since.
@@ -146,8 +146,8 @@ func newFailover(m *member) *failover {
 	}
 }
 
-// open prepares the broker for automatic failover, before the store is opened. It reads three files: the broker's
-// identity, the epochs of its log, and the list of damaged parts of the log that no broker of the group could repair.
+// open prepares the broker for automatic failover, before the store is opened. It reads the broker's identity and saved
+// state, the epochs of its log, and the list of damaged parts of the log that no broker of the group could repair.
 func (f *failover) open(
 	st *store.Deps, master *replication.MasterOptions, follower *replication.FollowerOptions,
 ) (err error) {
@@ -159,8 +159,8 @@ func (f *failover) open(
 	}
 	f.savedLog.Store(new(f.identity.Log))
 	// A broker closes and opens again within the same process if its log must be truncated, or if it may have lost
-	// confirmed messages. At this point, the reason is known only in memory. Save the reason in the identity file
-	// first, so that a crash cannot make the broker forget it.
+	// confirmed messages. So far, these facts are only in memory (d.Reopened). Save them in config/replica.json first,
+	// so that a crash cannot make the broker forget them.
 	if e := d.Reopened; e != nil && (e.truncate || e.suspect != "") {
 		if err := f.saveReopening(e); err != nil {
 			return err
@@ -203,8 +203,8 @@ func (f *failover) open(
 	st.SameBoot = f.identity.Boot == d.Boot.ID()
 	st.End = max(f.identity.End, 0)
 	st.Group = storeGroup{f}
-	// Hide each message from consumers until the replicas have confirmed it (Wait), even if its send has already timed
-	// out (Keep). Otherwise a consumer could read a message that disappears in a failover.
+	// Wait hides each message from consumers until the replicas have confirmed it. With Keep, the message stays hidden
+	// even after its send has timed out. Otherwise a consumer could read a message that disappears in a failover.
 	f.replicas.release = store.Release{Wait: true, Keep: true}
 	master.Group = f
 	master.Timing = groupTiming
@@ -216,8 +216,8 @@ func (f *failover) open(
 	return nil
 }
 
-// saveReopening copies two facts from the given error to the store's file brokerIdentity, so that they survive a crash:
-// the offset at which the log has to be truncated, and the reason why the broker may have lost messages.
+// saveReopening copies two facts from the given error to config/replica.json, so that they survive a crash: the offset
+// at which the log has to be truncated, and the reason why the broker may have lost messages.
 func (f *failover) saveReopening(e *ReopenError) error {
 	change := func(s *replication.Saved) {
 		s.Suspect = cmp.Or(e.suspect, s.Suspect)
@@ -246,8 +246,7 @@ func groupTiming() replication.Timing {
 }
 
 // damaged is called when the store, while it opens, finds that records are missing from the log at the given offset. It
-// records in the store's file brokerIdentity that this broker may have lost messages. It implements
-// store.Group.Damaged.
+// records in config/replica.json that this broker may have lost messages. It implements store.Group.Damaged.
 func (f *failover) damaged(offset int64) error {
 	f.suspect = cmp.Or(f.suspect, DamagedAt(offset))
 	return f.identity.Save(func(s *replication.Saved) { s.Suspect = f.suspect })
@@ -318,8 +317,8 @@ func (f *failover) epoch() int32 {
 	return f.replica.Epoch()
 }
 
-// join makes the broker start to follow the controllers' decisions on who is the master and which replicas are in sync.
-// It is called when the controllers have admitted the broker to its replica group. d is their first decision.
+// join is called when the controllers have admitted the broker to its replica group. It creates f.replica, and records
+// d, their first decision on who is the master and which replicas are in sync.
 func (f *failover) join(d replication.Decision, masterAddr string) {
 	f.mu.Lock()
 	f.replica = replication.NewReplica(f.identity.ID, f.identity.Epoch)
@@ -515,11 +514,11 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	// on). The other brokers copy the master's tables, so the whole group would lose that change.
 	//
 	// The broker may become the master anyway if both of these are true:
-	//   - It has told the controllers that it may lack data.
+	//   - It has told the controllers that it may lack data (f.suspect).
 	//   - It has not completed a copy of the tables since it was opened.
 	//
-	// In that case, the loss is already accepted. The controllers elect a broker that may lack data only if an operator
-	// demands it, or if the group has no other broker.
+	// In that case, the controllers have elected the broker although they knew that it may lack data. They do so only
+	// if an operator demands it, or if the group has no other broker.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}
