@@ -35,7 +35,7 @@ type AdminOption interface{ applyAdmin(*adminConfig) }
 // adminConfig holds the options of an Admin.
 type adminConfig struct {
 	cluster clusterConfig
-	target  string // name of a cluster, "" for the only one
+	target  string // the name set by the option Cluster, or "" without that option
 	maxBody int
 }
 
@@ -213,7 +213,8 @@ func (a *Admin) Progress(ctx context.Context, group string) ([]Progress, error) 
 	return all, a.failure(op, err)
 }
 
-// failure returns err as an *Error, or nil.
+// failure converts err to an *Error of the operation op. It returns nil if err is nil. After Close, it reports every
+// error as ErrClosed.
 func (a *Admin) failure(op string, err error) error {
 	if err == nil {
 		return nil

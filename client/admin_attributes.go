@@ -21,10 +21,12 @@ var ErrExists = errors.New("it already exists")
 
 // Attributes holds optional settings of a topic or consumer group by name, such as "message.type".
 //
-// In a change, an empty value removes the attribute, and attributes that are not named keep their values.
+// When you update a topic or group, an empty value removes the attribute. Attributes that are not in the map keep their
+// values.
 type Attributes map[string]string
 
-// changes returns the attributes in the form of a request, for a topic or group that has the attributes in old.
+// changes converts the attributes to the form that brokers expect: the key "+name" sets an attribute, and "-name"
+// removes it. old holds the current attributes of the topic or group. Only attributes that are in old are removed.
 func (attributes Attributes) changes(old map[string]string) map[string]string {
 	changes := map[string]string{}
 	for name, value := range attributes {
@@ -51,7 +53,7 @@ func (a *Admin) CreateTopicWith(ctx context.Context, topic string, queues int, a
 	return a.creationFailure(op, err)
 }
 
-// creationFailure is failure for an operation that reports ErrExists.
+// creationFailure is like Admin.failure, but its result wraps ErrExists if the topic or group already exists.
 func (a *Admin) creationFailure(op string, err error) error {
 	if exists, ok := errors.AsType[*topicadmin.ExistsError](err); ok {
 		err = fmt.Errorf("%w at %s", ErrExists, strings.Join(exists.At, ", "))

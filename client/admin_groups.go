@@ -36,7 +36,8 @@ type GroupSettings struct {
 	Attributes Attributes
 }
 
-// renameAttributes returns a copy of a group's attributes, with rename applied to the names of topics and groups.
+// renameAttributes returns a copy of a group's attributes, with rename applied to each value that names a topic or
+// group. Callers use it to add or remove the client's namespace.
 func renameAttributes(attributes Attributes, rename func(string) string) Attributes {
 	renamed := maps.Clone(attributes)
 	for _, key := range []string{"lite.bind.topic", protocol.AttrLaneOf} {

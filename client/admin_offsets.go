@@ -14,8 +14,8 @@ import (
 
 // OffsetChange describes how the offset of a consumer group has changed in one queue.
 type OffsetChange struct {
-	// Queue is the queue in which the offset has changed. If its ID is -1, this OffsetChange covers all lite topics of
-	// one parent topic at one broker.
+	// Queue is the queue in which the offset has changed. If its ID is -1, this OffsetChange covers all lite topics
+	// (lightweight subtopics) of one topic at one broker.
 	Queue Queue
 	// From and To are the offsets before and after the change.
 	From, To int64

@@ -88,7 +88,7 @@ func (a *Admin) Revoke(ctx context.Context, user string, rights ...Right) error 
 	return err
 }
 
-// overlaps reports whether revoking r would change the right held.
+// overlaps reports whether revoking r would change held, which is a right that the user has.
 func (r Right) overlaps(held Right) bool {
 	isHeld := func(action Action) bool {
 		return action == ActionAll || slices.Contains(held.Actions, action) || slices.Contains(held.Actions, ActionAll)
@@ -122,7 +122,7 @@ func (a *Admin) fullResource(resource string) (string, error) {
 		return "", errors.New("in a namespace, want Topic:NAME or Group:NAME")
 	case check == nil:
 		return resource, nil
-	case name != "*" && !strings.HasPrefix(name, "%"): // The names of retry topics have further characters.
+	case name != "*" && !strings.HasPrefix(name, "%"): // Retry topic names may fail the usual check.
 		if err := check(strings.TrimSuffix(name, "*")); err != nil {
 			return "", err
 		}

@@ -80,7 +80,8 @@ func (a *Admin) DeleteUser(ctx context.Context, user string) error {
 	return err
 }
 
-// changeUser sends a command. It returns credentials if a broker has stored the command's secret key.
+// changeUser asks the brokers to create, change or delete a user. If at least one broker has stored the secret key in
+// c, changeUser returns the user's new credentials, even together with an error.
 func (a *Admin) changeUser(ctx context.Context, c userrequest.Command) (keys Credentials, err error) {
 	op := fmt.Sprintf("change user %s (%s)", c.Name, c.Op)
 	if c.Role != nil && !slices.Contains([]Role{RoleNone, RoleViewer, RoleOperator, RoleAdmin}, Role(*c.Role)) {

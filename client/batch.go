@@ -19,8 +19,9 @@ import (
 // SendBatch sends several messages in as few requests as possible, and blocks until brokers have stored them. It
 // returns one result per message, in the same order. It refuses delayed messages.
 //
-// Messages with the same topic and sharding key are sent in one request and stored consecutively in one queue. If
-// they exceed [MaxMessageBytes] together, they are split into several requests, which may go to different queues.
+// Messages with the same topic and sharding key are sent in one request and stored consecutively in one queue. If they
+// exceed [MaxMessageBytes] together, they are split into several requests. For messages without a sharding key, each of
+// these requests may go to a different queue.
 //
 // If a request fails, SendBatch returns the error of that request. Messages that were not stored have a zero
 // result, see [SendResult.Stored]. The error wraps [ErrNotDurable] only if all messages are stored.
@@ -83,7 +84,8 @@ func (p *Producer) sendBatch(ctx context.Context, batch []*Message) ([]SendResul
 // ErrNotDurable tells the application that its messages are stored, so the application does not send them again. If any
 // request has failed in another way, the result therefore leaves out the ErrNotDurable errors of the other requests.
 //
-// Errors with MaybeStored come first, because errors.As finds only the first *Error.
+// Errors with MaybeStored come first. The application must learn that some messages may be stored, and errors.As finds
+// only the first *Error.
 func joinBatchErrors(parts []*Error) error {
 	var failed, notDurable []error
 	for _, err := range parts {
@@ -241,7 +243,7 @@ func (c *producerConfig) outgoingBatch(batch []*Message, indexes []int, now time
 	return o, n, nil
 }
 
-// itemBytes returns about the size of m in an encoded batch.
+// itemBytes returns the approximate size of m in an encoded batch.
 func itemBytes(m *Message) int {
 	const withoutContent = 22
 	return withoutContent + len(m.Body) + propertyBytes(m)
@@ -250,7 +252,7 @@ func itemBytes(m *Message) int {
 // batchMemory is the memory in which a batch is encoded.
 type batchMemory struct{ body, ids, properties []byte }
 
-// batchMemories holds the memory of batches that have been sent.
+// batchMemories holds the buffers of batches that have been sent, for reuse by later batches.
 var batchMemories = sync.Pool{New: func() any { return new(batchMemory) }}
 
 // maxPooledBytes is the capacity of the largest body buffer that is reused for later batches. Larger buffers are left

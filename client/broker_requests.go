@@ -38,7 +38,7 @@ func (r brokerRequests) ServeCommand(x *remoting.Exchange) {
 	case protocol.GetConsumerRunningInfo:
 		respond = r.runningInfo
 	case protocol.ConsumeMessageDirectly:
-		respond, start = r.consumeDirectly, r.c.pool.runNow // Close waits for this handler like for others
+		respond, start = r.consumeDirectly, r.c.pool.runNow // so that Close also waits for this handler call
 	default:
 		x.ReplyTo().Send(refusal(protocol.Errorf(protocol.RequestCodeNotSupported, "request type %d not supported", x.Request.Code)))
 		return

@@ -5,10 +5,13 @@ package client
 
 import "sync"
 
-// callbackQueue calls the done functions of SendAsync on few goroutines, and yet a function that blocks delays no other.
+// callbackQueue runs the callbacks that the application has passed to SendAsync. It needs only a few goroutines, but a
+// callback that blocks does not delay the other callbacks.
 //
-// The rule: while a call waits in the queue, a spare goroutine is ready to run. A goroutine takes one call after the other. If the functions
-// return quickly, the spare finds the queue empty. If one blocks, the scheduler runs the spare, which starts the next spare.
+// Each goroutine runs one callback after another until the queue is empty. Whenever a callback waits in the queue,
+// there is also a spare goroutine, which has been started but has not looked at the queue yet. If the callbacks return
+// quickly, the spare goroutine finds the queue empty and ends. If a callback blocks, the spare goroutine takes the next
+// callback. If more callbacks are waiting, it first starts a new spare goroutine.
 type callbackQueue struct {
 	report func(*asyncCall)
 
@@ -18,7 +21,7 @@ type callbackQueue struct {
 	spare       bool // a goroutine was started and has not looked at the queue yet
 }
 
-// add appends a call that has its result. It does not block.
+// add queues the callback of a send that has finished. It does not block.
 func (q *callbackQueue) add(c *asyncCall) {
 	q.mu.Lock()
 	if q.first == nil {
@@ -30,7 +33,7 @@ func (q *callbackQueue) add(c *asyncCall) {
 	q.unlock()
 }
 
-// unlock releases mu, and starts a spare goroutine if the rule requires one.
+// unlock releases mu. If callbacks are waiting and there is no spare goroutine (see callbackQueue), it starts one.
 func (q *callbackQueue) unlock() {
 	start := q.first != nil && !q.spare
 	q.spare = q.spare || start

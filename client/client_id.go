@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// clientID returns the id of a new client, "ip@instance[@unit]". Brokers treat clients with the
-// same id as one client, which would then receive only half of the messages. The default instance
-// therefore contains the process id and a unique timestamp.
+// clientID returns the id of a new client, "ip@instance[@unit]". The id must be unique, because the queues of a
+// consumer group are assigned by client id. Two members with the same id would choose the same queues. The default
+// instance therefore contains the process id and a unique timestamp.
 func (c *clusterConfig) clientID() string {
 	ip, instance := c.clientIP, c.instance
 	if ip == "" {

@@ -33,7 +33,7 @@ type clusterConfig struct {
 	callTimeout  time.Duration
 	credentials  Credentials
 	namespace    string
-	lookup       func(ctx context.Context, host string) ([]string, error) // of DNS
+	lookup       func(ctx context.Context, host string) ([]string, error) // resolves a host name
 }
 
 // noLogger is the logger of clients without the option Logger.
@@ -49,7 +49,8 @@ func defaultCluster() clusterConfig {
 	}
 }
 
-// panicLogger returns the logger for panics of functions of the application: without the option Logger, the default one.
+// panicLogger returns the logger for panics in the application's functions, such as handlers. Panics are always logged,
+// so without the option Logger it returns slog.Default.
 func (c *clusterConfig) panicLogger() *slog.Logger {
 	if c.logger == noLogger {
 		return slog.Default()
@@ -67,8 +68,9 @@ func (c *clusterConfig) validate() error {
 	)
 }
 
-// validateMemberID refuses a client id that is not UTF-8. JSON replaces such bytes, so a consumer would not find itself among the members
-// of its group, and would get no queues. Other clients never look for their id.
+// validateMemberID returns an error if a part of the client id is not valid UTF-8. Brokers list the members of a
+// consumer group in JSON, which replaces invalid bytes. A consumer would then not find its own id in the list, and
+// would get no queues. Only consumers that share queues read this list, so other clients do not need the check.
 func (c *clusterConfig) validateMemberID() error {
 	for option, text := range map[string]string{"ClientIP": c.clientIP, "Instance": c.instance, "Unit": c.unit} {
 		if !utf8.ValidString(text) {
@@ -83,9 +85,9 @@ type producerConfig struct {
 	cluster         clusterConfig
 	group           string
 	sendTimeout     time.Duration
-	tryTimeout      time.Duration // 0: the rest of sendTimeout
+	tryTimeout      time.Duration // if 0, an attempt may use all that is left of sendTimeout
 	retries         int
-	asyncRetries    *int // nil: retries
+	asyncRetries    *int // if nil, the field "retries" also applies to SendAsync
 	retryNotDurable bool
 	compressOver    int
 	compression     Compression
@@ -93,7 +95,7 @@ type producerConfig struct {
 	template        string
 	templateQueues  int
 	faults          LatencyFaultTolerance         // nil: no broker is avoided
-	selectQueue     func(*Message, []Queue) Queue // nil: by sharding key, or in turn
+	selectQueue     func(*Message, []Queue) Queue // if nil, the sharding key or round robin selects the queue
 	inFlight        int
 	traceTopic      string // "": no trace
 	tracers         tracers
@@ -120,7 +122,7 @@ func defaultProducer() producerConfig {
 }
 
 func (c *producerConfig) validate() error {
-	batch := 0 // smallest size in bytes
+	batch := 0 // the smallest allowed value of lingerBytes
 	if c.linger > 0 {
 		batch = 1
 	}
@@ -145,8 +147,8 @@ type pullConfig struct {
 	batch int           // messages per pull request
 	hold  time.Duration // how long the broker may hold a pull
 
-	fixedBatch bool // the application has set batch, so pulls do not grow
-	maxBody    int  // size of a decompressed body in bytes
+	fixedBatch bool // whether PullBatch is set; if so, pulls do not grow with the backlog
+	maxBody    int  // maximum size of a decompressed body in bytes
 }
 
 func defaultPull(start Start) pullConfig {
@@ -198,21 +200,21 @@ type consumerConfig struct {
 	subscriptions []subscription
 	strategy      assign.Strategy
 
-	assignedByBroker bool // instead of strategy in this client
+	assignedByBroker bool // whether a broker, and not this client, applies the strategy
 
 	orderly        bool
-	retryDelay     time.Duration // of orderly consumers
-	lockRenewal    time.Duration // interval of orderly consumers
-	localRetry     time.Duration // until a message is handled again that could not be sent back
+	retryDelay     time.Duration // how long an orderly consumer pauses a queue after a handler has failed
+	lockRenewal    time.Duration // how often an orderly consumer renews its queue locks
+	localRetry     time.Duration // pause before a local retry, if a failed message cannot be sent back to the broker
 	broadcast      bool
-	offsetDir      string // of broadcasting consumers, "": in the home directory
+	offsetDir      string // where a broadcasting consumer stores its offsets; "" selects the default
 	concurrency    int
 	maxAttempts    int // 0: the group's setting, or no limit for orderly consumers
 	commitInterval time.Duration
 	rebalance      time.Duration
-	cachedCount    int // waiting messages per queue
-	cachedBytes    int // per queue
-	cachedTotal    int // bytes in all queues
+	cachedCount    int // maximum number of waiting messages per queue
+	cachedBytes    int // maximum bytes of waiting messages per queue
+	cachedTotal    int // maximum bytes of waiting messages in all queues together
 	maxSpan        int
 	pullInterval   time.Duration
 	handlerTimeout time.Duration

@@ -52,7 +52,7 @@ func (d Delivery) String() string {
 	return "immediately"
 }
 
-// property returns the property that requests the delivery. name is "" for an immediate one.
+// property returns the message property that asks the broker for this delay. For immediate delivery, name is "".
 func (d Delivery) property() (name, value string) {
 	switch {
 	case d.level != 0:

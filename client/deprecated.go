@@ -132,7 +132,8 @@ func (e *RetryError) As(target any) bool {
 	return ok
 }
 
-// delivery returns the time of delivery, from whichever field of m has it.
+// delivery returns when m is to be delivered. It uses the deprecated field DelayLevel or DeliverAt if one of them is
+// set, and m.Delivery otherwise.
 func (m *Message) delivery() Delivery {
 	switch {
 	case m.DelayLevel != 0:

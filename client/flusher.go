@@ -10,15 +10,18 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
-// flusher writes the requests that SendAsync has left in the buffers of connections. It never waits for further requests: those that are added
-// before its goroutine runs, or while that writes, go out together. A write does not block, so a slow broker delays no other.
+// flusher writes to the network the requests that SendAsync has put into the write buffers of connections.
+//
+// The flusher never waits for more requests. But requests collect in a buffer while the flusher's goroutine is starting
+// or busy, and those requests are written together. A write does not block, so a slow broker does not delay the
+// requests to other brokers.
 type flusher struct {
 	mu      sync.Mutex
 	waiting []*remoting.Conn // oldest first
 	running bool
 }
 
-// add has the buffer of conn written soon.
+// add schedules a flush of the write buffer of conn. It does not block.
 func (f *flusher) add(conn *remoting.Conn) {
 	f.mu.Lock()
 	if !slices.Contains(f.waiting, conn) {

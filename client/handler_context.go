@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// handlerContext is the context of one call of a handler. Most handlers never wait for their context, so it has a timer only
-// from the first call of Done.
+// handlerContext is the context of one call of a handler. It works like context.WithDeadline, but creates its timer
+// only when Done is first called. Most handlers never call Done, so they avoid the cost of a timer.
 type handlerContext struct {
 	parent   context.Context
 	deadline time.Time
@@ -34,7 +34,8 @@ func (c *handlerContext) end() {
 	}
 }
 
-// current returns the context with the timer if there is one, or the parent.
+// current returns c.timed if Done has created it, and c.parent otherwise. It also reports whether the handler has
+// returned.
 func (c *handlerContext) current() (ctx context.Context, ended bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -74,7 +75,8 @@ func (c *handlerContext) Err() error {
 	return nil
 }
 
-// Value returns a value of the parent. Package context uses it to find the context with the timer.
+// Value returns the parent's value for key. The lookup goes through c.timed if that exists. When a handler derives a
+// child context, package context calls Value to find c.timed, and attaches the child directly to it.
 func (c *handlerContext) Value(key any) any {
 	ctx, _ := c.current()
 	return ctx.Value(key)

@@ -29,21 +29,21 @@ type openBatch struct {
 	timer *time.Timer
 
 	*lingering      // nil when the batch has been sent
-	awaited    bool // a call of Send reads results
+	awaited    bool // whether a call of Send waits for this batch and will read its results
 
 	// done is closed when the fields below are set.
 	done    chan struct{}
 	results []SendResult
-	errs    []*Error // by message; nil if none has failed
+	errs    []*Error // the error of each message; the slice is nil if no request has failed
 }
 
-// lingering is the content of a batch. Its memory is reused.
+// lingering holds the messages of an openBatch. After the batch has been sent, a later batch reuses this memory.
 type lingering struct {
 	copies   []Message
-	bodies   []byte // of copies
+	bodies   []byte // the buffer that holds the bodies of the copied messages
 	messages []*Message
 	calls    []lingeringCall
-	spare    []SendResult // for the results if no call of Send reads them later
+	spare    []SendResult // memory for openBatch.results; reused unless a call of Send reads the results
 }
 
 var lingerings = sync.Pool{New: func() any { return new(lingering) }}
@@ -52,7 +52,9 @@ var lingerings = sync.Pool{New: func() any { return new(lingering) }}
 type lingeringCall struct {
 	call  *asyncCall
 	index int
-	// unwatch stops watching the context. It returns false if the end of the context completes the call. It is nil if the context cannot end.
+	// unwatch stops watching the call's context. It returns false if the context has already ended. The watcher then
+	// completes the call with an error, so the batch must not complete it again. The field is nil if the context can
+	// never be canceled.
 	unwatch func() bool
 }
 
@@ -80,14 +82,19 @@ func (l *lingering) release() {
 	lingerings.Put(l)
 }
 
-// emptied returns the memory of s without its elements.
+// emptied zeroes the elements of s, and returns s with length 0 so that its memory can be reused.
 func emptied[T any](s []T) []T {
 	clear(s)
 	return s[:0]
 }
 
-// add appends a copy of m to a batch and returns its index there: the caller may change m when ctx has ended. It blocks only if the
-// queue depends on the message and the topic's route has to be requested. c, if not nil, is completed with the result.
+// add appends a copy of m to a batch, and returns the batch and the index of the copy in it. The copy is needed because
+// the send ends early if ctx is canceled. The application may then change m while the batch is still waiting.
+//
+// SendAsync passes its call as c, which is completed when the message has a result. Send passes nil, and then calls
+// openBatch.wait.
+//
+// add blocks only if m needs a particular queue and the topic's route has to be requested from a name server.
 func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openBatch, int, *Error) {
 	if err := ctx.Err(); err != nil {
 		return nil, 0, wrap(opSend(m), "", err)
@@ -106,8 +113,8 @@ func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openB
 	}
 	if b == nil {
 		b = &openBatch{part: batchPart{batchKey: key}, done: make(chan struct{}), lingering: lingerings.Get().(*lingering)}
-		o.p.sends.Add(1) // the caller is registered, too, so Close does not return yet
-		opened := b      // so that b is not allocated for each message
+		o.p.sends.Add(1) // safe during Close, because p.sends still counts the caller
+		opened := b      // capturing b in the closure would cost an allocation for each message
 		b.timer = time.AfterFunc(o.p.cfg.linger, func() { o.send(opened) })
 		o.byKey[key] = b
 	}
@@ -125,7 +132,7 @@ func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openB
 	return b, i, nil
 }
 
-// watch completes c when its context ends, see lingeringCall.unwatch.
+// watch arranges for the call c to fail as soon as its context ends. For the result, see lingeringCall.unwatch.
 func (o *openBatches) watch(b *openBatch, c *asyncCall) (unwatch func() bool) {
 	if c.ctx.Done() == nil {
 		return nil
@@ -133,7 +140,7 @@ func (o *openBatches) watch(b *openBatch, c *asyncCall) (unwatch func() bool) {
 	return context.AfterFunc(c.ctx, func() { o.p.complete(c, SendResult{}, b.abandoned(c.ctx)) })
 }
 
-// send sends a batch unless that has begun.
+// send starts to send the batch b. It does nothing if the sending of b has already started.
 func (o *openBatches) send(b *openBatch) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -142,7 +149,7 @@ func (o *openBatches) send(b *openBatch) {
 	}
 }
 
-// sendAll sends the messages that wait for others.
+// sendAll starts to send all open batches now, without waiting for more messages.
 func (o *openBatches) sendAll() {
 	if o == nil {
 		return
@@ -183,8 +190,11 @@ func (b *openBatch) send(p *Producer) {
 	b.lingering = nil
 }
 
-// sendOrHalve sends the messages with the given indexes, and sets their results and errors. A broker refuses a whole batch for one illegal
-// message, or if the batch exceeds the broker's size limit. The halves are then sent one after the other, so that a bad message fails alone.
+// sendOrHalve sends the messages with the given indexes, and sets their results and errors.
+//
+// A broker refuses a whole batch if one message is illegal, or if the batch exceeds the broker's size limit.
+// sendOrHalve then splits the batch in two and calls itself for each half, so that in the end only the bad messages
+// fail.
 func (b *openBatch) sendOrHalve(p *Producer, deadline time.Time, indexes []int) {
 	err := p.sendPart(context.Background(), deadline, batchPart{batchKey: b.part.batchKey, messages: indexes}, b.messages, b.results)
 	if err == nil {
@@ -198,7 +208,7 @@ func (b *openBatch) sendOrHalve(p *Producer, deadline time.Time, indexes []int) 
 	var again []int
 	for _, i := range indexes {
 		switch res := &b.results[i]; {
-		case res.Stored() && res.Status == Stored: // by an earlier request of sendPart
+		case res.Stored() && res.Status == Stored: // sendPart has stored this message in another request
 		case halve && !res.Stored():
 			again = append(again, i)
 		default:

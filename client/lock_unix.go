@@ -31,7 +31,8 @@ func lockFile(name string) (io.Closer, error) {
 
 type fileLock struct{ file *os.File }
 
-// Close unlocks the file and closes it. Closing is not enough: a child process that is being started shares the lock until its exec.
+// Close unlocks the file and closes it. Closing alone may not release the lock. If the application is just starting a
+// child process, the child has a copy of the file descriptor until it calls exec, and that copy keeps the lock.
 func (l fileLock) Close() error {
 	_ = syscall.Flock(int(l.file.Fd()), syscall.LOCK_UN)
 	return l.file.Close()

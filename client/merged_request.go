@@ -17,15 +17,16 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// mergedRequest is a request with the first attempts of several sends, which waits for its response.
+// mergedRequest is a request that carries the messages of several sends and waits for its response. Only the first
+// attempt of a send can be part of a merged request.
 type mergedRequest struct {
 	p      *Producer
 	box    *outbox
 	addr   string
 	header multisend.Header
-	// sends has an element for each message of the request. A send can end before the response arrives, because of its
-	// context or its deadline. So whoever has an outcome for a send first swaps the element for nil, and passes the
-	// outcome on only if the element was not nil already.
+	// sends has an element for each message of the request. Three events can end an attempt: the response, the end of
+	// its context, and its deadline. Only the first event may take effect. So the code for each event swaps the element
+	// for nil, and does nothing if the element was already nil.
 	sends []atomic.Pointer[asyncSend]
 }
 
@@ -77,12 +78,13 @@ func writeMerged(box *outbox, sends []*asyncSend) {
 	}
 }
 
-// deadlineSlack is how much later than its own deadline an attempt may time out, because it shares the deadline of its
-// request. The sends of a request begin at almost the same time, so most of them need no timer of their own.
+// deadlineSlack is how late an attempt in a merged request may time out. The request times out at the latest deadline
+// of its attempts. An attempt gets its own timer only if its deadline is more than deadlineSlack earlier. The attempts
+// of a request begin at almost the same time, so most of them need no timer.
 const deadlineSlack = 10 * time.Millisecond
 
-// watch ends the attempt of a, which is message i of the request, when its context ends. It also does so at the
-// attempt's own deadline, if that is earlier than the deadline of the request.
+// watch arranges for message i of the request to fail when the context of its send ends. If the attempt's deadline is
+// more than deadlineSlack before the given deadline of the request, watch also starts a timer for the attempt.
 func (r *mergedRequest) watch(i int, a *asyncSend, deadline time.Time) {
 	if ctx := a.call.ctx; ctx.Done() != nil {
 		a.unwatch = context.AfterFunc(ctx, func() { r.fail(i, ctx.Err()) })
@@ -107,7 +109,8 @@ func (r *mergedRequest) answered(resp *remoting.Command, err error) {
 	case err == nil && resp.Code == protocol.Success:
 		r.passResults(resp)
 	case err == nil && resp.Code == multisend.Declined:
-		// For example, the connection leads to a listener, and the new master behind it runs an earlier release.
+		// The broker no longer accepts merged requests. For example, the connection leads to a server that forwards
+		// requests to the master, and after a failover the new master runs an earlier release.
 		r.p.merger.withdrawOffer(r.box, string(r.header.BrokerName))
 		r.each(func(_ int, a *asyncSend) { a.decline() })
 	default:
@@ -115,7 +118,8 @@ func (r *mergedRequest) answered(resp *remoting.Command, err error) {
 	}
 }
 
-// each calls f for the sends that have no outcome yet, with their positions in the request. f must give them one.
+// each calls f for every send whose attempt has not ended yet, with the send's position in the request. f must end the
+// attempt, because its context and its timer can no longer do so.
 func (r *mergedRequest) each(f func(i int, a *asyncSend)) {
 	for i := range r.sends {
 		if a := r.sends[i].Swap(nil); a != nil {

@@ -48,7 +48,8 @@ func (s *session) followDNS() {
 	}
 }
 
-// checkHosts looks up the hosts of all connections whose address is a name.
+// checkHosts resolves the host name of each connection again. If the name no longer resolves to the IP address that the
+// connection uses, later requests get a new connection.
 func (s *session) checkHosts() {
 	for addr, conn := range s.conns.All() {
 		host, _, err := net.SplitHostPort(addr)

@@ -50,11 +50,11 @@ func (s *session) offsetByTime(ctx context.Context, q Queue, ms int64) (int64, e
 		&protocol.SearchOffsetHeader{Topic: q.Topic, QueueID: int32(q.ID), Timestamp: ms})
 }
 
-// committed returns the progress of a group. found is false if the group has none.
+// committed returns the stored offset of a consumer group in the queue q. found is false if the group has none.
 //
-// Java clients request 0 for a group without progress if the queue still has its first message
-// (setZeroIfNotFound). This client does not, because Latest would then start at the oldest message
-// of every small topic.
+// Java clients let the broker return offset 0 for a group without a stored offset, if the queue still has its first
+// message (setZeroIfNotFound). This client turns that off. Otherwise a new group with the start position Latest would
+// take the 0 for its stored offset, and start at the oldest message.
 func (s *session) committed(ctx context.Context, group string, q Queue) (offset int64, found bool, err error) {
 	op := "progress of group " + group + " in queue " + q.String()
 	b, _ := s.broker(q)
@@ -104,8 +104,8 @@ func noQueueHasOffset(errs []*offsetRangeError) error {
 	return fmt.Errorf("none of %d queues has offset %d: their offsets are between %d and %d", len(errs), errs[0].offset, first, max(end-1, first))
 }
 
-// startOffset returns the offset of a start position. If the queue does not have the offset, it
-// returns the nearest one and an *offsetRangeError.
+// startOffset converts a start position to an offset in the queue q. If a position from AtOffset is outside the queue,
+// startOffset returns the nearest valid offset together with an *offsetRangeError.
 func (s *session) startOffset(ctx context.Context, group string, q Queue, at Start) (int64, error) {
 	switch at.kind {
 	case startLatest:

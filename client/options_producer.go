@@ -22,10 +22,14 @@ func SendTimeout(d time.Duration) ProducerOption {
 }
 
 // TryTimeout sets the timeout of a single attempt to send, so that a broker that does not respond cannot use up the
-// whole [SendTimeout]. It applies only while the topic has another broker that has not been tried yet. The default
-// is 1 second, and 0 means no separate timeout (RocketMQ: sendMsgMaxTimeoutPerRequest, whose default is 0).
+// whole [SendTimeout]. The default is 1 second, and 0 means no separate timeout (RocketMQ: sendMsgMaxTimeoutPerRequest,
+// whose default is 0).
 //
-// If the first broker stores the message after the timeout, the message exists twice, with the same ID.
+// The timeout applies while the send can be retried at a broker that has not been tried yet. If the first broker stores
+// the message after the timeout, the message exists twice, with the same ID.
+//
+// In a topic with a deduplication window, the timeout applies whenever a retry is left. The retry goes to the same
+// broker group, which stores the message only once.
 func TryTimeout(d time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.tryTimeout = d })
 }
@@ -46,10 +50,10 @@ func RetryNotDurable() ProducerOption {
 	return producerOption(func(c *producerConfig) { c.retryNotDurable = true })
 }
 
-// SelectQueue sets a function that selects the queue for each message, from the writable queues of the message's
-// topic (RocketMQ: MessageQueueSelector). A failed send to the selected queue is not retried. If f returns the zero
-// Queue, the producer selects a queue by round robin. Without this option, [Message.ShardingKey] selects the
-// queue.
+// SelectQueue sets a function that selects the queue for each message, from the writable queues of the message's topic
+// (RocketMQ: MessageQueueSelector). A failed send is never retried at another queue: the rules of [Producer.SendTo]
+// apply. If f returns the zero Queue, the producer selects a queue by round robin. Without this option,
+// [Message.ShardingKey] selects the queue.
 func SelectQueue(f func(m *Message, queues []Queue) Queue) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.selectQueue = f })
 }

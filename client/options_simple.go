@@ -35,9 +35,10 @@ func ReceiveFilter(f Filter) SimpleConsumerOption {
 // FIFO makes a [SimpleConsumer] receive the messages of each queue in order. Messages with the same
 // [Message.ShardingKey] are in the same queue. Either all members of a group must have this option, or none.
 //
-// The group receives no further messages from a queue until the messages that it has received are acknowledged, or
-// until their invisible time has ended. In the second case, the unacknowledged messages are delivered first. Handle
-// the messages in the order in which Receive returns them, and stop at the first message that fails.
+// After the group has received messages from a queue, it gets no more from that queue until it has acknowledged them.
+// If their invisible time (the time allowed for the acknowledgment) ends first, the unacknowledged messages are
+// delivered again, before any later message. Handle the messages in the order in which Receive returns them, and stop
+// at the first message that fails.
 func FIFO() SimpleConsumerOption {
 	return simpleOption(func(c *simpleConfig) { c.fifo = true })
 }
