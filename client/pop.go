@@ -3,7 +3,8 @@
 
 package client
 
-// POP_MESSAGE (200050) and NOTIFICATION (200054) of a SimpleConsumer.
+// This file implements the requests with which a SimpleConsumer takes messages from a broker (POP_MESSAGE, 200050) or
+// waits until the broker has some (NOTIFICATION, 200054).
 
 import (
 	"cmp"
@@ -24,8 +25,9 @@ func (c *SimpleConsumer) master(broker string) string {
 	return b.Master()
 }
 
-// call sends a request to a master and waits for CallTimeout and hold. After a failure that a new master would explain, it refreshes
-// the route.
+// call sends a request to the master of the named broker group. The timeout is CallTimeout plus hold, the time for
+// which the broker may delay its response. The response codes in "also" count as success. After a retryable error, call
+// refreshes the route, because the group may have a new master.
 func (c *SimpleConsumer) call(ctx context.Context, op, broker string, code int32, h header.Encoder, hold time.Duration, also ...int32) (*remoting.Command, error) {
 	if c.ctx.Err() != nil {
 		return nil, wrap(op, "", ErrClosed)
@@ -43,8 +45,8 @@ func (c *SimpleConsumer) member() protocol.MemberFields {
 	return protocol.NewMemberFields(c.s.id, c.firstReceive(), time.Now())
 }
 
-// awaitMessages blocks until a broker may have messages, or for PullHold. It reports whether the broker has responded: a pop then
-// finds the messages, or the reason of a refusal.
+// awaitMessages blocks until a broker may have messages, or until PullHold has passed. It reports whether the broker
+// has responded. A refusal counts as a response, so that the next pop is sent and finds the reason for the refusal.
 func (c *SimpleConsumer) awaitMessages(ctx context.Context, broker, attempt string) bool {
 	resp, err := c.call(ctx, "wait for messages of topic "+c.topic, broker, protocol.Notification, header.Of(&protocol.NotificationHeader{
 		ConsumerGroup: c.group, Topic: c.topic, QueueID: protocol.AnyQueue, PollTime: c.cfg.pull.hold.Milliseconds(),
@@ -110,7 +112,9 @@ func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visib
 	for _, m := range messages {
 		lists, stored := head, m.Property(message.PropPopCK)
 		_, mark := protocol.SplitPopRetryTopic(c.group, m.Topic)
-		unchanged := m.Topic != c.topic && mark != protocol.NotRetried // a retry without room for its handle in the properties
+		// A broker normally gives a retried message its original topic, and puts the receipt handle into a property. If
+		// the properties have no room for the handle, the message arrives unchanged, with the retry topic.
+		unchanged := m.Topic != c.topic && mark != protocol.NotRetried
 		if unchanged {
 			lists.StartOffsetInfo, lists.OrderCountInfo, stored = "", "", ""
 		}
@@ -130,8 +134,9 @@ func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visib
 	return messages, nil
 }
 
-// deliverable returns the messages for the application. It acknowledges those that only share the hash of a tag with the filter, and
-// makes dead letters of unreadable ones. If that fails, they come again after their invisible time.
+// deliverable returns the messages that the application should receive. It acknowledges and drops messages with an
+// unwanted tag, which brokers let through if the tag has the same hash as a wanted one. It moves unreadable messages to
+// the dead-letter queue. If one of these requests fails, the message is delivered again after its invisible time.
 func (c *SimpleConsumer) deliverable(ctx context.Context, messages []*Received) (good []*Received) {
 	for _, m := range messages {
 		var err error

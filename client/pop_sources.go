@@ -14,11 +14,14 @@ import (
 
 // popSources tracks which brokers of a topic may have messages for a SimpleConsumer.
 //
-// Pops never wait at a broker. Waiting pops at several brokers would take more messages than the application has asked for, or take them
-// after it has stopped waiting. Instead, one watcher for each broker without messages waits for a notification, which takes nothing.
-// A broker that does not respond is left to its watcher too, and so does not delay the messages of the others.
+// Pops never wait at a broker. Waiting pops at several brokers would take more messages than the application has asked
+// for, or take them after it has stopped waiting. Instead, each broker without messages gets a watcher: a goroutine
+// that waits with a NOTIFICATION request, which takes no messages.
+//
+// A broker that does not respond also gets a watcher instead of pops, so it does not delay the other brokers' messages.
 type popSources struct {
-	// await blocks until a broker may have messages, and then returns true. attempt is that of popTurn.
+	// await blocks until a broker may have messages, and then returns true. It returns false if the broker does not
+	// respond. For the last argument, see popTurn.attempt.
 	await    func(ctx context.Context, broker, attempt string) bool
 	filtered bool // the subscription does not match all messages
 	watchers sync.WaitGroup
@@ -37,7 +40,7 @@ type popSource struct {
 	unheard string // the attempt id of an ordered pop without a response
 }
 
-// popTurn is the turn of a broker to get a pop.
+// popTurn names the broker to which the next pop is sent.
 type popTurn struct {
 	broker string
 	// attempt is the id of an earlier ordered pop without a response, or "". A pop that repeats the id gets the same messages, which
@@ -88,7 +91,8 @@ func (s *popSources) next(ctx context.Context, r *route.Route) (*popTurn, <-chan
 func (s *popSources) watch(ctx context.Context, broker string, misses int, attempt string) {
 	began := time.Now()
 	found := s.await(ctx, broker, attempt)
-	// A broker may report messages and yet give none, for example when too many are in flight. The pause grows to 256 ms.
+	// A broker may report messages and yet return none, for example when too many are unacknowledged. To avoid a busy
+	// loop, pause after the third empty pop in a row. The pause doubles each time, from 1 ms to 256 ms.
 	if misses > 2 {
 		sleep.For(ctx, time.Millisecond<<min(misses-3, 8)-time.Since(began))
 	}
@@ -99,10 +103,11 @@ func (s *popSources) watch(ctx context.Context, broker string, misses int, attem
 	s.signalLocked()
 }
 
-// maxFilteredMisses limits the pause in watch to 8 ms.
+// maxFilteredMisses is the highest count of empty pops for a consumer with a filter. It limits the pause in
+// popSources.watch to 8 ms.
 const maxFilteredMisses = 6
 
-// popped records the result of a turn. unheard is the attempt id if the pop was ordered and got no response.
+// popped records the result of a pop at a broker. If an ordered pop has failed, unheard is its attempt id.
 func (s *popSources) popped(broker string, found bool, err error, unheard string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -113,7 +118,9 @@ func (s *popSources) popped(broker string, found bool, err error, unheard string
 	switch {
 	case found:
 		b.misses = 0
-	case s.filtered && err == nil: // notifications also report messages that do not match. They must not delay one that does
+	// With a filter, empty pops are normal, because notifications also report messages that do not match. Keep the
+	// pause short, so that a matching message is not delayed.
+	case s.filtered && err == nil:
 		b.idle, b.misses = true, min(b.misses+1, maxFilteredMisses)
 	default:
 		b.idle, b.misses = true, b.misses+1
@@ -133,7 +140,8 @@ func (s *popSources) signalLocked() {
 
 // close waits for the watchers. Their context must have ended.
 func (s *popSources) close() {
-	s.routeChanged(nil) // takes the lock, so that a call of next that starts a watcher has returned
+	// Take the lock once, to wait for a call of next that may be starting a watcher right now.
+	s.routeChanged(nil)
 	s.watchers.Wait()
 }
 

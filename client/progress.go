@@ -23,7 +23,7 @@ type progressStore interface {
 	// load returns the progress in a queue. found is false if there is none.
 	load(ctx context.Context, q Queue) (offset int64, found bool, err error)
 	store(ctx context.Context, q Queue, offset int64) error
-	// flush writes what store has kept in memory.
+	// flush writes the offsets that the method store has only recorded in memory.
 	flush() error
 	close() error
 }
@@ -46,7 +46,9 @@ func (p brokerProgress) load(ctx context.Context, q Queue) (int64, bool, error) 
 func (p brokerProgress) store(ctx context.Context, q Queue, offset int64) error {
 	err := p.s.commit(ctx, p.group, q, offset)
 	if errors.Is(err, CodeGroupNotExist) {
-		p.s.requestHeartbeat() // creates the group: the last master may have failed before the others had it
+		// A heartbeat creates the consumer group at the broker. A new master may lack the group if the old master
+		// failed before its slaves had copied the group.
+		p.s.requestHeartbeat()
 	}
 	return err
 }
@@ -54,8 +56,8 @@ func (p brokerProgress) store(ctx context.Context, q Queue, offset int64) error 
 func (brokerProgress) flush() error { return nil }
 func (brokerProgress) close() error { return nil }
 
-// broadcastInstance is the default instance of a broadcasting consumer, as in RocketMQ. With a unique name it would not find
-// its file after a restart.
+// broadcastInstance is the default instance name of a broadcasting consumer, as in RocketMQ. The name is part of the
+// path of the progress file, so it must stay the same after a restart.
 const broadcastInstance = "DEFAULT"
 
 // progressFile stores the progress of one broadcasting consumer in a file of its machine (RocketMQ: LocalFileOffsetStore):

@@ -46,7 +46,7 @@ func checkProperties(m *Message) error {
 	return nil
 }
 
-// propertyBytes returns about the size of the encoded properties of m.
+// propertyBytes returns the approximate size of the encoded properties of m.
 func propertyBytes(m *Message) int {
 	const reserved = 128 // UNIQ_KEY, WAIT, and the names of KEYS, TAGS and __SHARDINGKEY
 	n := reserved + len(m.Tag) + len(m.ShardingKey)

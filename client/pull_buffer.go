@@ -11,13 +11,18 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
-// pullBuffer holds the body of a response until its messages are decoded. Without it, a backlog would be allocated twice.
+// pullBuffer is a reusable buffer that holds the body of a pull response until its messages are decoded. Without it,
+// each pull would allocate memory twice: for the response, and for the decoded messages.
 type pullBuffer struct{ body []byte }
 
 var pullBuffers = sync.Pool{New: func() any { return new(pullBuffer) }}
 
-// pullInto sends the first attempt of a pull, for finishTrip, if there is a connection. The body of the response is in the returned buffer,
-// which may be nil. A pull that is held has no buffer yet.
+// pullInto sends a pull request, waits for the response, and copies its body into a pullBuffer. The caller must pass
+// the returned trip to finishTrip, and release the buffer. If there is no open connection, pullInto leaves the sending
+// to finishTrip.
+//
+// The buffer is taken only when the response arrives, so a pull that waits at the broker occupies none. Without a
+// response, the buffer is nil.
 func (s *session) pullInto(ctx context.Context, deadline time.Time, addr string, req *remoting.Command) (t trip, buffer *pullBuffer) {
 	conn := s.conns.Current(addr)
 	if conn == nil || ctx.Err() != nil {

@@ -3,19 +3,21 @@
 
 package client
 
-// Pulls grow with the backlog, because 32 messages for each round trip are fewer than producers can send. A large pull has its number of messages
-// in a field of its own, so brokers that do not know the field answer as always. The limit of bytes stays.
+// A consumer with a backlog asks for more messages per pull, because with 32 messages per round trip it could not keep
+// up with producers. Such a "large pull" puts the higher number into an additional header field. Brokers that do not
+// know the field return the usual number of messages. The size limit maxPullBytes applies to large pulls too.
 
 // maxLargePull is the most messages that a large pull asks for.
 const maxLargePull = 1024
 
-// grow sets the size of the next pull from the result of this one: twice what the queue had, since more arrives meanwhile. It must be called
-// before r.offset is advanced.
+// grow sets the size of the next pull to twice the backlog that this pull has found. The factor leaves room for
+// messages that arrive in the meantime. grow must be called before r.offset is advanced.
 func (r *pullRequest) grow(a *pullResult) {
 	r.large = int(min(2*max(a.max-r.offset, 0), maxLargePull))
 }
 
-// pullRoom returns how many messages a large pull may add to the queue within the options of the consumer.
+// pullRoom returns how many messages a large pull may fetch without exceeding the consumer's limits for this queue: the
+// number of pending messages, and the range of their offsets.
 func (q *groupQueue) pullRoom() int {
 	cfg := &q.c.cfg
 	if cfg.pullInterval > 0 { // the application limits its rate by the number of pulls

@@ -16,8 +16,8 @@ import (
 )
 
 // An orderly consumer locks its queues at their brokers, so that no other member handles their messages (RocketMQ:
-// RebalanceImpl.lock, ConsumeMessageOrderlyService). A broker releases a lock that was not renewed for 60 s. The consumer
-// stops earlier to rely on it:
+// RebalanceImpl.lock, ConsumeMessageOrderlyService). A broker releases a lock that was not renewed for 60 s. To be
+// safe, the consumer treats the lock as lost well before that:
 //
 //	renewal 20 s  <  lockExpiry 30 s  <  expiry at the broker 60 s
 const (
@@ -26,11 +26,12 @@ const (
 	lockExpiry  = 30 * time.Second
 )
 
-// locksQueues reports whether the consumer needs locks: every broadcasting consumer has all queues for itself.
+// locksQueues reports whether the consumer must lock its queues. An orderly consumer must, except in broadcast mode,
+// where every member reads all queues.
 func (c *Consumer) locksQueues() bool { return c.cfg.orderly && !c.cfg.broadcast }
 
-// lockQueuesLocked locks queues at their brokers and returns those that this member has now. unknown contains the queues whose
-// broker did not answer. The caller holds locking.
+// lockQueuesLocked asks the brokers to lock the given queues for this member. It returns the queues that are now
+// locked, and the queues whose state is unknown because the request failed. The caller must hold c.locking.
 //
 // Close does not cancel the request, because the broker may have executed it.
 func (c *Consumer) lockQueuesLocked(queues []Queue) (locked, unknown map[Queue]bool) {
@@ -61,8 +62,8 @@ func (c *Consumer) lockQueuesLocked(queues []Queue) (locked, unknown map[Queue]b
 	return locked, unknown
 }
 
-// unlockQueuesLocked releases the locks of queues, so that other members need not wait until they expire. The caller holds
-// locking.
+// unlockQueuesLocked releases the locks of queues, so that other members need not wait until the locks expire. The
+// caller must hold c.locking.
 func (c *Consumer) unlockQueuesLocked(queues []Queue) {
 	ctx := c.s.ctx
 	c.eachBroker(queues, func(broker string, of []protocol.MessageQueue) {
@@ -112,7 +113,8 @@ func (c *Consumer) renewLocks(ctx context.Context) bool {
 	for _, q := range held {
 		queues = append(queues, q.queue)
 	}
-	begin := time.Now() // the lock is at least as young as this at the broker
+	// Take the time before the request, so that the consumer never underestimates the age of a lock.
+	begin := time.Now()
 	locked, unknown := c.lockQueuesLocked(queues)
 	c.locking.Unlock()
 	for _, q := range held {

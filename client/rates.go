@@ -10,7 +10,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// rates counts what a consumer does with the messages of a topic. Administrators see the last minute.
+// rates counts the pulled, handled and failed messages of one topic. The consumer reports the figures of the last
+// minute to admin tools.
 type rates struct {
 	mu    sync.Mutex
 	slots [rateSlots]rateSlot // by time

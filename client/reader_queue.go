@@ -11,9 +11,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// readQueue reads one queue for a Reader. Its goroutine pulls messages and waits until Poll has
-// accepted them before it pulls again. Seek replaces the goroutine; epoch identifies the current
-// one.
+// readQueue reads one queue for a Reader. Its goroutine pulls messages and waits until Poll has accepted them before it
+// pulls again.
+//
+// Seek, Pause and Assign can stop the goroutine, which increases the counter "epoch". Each delivery carries the epoch
+// of its goroutine, so that Poll can discard the messages of a stopped goroutine.
 type readQueue struct {
 	r     *Reader
 	queue Queue
@@ -68,7 +70,7 @@ func (q *readQueue) accept(d delivery) bool {
 	return true
 }
 
-// moveTo sets the position. It returns false if epoch has ended.
+// moveTo sets the read position. If the given epoch is outdated, it changes nothing and returns false.
 func (q *readQueue) moveTo(epoch int, offset int64) bool {
 	q.r.mu.Lock()
 	defer q.r.mu.Unlock()
@@ -141,8 +143,9 @@ func (q *readQueue) run(ctx context.Context, epoch int, offset int64) {
 	}
 }
 
-// waitWhileRemoved blocks while the topic does not have the queue, unless the application has asked for this queue. The position is kept
-// because the queue may be added again. It returns false if it did not wait.
+// waitWhileRemoved blocks while the queue is missing from the topic's route, and reports whether it has waited. The
+// read position is kept, because the queue may be added again. A reader with a fixed set of queues (Reader.assigned)
+// does not wait, so that the application gets an error.
 func (q *readQueue) waitWhileRemoved(ctx context.Context, epoch int) (waited bool) {
 	_, _ = q.r.s.routes.Refresh(ctx, q.queue.Topic) // after an error the cached route stays in use
 	for ctx.Err() == nil {
@@ -159,13 +162,16 @@ func (q *readQueue) waitWhileRemoved(ctx context.Context, epoch int) (waited boo
 	return waited
 }
 
-// deliverAll decompresses pulled messages and passes them to Poll. It does so in several parts if
-// the pull has grown or the decompressed bodies are large. For a body that cannot be decompressed it passes an error.
+// deliverAll decompresses pulled messages and passes them to Poll. It splits them into several deliveries if there are
+// more than the usual batch size, or if the decompressed bodies are large. For a body that cannot be decompressed, it
+// passes an error. It returns false if ctx is canceled.
 func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	limit, bytes := q.r.cfg.pull.maxBody, 0
 	pulled, most := d.msgs, q.r.cfg.pull.batch
 	if q.r.cfg.pull.fixedBatch {
-		most = len(pulled) // an inner batch can be larger than the pull, and stays whole
+		// Do not split by number. A batch that is stored as one record may have more messages than the pull asked for,
+		// and is delivered as a whole.
+		most = len(pulled)
 	}
 	part := delivery{q: d.q, epoch: d.epoch}
 	for _, m := range pulled {
@@ -214,10 +220,11 @@ func upToEnd(msgs []*Received, end int64) []*Received {
 	return msgs
 }
 
-// retryLater waits before the next pull. It first passes the error to Poll if it is permanent or
-// not the first in a row. It returns false if ctx is canceled.
+// retryLater pauses after a failed pull. Before the pause, it passes the error to Poll if the error is permanent, or if
+// the previous pull has failed too. It returns false if ctx is canceled.
 func (q *readQueue) retryLater(ctx context.Context, epoch int, err *Error, failures int) bool {
-	removed := err.Code == Code(protocol.InvalidParameter) // perhaps, and the name server does not know it yet
+	// This code may mean that the queue was just removed, and the name server does not know that yet.
+	removed := err.Code == Code(protocol.InvalidParameter)
 	if err.isPermanent() && !removed || failures > 1 {
 		if !q.deliver(ctx, delivery{q: q, epoch: epoch, next: -1, err: err}) {
 			return false

@@ -24,7 +24,8 @@ import (
 // rebalanceRetryDelay is the delay after a rebalance that could not be completed.
 const rebalanceRetryDelay = time.Second
 
-// registrationTime is how long a broker may lack members after a restart. They register again when they reconnect.
+// registrationTime is the time that a group's members are given to register again with a restarted broker. During this
+// time, the broker's list of members may be incomplete.
 const registrationTime = 5 * time.Second
 
 // rebalanceSoon requests a rebalance. It does not block.
@@ -124,7 +125,8 @@ func (c *Consumer) rebalanceTopic(ctx context.Context, topic string) (complete, 
 	return complete, changed
 }
 
-// queryAssignment requests the queues of this member in a topic from a broker. They are nil if the broker has no result yet.
+// queryAssignment asks a broker which queues of a topic this member should consume. It returns an error if the broker
+// has no assignment yet.
 func (c *Consumer) queryAssignment(ctx context.Context, r *route.Route, topic string) ([]Queue, error) {
 	op := "query assignment of topic " + topic
 	if len(r.Brokers) == 0 {
@@ -186,8 +188,10 @@ func (c *Consumer) groupMembers(ctx context.Context, r *route.Route) ([]string, 
 	return nil, errors.Join(errs...)
 }
 
-// acceptMembers stores the members that a broker has returned. It returns false if some have disappeared and the connection to the broker
-// is new: the broker may have restarted. If this member took over the queues of the others, both would receive the same messages.
+// acceptMembers stores the list of members that a broker has returned, and returns true.
+//
+// It rejects the list if members have disappeared from it and the connection to the broker is new. The broker may have
+// restarted, while the missing members still consume. Taking over their queues would deliver messages twice.
 func (c *Consumer) acceptMembers(members []string, conn *remoting.Conn) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -208,14 +212,16 @@ type memberList struct {
 	since time.Time // when the first list was received
 }
 
-// mayBeIncomplete reports whether the next list lacks members because the broker has restarted. opened is when the connection to it was opened.
+// mayBeIncomplete reports whether the new list "next" may lack members only because the broker has just restarted. The
+// argument "opened" is the time when the connection to that broker was opened.
 func (l memberList) mayBeIncomplete(next []string, opened, now time.Time) bool {
 	return opened.After(l.since) && now.Sub(opened) < registrationTime &&
 		slices.ContainsFunc(l.ids, func(id string) bool { return !slices.Contains(next, id) })
 }
 
-// assignQueues removes the queues of a topic that are not in share, and adds those that are missing. shared is set if the
-// group has other members. complete is false if a queue could not be added.
+// assignQueues makes this member consume exactly the queues in "share" for a topic, by dropping and adding queues. The
+// argument "shared" is true if the group may have other members. The result "complete" is false if a queue could not be
+// added.
 func (c *Consumer) assignQueues(ctx context.Context, topic string, share []Queue, shared bool) (complete, changed bool) {
 	var removed []*groupQueue
 	for _, q := range c.assignedQueues() {
@@ -328,11 +334,12 @@ func (c *Consumer) addQueue(ctx context.Context, q Queue, subscription *protocol
 // groupStart returns the offset at which the group starts in a queue. found reports whether it is
 // the group's stored progress. Otherwise the offset is set by StartAt.
 //
-// A queue that did not exist when the consumer started is read from its first message, unless
-// StartAt is a time: all its messages are new to the group. So is the retry topic.
+// Without stored progress, there are two exceptions to StartAt. The retry topic is always read from its first message.
+// And a queue that has appeared since the consumer started is read from the position that Start.ofLaterQueues returns,
+// so that no new message is skipped.
 //
-// A queue whose broker was away at that time looks the same, but has old messages. With Latest, those
-// stored long before the start are left out.
+// With Latest, that position is one hour before the consumer's start. It is not the queue's first message, because the
+// queue may be an old one whose broker was down when the consumer started.
 func (c *Consumer) groupStart(ctx context.Context, q Queue) (offset int64, found bool, err error) {
 	offset, found, err = c.progress.load(ctx, q)
 	if err != nil || found {

@@ -19,7 +19,8 @@ import (
 // queues, messages with the same sharding key would get into two queues, and lose their order. And a consumer that gave up the
 // queues of the broker would not notice its return before the next refresh of the routes.
 //
-// RocketMQ's clients have the same queues for about as long, because they request routes only at intervals.
+// RocketMQ's clients also keep the queues of a lost broker for about this long, because they refresh routes only at
+// fixed intervals.
 type recentQueues struct {
 	keep time.Duration // how long a lost broker keeps its queues
 
@@ -38,7 +39,8 @@ func newRecentQueues(keep time.Duration) *recentQueues {
 	return &recentQueues{keep: keep, topics: map[string]*topicQueues{}}
 }
 
-// add returns queues, which are those of route r, and the queues of lost brokers, sorted. The caller must not change the result.
+// add records the given queues, which come from the route r. It returns them together with the queues of recently lost
+// brokers, sorted. The caller must not change the result.
 func (c *recentQueues) add(r *route.Route, queues []protocol.MessageQueue, now time.Time) []protocol.MessageQueue {
 	expired := func(lostAt time.Time) bool { return now.Sub(lostAt) >= c.keep }
 	c.mu.Lock()
@@ -49,7 +51,9 @@ func (c *recentQueues) add(r *route.Route, queues []protocol.MessageQueue, now t
 	}
 	t := &topicQueues{route: r, all: queues, lost: map[string]time.Time{}}
 	c.topics[r.Topic] = t
-	if old == nil || old.route.Template { // a topic need not be created on all brokers of its template
+	// Before a topic is auto-created, its route is that of the template topic. The topic may be created on only some of
+	// those brokers, so the others do not count as lost.
+	if old == nil || old.route.Template {
 		return t.all
 	}
 	registered := map[string]bool{}

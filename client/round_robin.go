@@ -19,9 +19,11 @@ type roundRobin struct {
 
 func newRoundRobin() *roundRobin { return &roundRobin{counts: map[string]uint32{}} }
 
-// next returns the next queue whose broker passes the first test. If there is none it uses the second
-// test, and so on, and finally returns the next queue. The share of brokers that do not pass is
-// distributed evenly over the other queues. queues must not be empty.
+// next returns the next queue of a topic in turn. The tests say which brokers to prefer: next chooses among the queues
+// whose broker passes the first test. If no broker passes, it tries the second test, and so on. If all tests fail, it
+// chooses among all queues.
+//
+// The turns of skipped queues are spread over the remaining queues. The list of queues must not be empty.
 func (r *roundRobin) next(topic string, queues []protocol.MessageQueue, tests ...func(broker string) bool) protocol.MessageQueue {
 	n := r.count(topic)
 	q := queues[n%uint32(len(queues))]

@@ -60,14 +60,16 @@ func (c *Consumer) sendBack(m *Received, cause error) error {
 	return nil
 }
 
-// onlyLacksSlave reports whether a RocketMQ broker has stored the copy of a message, but answered with an error because no slave is
-// connected. A second copy would lack the slave, too, and so the copies would double with every attempt.
+// onlyLacksSlave reports whether a RocketMQ broker has stored a message for its retry, but has answered with an error
+// because no slave is connected. The consumer must treat this as success. If it sent the message again, the broker
+// would store it again, and the number of copies would double with every retry.
 func onlyLacksSlave(err error) bool {
 	return wrap("", "", err).Remark == protocol.ResponseName(protocol.SlaveNotAvailable)
 }
 
-// findRetryQueue requests the route of the retry topic if the queue at the given broker is not in it. In a new group this broker may
-// have been the last to register its queue, and without a request its first retries would wait for the next refresh.
+// findRetryQueue refreshes the route of the retry topic in the background, if the route has no queue at the given
+// broker. In a new consumer group, the broker may have registered its retry queue after the consumer fetched the route.
+// The first retries would then have to wait for the next regular refresh.
 func (c *Consumer) findRetryQueue(broker string) {
 	topic := protocol.RetryTopic(c.cfg.group)
 	known := func() bool {

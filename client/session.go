@@ -74,7 +74,8 @@ type roles struct {
 	headers remoting.Serializer // format of the headers of requests
 }
 
-// unregisterTimeout is short because a broker also removes clients that send no heartbeat.
+// unregisterTimeout can be short, because a failure does little harm: a broker removes a client anyway when its
+// heartbeats stop.
 const unregisterTimeout = time.Second
 
 func newSession(cfg clusterConfig, r roles) (*session, error) {
@@ -156,7 +157,8 @@ func (s *session) routeChanged(r *route.Route) {
 
 // close unregisters the client, closes the connections and waits for all goroutines.
 func (s *session) close() {
-	s.stopHeartbeats() // a later one would register the client again
+	// Stop the heartbeats first, because a later heartbeat would register the client again.
+	s.stopHeartbeats()
 	s.unregister()
 	s.cancel()
 	_ = s.conns.Close()
@@ -219,10 +221,11 @@ const suspectAfter = 100 * time.Millisecond
 // roundTrip sends a request and returns the response, whatever its code. It blocks until the response
 // arrives, ctx ends or the deadline passes. The zero time is no deadline.
 //
-// If the server is shutting down (GO_AWAY), the request is repeated once on a new connection,
-// because another process may have taken over the address. If a call times out and nothing else was
-// received either, the server may be gone without having closed the connection. The next calls then
-// use a new one, and calls of others that still wait can finish.
+// If the server is shutting down (GO_AWAY), the request is repeated once on a new connection, because another process
+// may have taken over the address.
+//
+// If a call times out and the connection has received nothing in that time, the server may be gone. The connection is
+// then retired: later calls use a new connection, but calls that already wait on the old one can still finish.
 func (s *session) roundTrip(ctx context.Context, deadline time.Time, addr string, req *remoting.Command) (*remoting.Command, error) {
 	return s.finishTrip(ctx, deadline, trip{addr: addr}, req)
 }
@@ -237,7 +240,8 @@ type trip struct {
 	err      error
 }
 
-// finishTrip is roundTrip for a request that may have its first outcome already.
+// finishTrip works like roundTrip, but the caller may already have made the first attempt. In that case t.conn is set,
+// and t holds the response or the error of that attempt.
 func (s *session) finishTrip(ctx context.Context, deadline time.Time, t trip, req *remoting.Command) (*remoting.Command, error) {
 	for again := true; ; again, t.conn = false, nil {
 		if t.conn == nil {
@@ -265,7 +269,8 @@ func (s *session) finishTrip(ctx context.Context, deadline time.Time, t trip, re
 	}
 }
 
-// noteForwarded has the routes requested again if the broker at addr has fetched a response from its master. It does not block.
+// noteForwarded triggers a route refresh if resp shows that the broker at addr has forwarded the request to its master.
+// The client should send its requests to that master directly. noteForwarded does not block.
 func (s *session) noteForwarded(addr string, resp *remoting.Command) {
 	if resp.Fields.Text(protocol.FieldForwarded) != "" {
 		select {
@@ -338,8 +343,11 @@ func (l *limiter) due(key string, now time.Time) bool {
 	return true
 }
 
-// logFailure logs the failure of a request that will be repeated. If a server cannot be reached, is isolated, does not know the client yet, or no
-// longer has the topic, the requests for all its queues fail: one of them is a warning each second, the others are logged at the debug level.
+// logFailure logs a warning for a failed request that will be repeated.
+//
+// Some failures affect all queues of a server at once: the server is unreachable or isolated, does not know the client
+// yet, or no longer has the topic. These cause at most one warning per server and second. The rest are logged at the
+// debug level.
 func (s *session) logFailure(text string, err error, args ...any) {
 	level := slog.LevelWarn
 	switch e := wrap("", "", err); e.Code {
@@ -364,13 +372,15 @@ func (s *session) refreshSoon(topic string) {
 }
 
 const (
-	// silentPulls is the time without a response from a broker after which a client that only pulls checks whether the broker is frozen.
+	// silentPulls is how long a consumer or reader waits without any response from a broker before it checks whether
+	// the broker is frozen.
 	silentPulls  = 5 * time.Second
 	probeTimeout = time.Second
 )
 
-// findSuccessor is called when calls wait on a silent connection. If the broker is frozen or cut off, another one becomes the master. Then the
-// connection is closed, so that requests go to the new master before their timeouts have passed.
+// findSuccessor is called when requests wait on a connection that receives nothing. The broker may be frozen or cut
+// off, so findSuccessor checks in the background whether it is still the master. If not, findSuccessor closes the
+// connection. The waiting requests can then go to the new master without waiting for their timeouts.
 func (s *session) findSuccessor(silent *remoting.Conn) {
 	if !s.seeking.CompareAndSwap(false, true) {
 		return
@@ -393,8 +403,9 @@ func (s *session) findSuccessor(silent *remoting.Conn) {
 	})
 }
 
-// leaveDeposed requests the routes of former masters, until the session is closed. Requests to such a broker succeed, but they pass through a
-// server that may have lost its role for being slow.
+// leaveDeposed refreshes the routes that still name a former master, as reported by noteForwarded. It runs until the
+// session is closed. A former master forwards requests, so they succeed. But it may have lost its role for being slow,
+// and would then delay them.
 func (s *session) leaveDeposed() {
 	for {
 		select {
@@ -407,7 +418,7 @@ func (s *session) leaveDeposed() {
 	}
 }
 
-// refreshRoutesOf requests the routes in which an address is that of a master.
+// refreshRoutesOf refreshes all cached routes that list addr as a master.
 func (s *session) refreshRoutesOf(addr string) {
 	ctx, cancel := context.WithTimeout(s.ctx, time.Second) // the name server in use may be frozen, too
 	defer cancel()
@@ -437,7 +448,8 @@ func (s *session) closeUnlessMaster(addr string, conn *remoting.Conn, received u
 	_ = conn.Close()
 }
 
-// responds reports whether a broker that holds pulls answers a heartbeat.
+// responds reports whether the broker answers a heartbeat within probeTimeout. Unanswered pulls do not show that a
+// broker is frozen, because a healthy broker also lets pulls wait for new messages.
 func (s *session) responds(conn *remoting.Conn) bool {
 	req := s.cfg.credentials.sign(&remoting.Command{Code: protocol.HeartBeat, Body: s.heartbeat()})
 	_, err := conn.CallUntil(s.ctx, time.Now().Add(probeTimeout), req)
@@ -448,11 +460,13 @@ func hasMaster(brokers []route.Broker, addr string) bool {
 	return slices.ContainsFunc(brokers, func(b route.Broker) bool { return b.Master() == addr })
 }
 
-// reconnectDelay is the time from a new connection to its heartbeat. It limits their number if a server closes every connection at once.
+// reconnectDelay is the pause between reconnecting to a server and sending a heartbeat. Without it, a server that
+// closes every connection at once would cause a tight loop of heartbeats and new connections.
 const reconnectDelay = time.Second
 
-// noteConnection requests a heartbeat if a connection replaces an earlier one. The broker may have restarted, or forget the client when the old
-// connection ends. Without a heartbeat, other members would take over its queues while it still consumes them.
+// noteConnection requests a heartbeat if conn replaces an earlier connection to addr. The broker may have forgotten
+// this client, because it has restarted or because the old connection has ended. Without a heartbeat, other members of
+// the group would take over queues that this client still consumes.
 //
 // addr is the address in the route. It can be the name of a load balancer, which resolves to another IP address each time.
 func (s *session) noteConnection(addr string, conn *remoting.Conn) {

@@ -46,9 +46,9 @@ func AtTime(t time.Time) Start { return Start{kind: startTime, at: t} }
 // beginning if the group has no stored progress.
 func Committed() Start { return Start{kind: startCommitted} }
 
-// maxClockSkew is how far the clock of this machine may be ahead of a broker's clock. A client that starts at Latest
-// reads a queue that appears later from this long before its own start time. Without this margin, the broker's
-// timestamps could make new messages look older than the client, and the client would skip them.
+// maxClockSkew is how far the clock of this machine may be ahead of a broker's clock. For example, a client starts at
+// 10:00 with Latest, and a queue appears later. The client reads that queue from 9:00. Without this margin, the
+// broker's timestamps could make new messages look older than the client, and the client would skip them.
 const maxClockSkew = time.Hour
 
 // ofLaterQueues returns where to start reading a queue that appears in the route while the client is running. s is the

@@ -131,7 +131,7 @@ func (c *Cutover) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	// Do not skip the broker groups that an earlier run of the command has promoted. That run may have been interrupted
+	// Include the broker groups that an earlier run of the command has promoted. That run may have been interrupted
 	// before they elected a master.
 	groups := c.Mirror.Groups
 	failures := make([]error, len(groups))
