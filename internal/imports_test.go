@@ -21,26 +21,30 @@ import (
 
 const module = "github.com/goddard-mq/goddard/"
 
-// rule forbids imports. Packages are written as paths below internal/ (or client, cmd), and other import paths in full.
-// A path that ends in /... includes the packages below it, and ... alone means all packages. A comma separates several.
+// rule forbids some packages to import others.
+//
+// The fields from, to and except are comma-separated lists of patterns. A pattern is an import path. For packages of
+// this module, it omits the module path and "internal/". The pattern "store/..." matches store and all packages below
+// it, and "..." matches every package.
 type rule struct {
-	from   string // these packages
-	to     string // may not import these
-	except string // packages of from that may
+	from   string // the packages to which the rule applies
+	to     string // the packages that they must not import
+	except string // the importing packages that are exempt from the rule
 	direct bool   // only direct imports are forbidden
 	why    string
 }
 
 const roles = "console/...,proxy/...,listener/...,broker/...,controller/...,nameserver/..."
 
-// layers is the order of the folders. A folder imports only folders that follow it, and folders of one layer do not import each other.
+// layers lists the folders from the highest layer to the lowest, with one string for each layer. A folder may import
+// only folders of lower layers.
 var layers = []string{
 	"cmd/...,examples/...,test/...", "cli/...", "node/...", "backup/...", "client/clienttest", "testcluster/...", roles, "client/...", "admin/...", "access/...",
 	"cluster/...", "store/...", "config/...", "routing/...", "transport/...", "wire/...", "environ", "disk/...", "text/...",
 	"budget/metered,budget/usage", "budget/...", "observe/...", "parallel,sleep,vsync",
 }
 
-// rules forbid imports that the order of the layers allows.
+// rules lists the restrictions that apply in addition to the order of the layers.
 var rules = []rule{
 	{from: "...", to: roles, except: "node/...," + roles + ",testcluster/...,client/clienttest", direct: true, why: "only node builds roles; all other packages send them requests"},
 	{from: "broker/...", to: "broker", why: "package broker connects the packages below it, which get what they need as interfaces or functions"},
@@ -78,7 +82,7 @@ var rules = []rule{
 type pkg struct {
 	ImportPath string
 	Imports    []string
-	Deps       []string // also the indirect imports
+	Deps       []string // the direct and indirect imports
 }
 
 func TestNoForbiddenImports(t *testing.T) {
@@ -170,8 +174,8 @@ func check(pkgs []pkg, rules []rule) []string {
 	return faults
 }
 
-// shortPath returns the import path of a package of this module without the module and internal/. Other paths are returned
-// unchanged.
+// shortPath removes the module path and "internal/" from the start of an import path. It returns the paths of other
+// modules unchanged.
 func shortPath(importPath string) string {
 	rest, found := strings.CutPrefix(importPath, module)
 	if !found {

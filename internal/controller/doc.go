@@ -67,17 +67,17 @@
 //
 // These decisions concern the registration of brokers and the in-sync set:
 //
-//   - The controllers detect a broker that runs on an old copy of its data (State.register). Each start of a broker
-//     generates a random string, which the broker saves and sends in later registrations. An old copy lacks the newest
-//     string that the controllers know. Reason: a simple counter of starts would not be enough, because a broker that
-//     was restored from a backup could reach the expected count just by starting again.
+//   - The controllers detect a broker that runs on an old copy of its data (State.register). At each start, a broker
+//     generates a random string and saves it with its data. When it registers, it also sends the strings of its earlier
+//     starts. An old copy of the data lacks the string of the last registration. Reason for not simply counting the
+//     starts: a broker that was restored from a backup could reach the expected count just by starting again.
 //   - If the controllers have refused a change of the in-sync set once, they refuse the same request at any later
 //     time (State.alter). Reason: a delayed duplicate of the request may still arrive. If it succeeded, it would change
 //     the set without the master's knowledge.
-//   - A master may ask to remove followers from the in-sync set although they still run. The leader then answers with
-//     success and increases the set's version, but leaves the followers in the set (registry.proposeSet). Reason: a
-//     refusal would not change the version. A delayed duplicate of the request could then succeed later, once the
-//     followers had failed. With the increased version, the duplicate is outdated and is rejected.
+//   - If a master asks to remove all its followers from the in-sync set, the leader keeps those that still run. It
+//     answers with success anyway, and increases the set's version (registry.proposeSet). Reason: each request names
+//     the version that it replaces, so the new version makes a delayed duplicate of the request invalid. After a
+//     refusal, the version would be unchanged, and the duplicate could still succeed later.
 //   - The requests of brokers contain the id of the cluster (forwarder.ofThisCluster). Reason: otherwise a server that
 //     was started with the wrong data directory could tell these brokers to follow the wrong master.
 //
@@ -87,8 +87,9 @@
 //     an operator decides (Liveness.chooseFirst). Reason: the other brokers must copy the master's log, so they would
 //     lose any messages of their own that differ from it.
 //   - If all members of the in-sync set have lost power with ASYNC_FLUSH, the controllers wait until all are back, and
-//     elect the broker with the longest log (Liveness.allLostMemory). Reason: even the longest log may lack the last
-//     messages, but an operator who chooses ASYNC_FLUSH accepts that a power cut loses them.
+//     elect the broker with the longest log (Liveness.allLostMemory). Even that log may lack the last messages. Reason
+//     for electing the broker anyway: an operator who chooses ASYNC_FLUSH accepts that a power cut loses the last
+//     messages.
 //   - A controller whose process was paused restarts all timeouts (Liveness.Check). Reason: it has not yet read the
 //     heartbeats that arrived during the pause, so running brokers would look as if they had failed.
 //
@@ -99,8 +100,9 @@
 //     3 and 1 masters become 2 and 2, but 2 and 1 stay as they are. Reason: each move makes the difference smaller, so
 //     masters never move back and forth.
 //   - If each broker group is on only some of the servers (State.Placement is set), each group has a preferred master
-//     (placement/masters.go). Reason: a server with too many masters may have no broker group in common with a server
-//     that has too few, so no master could move directly between them.
+//     (placement/masters.go). Reason: balancing two servers at a time does not work here. A server with too many
+//     masters may share no broker group with a server that has too few, so it could not hand over any master to that
+//     server.
 //   - The flag --replicas applies only when a cluster is created (newPlacement). Reason: a changed flag or an upgraded
 //     Helm chart must not delete replicas, and servers with different flags must not work against each other.
 //

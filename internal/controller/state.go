@@ -93,7 +93,7 @@ type Group struct {
 	Replicas []*Replica `json:"replicas"`
 	// Origin is the id of the server that already had messages of this broker group when the cluster was created. The
 	// broker on that server must become the first master, because otherwise these messages would be lost. Origin is ""
-	// if there was no such server, or if the server was removed. The id has the same form as Replica.Server.
+	// if no server had messages, or if that server was removed. The id has the same form as Replica.Server.
 	Origin string `json:"origin,omitempty"`
 	// Holders lists the ids of all servers that had messages of this group when the cluster was created. The first
 	// election waits until the brokers of these servers have registered, so that their messages are not overlooked.
@@ -125,9 +125,9 @@ type Replica struct {
 	// Lease is true if the broker, as master, needs a lease: a permission from the controllers to acknowledge messages
 	// for a limited time. See package lease.
 	Lease bool `json:"lease"`
-	// Since is the last epoch in which the broker must not act as master or follower. For example, with the value 5,
-	// the broker may take part from epoch 6 on. The field is set to the group's present epoch when the broker is added
-	// to the group, and when Replica.Suspect is cleared.
+	// Since keeps the broker out of old epochs: the broker may act as master or follower only in epochs greater than
+	// Since. The field is set to the group's present epoch when the broker is added to the group, and when
+	// Replica.Suspect is cleared.
 	//
 	// In both cases, the broker may have lost data. Its earlier process may have been the master in the present epoch,
 	// and have written messages that the broker now lacks. So the broker must not take part in that epoch again.
@@ -390,19 +390,19 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	}
 	g := s.addGroup(e.Cluster, e.Group)
 	r := g.Replica(e.ID)
-	// If the group has no broker with the id e.ID, the registering broker is usually new, or its group was removed. But
-	// the request may also be a retry, and the first attempt may have added the broker already. To avoid adding the
-	// broker twice, look it up by e.Instance, the random string that identifies its process.
+	// An unknown e.ID usually means that the broker must be added to the group. But the request may be a retry whose
+	// first attempt has already added the broker. To avoid adding it twice, also look it up by e.Instance, the random
+	// string that identifies its process.
 	if r == nil {
 		r = g.withInstance(e.Instance)
 	}
 	switch {
 	case r == nil:
-		// Refuse a new broker that already has messages if the group has had a master, because the broker's log may
-		// differ from the master's log.
+		// Once a group has had a master, a new broker must join with an empty log. Messages that the broker already has
+		// could differ from those in the master's log.
 		//
-		// In a mirror cluster, a new broker that already has messages is accepted. Its log agrees with the master's
-		// log, because both were copied from the same source cluster.
+		// The exception is a broker of a mirror cluster. Its log agrees with the master's log, because both were copied
+		// from the same source cluster.
 		copied := s.Mirror.Group(e.Group) != nil && e.Epoch == protocol.MirrorEpoch
 		if e.LogEnd > 0 && g.Epoch > 0 && !copied {
 			return g, nil, protocol.Errorf(protocol.ControllerInvalidReplicas,

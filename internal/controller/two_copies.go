@@ -27,14 +27,14 @@ const (
 	// repeatedly to continue without them. If these requests pause for longer than loneRequestGap, the controller
 	// assumes that the followers have recovered. The next request then counts as the start of a new outage.
 	loneRequestGap = 3 * time.Second
-	// strandedAfter is the time after which a master is replaced if its followers still run, but receive nothing from
-	// it. The controllers then assume that the fault is at the master.
+	// strandedAfter is how long running followers may receive nothing from their master. After this time, the
+	// controllers assume that the fault is at the master, and replace it.
 	strandedAfter = 4 * time.Second
 	// unreachableAfter is how long a master must wait for followers that still run, but receive nothing from it. After
 	// this time, the master may continue without them.
 	//
 	// unreachableAfter is longer than strandedAfter, so that the controllers first try to end the outage by electing
-	// another master. Only if the followers receive nothing from the new master either does that master continue alone.
+	// another master. If the followers still receive nothing after that election, the new master continues alone.
 	unreachableAfter = 10 * time.Second
 )
 
@@ -55,18 +55,18 @@ type loneMaster struct {
 	// follower's disk sync. This gives a follower with a slow disk the time to finish its next write before it counts
 	// as stalled.
 	progress time.Time
-	// relieved ensures that the master is replaced only once while the followers receive nothing. It is the epoch of
-	// the master that the controller decided to replace, or 0 before that decision. If the followers receive nothing
-	// from the next master either, another replacement would not help.
+	// relieved is the epoch of the master that the controller has decided to replace in this outage, or 0 before that
+	// decision. It limits each outage to one replacement. If the followers still receive nothing from the next master,
+	// a second replacement would not help.
 	relieved int32
 }
 
 // Keep checks a master's request e to remove all followers from the in-sync set. It returns the ids of the followers
 // that must stay in the set, because they may still be running. If e asks for any other change, Keep returns nil.
 //
-// If the argument "trust" is true, a follower whose heartbeat has timed out counts as failed, and may leave the set.
-// The caller passes false if this controller may itself be cut off from the network, because a missing heartbeat then
-// proves nothing.
+// The argument "trust" says whether heartbeat timeouts can be trusted. If it is true, a follower whose heartbeat has
+// timed out counts as failed, and may leave the set. The caller passes false if this controller may itself be cut off
+// from the network, because a missing heartbeat then proves nothing.
 func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trust bool) (kept []int64) {
 	master := g.Replica(g.Master)
 	if master == nil || e.Epoch != g.Epoch || e.SetEpoch != g.SetEpoch || !slices.Equal(e.InSync, []int64{g.Master}) {
@@ -128,8 +128,8 @@ func (l *Liveness) stalled(now time.Time, g *Group) time.Duration {
 
 // stranded reports whether the master of a group should be replaced because its followers receive nothing from it.
 //
-// During one outage, the result is true only for the first master. If the followers receive nothing from the next
-// master either, then the master is not the cause, and replacing the master again would not help.
+// During one outage, the result is true only for the first master. If the followers still receive nothing after that
+// master was replaced, the cause is elsewhere, and a second replacement would not help.
 func (l *Liveness) stranded(now time.Time, g *Group) bool {
 	if l.stalled(now, g) < strandedAfter {
 		return false

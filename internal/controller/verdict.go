@@ -105,8 +105,9 @@ func (l *Liveness) healthier(now time.Time, g *Group, to, from *Replica) bool {
 	if next != old || next == disabled {
 		return next < old
 	}
-	// The two brokers have the same health rating, so compare their free disk space. A server with a nearly full disk
-	// can still have a good rating, because only a minority of the servers may be rated as impaired at a time.
+	// The two brokers have the same health rating, but one of them may still have a nearly full disk. The health check
+	// rates at most a minority of the servers as impaired, even if more of them lack space. So compare the free disk
+	// space directly.
 	return health.LacksRoom(&l.contactOf(now, g, from).Health) && health.HasRoom(&l.contactOf(now, g, to).Health)
 }
 
@@ -254,8 +255,7 @@ func (l *Liveness) MissesMajority(now time.Time, s *State) bool {
 			}
 		}
 	}
-	// Usually fewer than two servers have late heartbeats. A single late server never counts as a majority, so return
-	// early.
+	// This is a shortcut for the usual case. The test below needs at least two servers with late heartbeats.
 	if len(late) < 2 {
 		return false
 	}

@@ -294,8 +294,8 @@ func (s *Server) watchRoutes(ctx context.Context) {
 // returns the updated map, which the caller passes to the next call.
 //
 // If the argument "unused" is true, closeClients also closes connections on which nothing was ever sent. This is needed
-// for Java clients of version 5, which connect to every name server in advance, every 3 s. Such a client could
-// otherwise send its next query on the spare connection, and get the outdated routes of this name server again.
+// for Java clients of version 5. Every 3 s, they open a connection to each name server to which they have none. If that
+// unused connection stayed open, the client could send its next query on it, and get the outdated routes again.
 func (s *Server) closeClients(seen map[uint64]time.Time, unused bool) map[uint64]time.Time {
 	now := time.Now()
 	open := map[uint64]time.Time{}

@@ -243,9 +243,8 @@ func (r *redirect) ask(req *remoting.Command) *remoting.Command {
 	return &remoting.Command{Code: resp.Code, Remark: resp.Remark, Fields: resp.Fields, Body: body}
 }
 
-// SiteFiles returns the paths of the files that a name server must delete when its cluster restarts as a mirror of
-// another cluster. These files hold the key-value settings, and the instruction to forward the queries of clients to
-// another cluster.
+// SiteFiles returns the paths of the files that hold the key-value settings and the redirect. When the cluster restarts
+// as a mirror of another cluster, package oldsite renames these files, so that the name server no longer uses them.
 func SiteFiles(cfg *Config) []string {
 	kv := cfg.Files.KV
 	if kv == "" {

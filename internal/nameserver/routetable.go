@@ -51,9 +51,9 @@ type routeTable struct {
 	// waits in a queue before it is applied, and the broker may register again during that wait. The broker's higher
 	// sequence number then shows that the unregistration is outdated and must be skipped.
 	seq uint64
-	// changes is the version number of the broker groups. It rises whenever any group changes in a way that affects
-	// routes. Each cached route records the version at which it was built. The route is outdated if one of its groups
-	// has changed at a later version (brokerGroup.changed).
+	// changes is a version number that is used to detect outdated routes in the cache. It rises whenever any broker
+	// group changes in a way that affects routes. For example, a route that was cached at version 7 is outdated if one
+	// of its groups last changed at version 8 (brokerGroup.changed).
 	changes uint64
 	// lost keeps the queue counts of ordered topics for broker groups whose brokers are all down. Its keys are the
 	// broker name and the topic.
@@ -124,8 +124,8 @@ type liveBroker struct {
 	// seq is the sequence number of this registration, from routeTable.seq. It lets the name server skip an
 	// unregistration that was queued before this registration.
 	seq uint64
-	// lacking holds the topics that deleteTopic has removed from the route table for this broker. Removing a route does
-	// not delete the topic on the broker, so the broker may still have these topics.
+	// lacking holds the topics that the route table lacks although this broker may still have them. deleteTopic adds a
+	// topic here, because it removes only the route, and not the topic on the broker.
 	//
 	// While this set has entries, the name server tells the broker that its registration is outdated. The broker then
 	// registers its topics again, and each topic that it still has gets its route back.

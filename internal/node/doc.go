@@ -39,7 +39,7 @@
 //
 // The following decisions concern monitoring and memory:
 //
-//   - Profiles are served only to the same machine (http.go).
+//   - Profiles are served only to the same machine, unless --remote-pprof is set (http.go).
 //     Reason: pprof profiles show the content of memory.
 //   - Health checks are answered while the server is still starting, and show the progress of recovery (health.go).
 //     Reason: an orchestrator must be able to tell a slow server from a dead one.
@@ -53,11 +53,12 @@
 //
 //   - A stop during recovery cancels the recovery (broker.New). Nothing is lost, because the next start repeats it.
 //     Reason: recovery can take minutes, and an orchestrator would kill the process before the recovery ends.
-//   - A planned stop waits for clients to move to other servers (drain.go) in only two cases. In the first, the server
-//     is behind a load balancer. In the second, it runs a master whose clients use the remoting protocol. These clients
-//     find the new master only at their next route refresh.
-//     Reason: waiting helps only if the clients have another server to move to, which is not so with a single server.
-//   - A stop then waits up to 700 ms for requests in progress. A second signal ends the process immediately (node.go,
+//   - A planned stop waits for clients to move to other servers (drain.go) if the server is behind a load balancer. It
+//     also waits if the server runs a master with remoting clients, which find the new master only at their next route
+//     refresh. Other servers do not wait by default.
+//     Reason: waiting helps only if clients can move. The clients of a single server have no other server to move to.
+//   - A stop then waits up to 700 ms for requests in progress. The listeners and the gRPC endpoint get 2 s of their own
+//     if their clients can move to another server (drain.go). A second signal ends the process immediately (node.go,
 //     cli/signals.go).
-//     Reason: the process should end within a second, and acknowledged messages are on disk anyway.
+//     Reason: a single server should end within a second, and acknowledged messages are on disk anyway.
 package node

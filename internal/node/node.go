@@ -65,7 +65,7 @@ const (
 const finishTime = 700 * time.Millisecond
 
 // furtherRetry is how long a server waits before it tries again, after one of these steps has failed:
-//   - starting a broker other than the broker of the server's first broker group
+//   - starting the broker of the server's second or later broker group
 //   - deleting the store of a broker group that has moved to another server
 const furtherRetry = 5 * time.Second
 

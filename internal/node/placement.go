@@ -167,9 +167,9 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 	}
 	undeleted := map[string]error{}
 	// Now that the brokers have stopped, check again which stores may be deleted, because the answer may have changed.
-	// The controllers allow a deletion by naming an instance id, which identifies one start of a broker. Suppose that
-	// they have named the id A, but the broker registered again with the id B just before it stopped. The permission
-	// for A then no longer applies, and the store must be kept.
+	// The controllers release a store by naming an instance id that is saved in it. Each start of a broker has its own
+	// id. Suppose that they have named the id A, but the broker registered again with the id B just before it stopped.
+	// B has then replaced A in the store, so the store must be kept.
 	for _, group := range released() {
 		// Load the broker's settings to find its store. The first argument of ownSettings only selects the broker's
 		// ports, which do not matter here, so pass 0.

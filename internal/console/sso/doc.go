@@ -16,8 +16,8 @@
 // So every server with that key can serve every request, and people can log in while the controllers have no quorum.
 // The only state on the servers is the time of each person's last logout, which is in the cluster's metadata.
 //
-// The session key is separate from the client secret. Otherwise, everybody who can read the client secret at the
-// provider could create a session under any name.
+// The session key is separate from the client secret, with which the console authenticates itself to the provider. If
+// the two were the same, anybody who can read the secret at the provider could forge a session cookie for any name.
 //
 // Service.Run fetches the provider's addresses and keys in the background. Neither the start of a server nor a request
 // of a local user waits for the provider.

@@ -16,6 +16,7 @@
 // Bytes without a checksum pass the verification. So the data stays readable if the files of the checksums are damaged
 // or cannot be written. Because a lost checksum is tolerated, the methods that change a table return no error.
 //
-// A checksum can also be outdated, for example after a power cut. So ErrMismatch is only a reason to compare the block
-// with the data from which it was derived.
+// A checksum can also be outdated, for example after a power cut. So ErrMismatch does not prove that a block is
+// damaged. To find out, the caller must compare the block with the data from which it was built, such as the commit
+// log.
 package blocksum

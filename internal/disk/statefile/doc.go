@@ -33,7 +33,7 @@
 //   - If a file is damaged, its backup is used. If there is no usable backup, the broker does not start (file.go).
 //     Reason: if the broker started with an empty table of offsets, all consumer groups would silently start from the
 //     beginning.
-//   - A file with the content {} counts as damaged, and not as an empty table. So does any other valid JSON that lacks
-//     the field for the table (statefile.Load and its callers). Reason: every server writes that field, even if the
-//     table is empty.
+//   - A file counts as damaged if its JSON lacks the field that holds the table (statefile.Load and its callers). For
+//     example, {} is a damaged file, and not an empty table. Reason: every server writes that field, even if the table
+//     is empty.
 package statefile

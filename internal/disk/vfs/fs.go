@@ -62,8 +62,8 @@ type File interface {
 	// another file on the same disk does not have to wait for the whole file. If the callback is not nil, it is called
 	// after each part with the time that the part took.
 	//
-	// Each part costs a system call, even if none of its bytes have changed. To limit the number of calls, only the
-	// byte range [off, off+n) is written in small parts. The rest of the file is then synced in a single step.
+	// Only the byte range [off, off+n) is written in parts, because each part costs a system call, even if none of its
+	// bytes have changed. The rest of the file is then synced in a single step.
 	DatasyncInParts(off, n int64, pause func(took time.Duration)) error
 	// Evict removes [off, off+n) from the page cache, if possible. It does not change the content.
 	Evict(off, n int64)

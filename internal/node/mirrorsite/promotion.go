@@ -30,9 +30,8 @@ type promotion struct {
 // run promotes the broker group g, and blocks until the group has a master. It chooses the server that becomes the
 // first master, and stores that choice in the controllers' state.
 //
-// If an earlier promotion has already stored a choice, this method only waits for the master. The exception is a
-// promotion with --force while the group still has no master: the chosen server may be lost, so the choice is made
-// again.
+// If an earlier promotion has already stored a choice, this method only waits for the master. But with --force, it
+// chooses again if the group still has no master, because the server that was chosen earlier may be lost.
 func (p *promotion) run(ctx context.Context, g controller.MirroredGroup) error {
 	if g.Phase != protocol.MirrorPromoted || (p.request.Force && p.master() == "") {
 		if !p.request.Force {

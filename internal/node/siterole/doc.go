@@ -14,7 +14,9 @@
 //   - Conflict: both sites accept messages for the same broker group. Only an operator can end a conflict, because
 //     two sites cannot form a majority that decides which site is right.
 //
-// A leftover flag never demotes a site that has served clients since the other site was promoted. For example, the
-// servers of site A still have a --mirror flag that names site B. B is promoted only to test disaster recovery, while A
-// keeps serving the clients. A then has the real data, so a restart must not turn A into a mirror of B.
+// A site ignores its leftover flag if it has continued to serve clients after the other site's promotion. For example:
+//
+// Site A began as a mirror of site B, and was promoted. A's servers still have the --mirror flag that names B. Later, B
+// becomes a mirror of A, and is promoted to test disaster recovery, while A keeps serving the clients. A has the real
+// data, so a restart must not turn A into a mirror of B.
 package siterole

@@ -19,6 +19,6 @@
 //	{name}         the value of a field
 //	{name:list}    a slice, with commas between its elements
 //	{name:phrase}  a value that is translated with phrases.txt, which has the same format as events.txt
-//	{name:if}      nothing, but the field counts as missing unless its value is "true"
+//	{name:if}      a condition: "[{lossy:if} text]" shows the text only if the field lossy is "true"
 //	[text]         a part that is left out if one of its fields is missing
 package sentence
