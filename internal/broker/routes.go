@@ -16,10 +16,11 @@ import (
 // must use the returned Gate to check the rights of its own callers.
 func (b *Broker) Gate() router.Gate { return b.gate }
 
-// routes returns the tables that map request codes to handlers, for the main port and for the fast port.
+// routes returns the tables that map request codes to handlers, for the main port and for the fast port (RocketMQ's VIP
+// channel).
 //
-// A handler may block only if it is the Handle function of a route that has a Lane (a pool of worker goroutines). All
-// other handlers, including every Inline function, run on the goroutine that reads the connection.
+// If a route has a Lane (a pool of worker goroutines), its Handle function runs there and may block. All other
+// handlers, including every Inline function, run on the goroutine that reads the connection, and must not block.
 func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 	h := b.newHandlers(d)
 	l := b.lanes

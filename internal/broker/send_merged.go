@@ -26,8 +26,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// mergeOffer holds a header field for the response to an ordinary send. The field tells the client that it may combine
-// several sends to this broker into one SEND_MESSAGES request.
+// mergeOffer is a header field that the broker adds to its response to an ordinary send. The field tells the client
+// that it may combine several sends to this broker into one SEND_MESSAGES request.
 var mergeOffer = header.Fields{{Key: []byte(multisend.FieldOffer), Value: []byte("1")}}
 
 // mergedHandler serves SEND_MESSAGES, the request that carries several independent messages for one topic.

@@ -362,8 +362,8 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 // startRole brings the broker's tables (topics, offsets and so on) up to date, by replaying the changes that are
 // recorded in the log. It then starts the broker in its initial replication role, such as master or slave.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// Tell the offset table about each topic that b.state.Open creates while it replays the log. This matters if the
-	// log deletes a topic and then creates it again.
+	// b.state.Open replays the log, which may contain the deletion of a topic and then the creation of a topic with the
+	// same name. The offset table must learn of that creation, for the following reason.
 	//
 	// When a topic is deleted, the offset table saves a reminder: if the topic is created again, reset its consumer
 	// groups to the first message. TopicCreated does this reset and removes the reminder. Without the call, the

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package budget divides the memory of a server, so that overload slows down the clients that cause it.
+// Package budget limits the memory use of a server. When memory is short, the clients that use the most have to wait.
 //
 // A [Budget] has a limit, which is the memory of the whole process. Caches and tables get fixed shares of the limit,
 // see [Part]. Another share, the capacity, is for requests and responses in progress.
@@ -21,8 +21,8 @@
 // When the memory for requests and responses is used up, a small extra amount, the reserve, keeps essential traffic
 // working:
 //   - Heartbeats, acknowledgements and similar requests may use the whole reserve, through Account.TryControl.
-//   - A connection that holds little memory (at most SmallBytes) gets memory without waiting. All such connections
-//     together may hold up to half the size of the reserve.
+//   - A connection gets memory without waiting as long as it stays within SmallBytes (64 KiB). This exception ends when
+//     all these small connections together hold half as much memory as the reserve has.
 //
 // While memory is short, the budget frees memory by closing stalled connections, beginning with the one that holds the
 // most. A connection is stalled if it holds memory, but its peer has sent or received almost nothing for StallTime.

@@ -177,9 +177,9 @@ func addTo(root *cobra.Command, group string, commands ...*cobra.Command) {
 	}
 }
 
-// WithEnv returns a context that makes Run use the network of env, and makes servers also use its disk and its clock.
-// Tests use it to run several servers in one process. Such servers do not handle the signals of the process and do not
-// tune its garbage collector.
+// WithEnv returns a context for Run. With this context, commands use the network of env instead of the real network,
+// and servers also use the disk and the clock of env. Tests use it to run several servers in one process. Such servers
+// do not handle the signals of the process and do not tune its garbage collector.
 //
 // The commands "bench", "doctor", "proxy" and "user import" ignore env and always use the real machine.
 func WithEnv(ctx context.Context, env environ.Env) context.Context { return command.WithEnv(ctx, env) }

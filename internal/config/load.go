@@ -17,8 +17,8 @@ import (
 // Target is a Config struct that Load fills.
 type Target struct {
 	Config any // a pointer to the Config of a package, which holds the default values
-	// Except lists the names of the settings that Load must not apply to this Config struct. For example, a broker and
-	// a name server both have the setting listenPort. If they run in one process, only one of them may use that port.
+	// Except lists the settings that Load skips for this Config struct. For example, a broker and a name server both
+	// have the setting listenPort. If they run in one process, only one of them may use that port.
 	Except []string
 	// Extra is true if the settings belong to the whole process, and not to one role such as the broker. Loaded.Print
 	// omits such a setting if the user has not set it anywhere.
@@ -164,8 +164,8 @@ func (l *Loaded) Lay(layers ...Layer) error {
 	return errors.Join(faults...)
 }
 
-// protects reports whether s is the setting of a safety or security feature that RocketMQ has and Goddard lacks, such
-// as DLedger. The result does not depend on the value of s.
+// protects reports whether s controls a safety or security feature that RocketMQ has and Goddard lacks, such as
+// DLedger. The result is true even if s turns the feature off.
 //
 // As a side effect, the method updates the map Loaded.unsupported. It adds s to the map if the value of s turns the
 // missing feature on, and removes s if the value turns it off.
@@ -271,8 +271,8 @@ func (l *Loaded) validate() []error {
 	return faults
 }
 
-// discard resets one setting to its default value if validation has rejected the setting. The caller passes the error
-// from validating the Config struct. The setting counts as rejected if that error mentions its name.
+// discard resets the setting "at" to its default value if the setting is invalid. The argument "faults" is the error
+// from validating the Config struct. The setting counts as invalid if that error mentions its name.
 //
 // If the setting was reset, the method validates the Config struct again and returns the result. Otherwise it returns
 // the caller's error unchanged.

@@ -13,15 +13,17 @@
 // result of GET /api/v1/topics. HTML forms send the same requests as programs do.
 //
 // A background task, the watcher, asks the brokers for rates, lag and disk usage every few seconds. Its latest result
-// is called the snapshot. Lists, such as the list of topics, are searched and sorted in the snapshot, without a new
-// request to the brokers. The history stores these measurements for the last two weeks, and the charts show them.
+// is called the snapshot. Pages with lists, such as the list of topics, take their data from the snapshot, so searching
+// and sorting send no requests to the brokers. The measurements of the last two weeks are saved for the charts
+// (history.go).
 //
 // The console runs inside a server process. But it reaches the cluster only over the network, so it also works with
 // RocketMQ's brokers. Its counterpart in RocketMQ is rocketmq-dashboard.
 //
 // These are the main design decisions of the console:
 //   - The console draws its charts as SVG with its own code (chart.go). Reason: chart libraries write colours and
-//     styles into the picture, and these neither follow the theme nor pass the content security policy.
+//     styles into the picture. These would not change with the console's theme, and its content security policy forbids
+//     inline styles.
 //   - Statistics are stored in a file of fixed-size ring buffers (history.go). Reason: new values overwrite the oldest
 //     ones, so two weeks of history need neither a database nor a cleanup task.
 //   - Visible pages poll for new content every 10 seconds. Only the live view of a topic uses server-sent events

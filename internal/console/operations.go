@@ -6,8 +6,8 @@ package console
 // operations returns the table of all operations of the API. Each entry has the HTTP method and path, the role that
 // a user needs, a summary for the documentation, and the function that serves the request.
 //
-// Only the summaries of GET operations may be reworded. For all other operations, the summary (such as "create a
-// topic") is written to the audit log as the name of the action, and scripts may depend on its exact text.
+// Do not reword the summary of a POST, PUT or DELETE operation. This summary (such as "create a topic") is written to
+// the audit log as the name of the action, and scripts may depend on its exact text.
 func operations() []*operation {
 	return []*operation{
 		operate("GET /overview", viewer, "show the state of the cluster", overview).shownBy("overview"),

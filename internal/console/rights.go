@@ -3,9 +3,9 @@
 
 package console
 
-// The role of a user decides which operations the user may call. If access control is on, the user's ACL entries
-// that deny access also apply. The brokers cannot apply these entries, because the console sends its requests to
-// them with the rights of a server, not of the user. So the console checks the entries itself.
+// The role of a user decides which operations the user may call. If access control is on, ACL entries of the type
+// "deny" can restrict the user further. The brokers cannot apply these entries, because the console sends its requests
+// to them with the rights of a server, not of the user. So the console checks the entries itself.
 
 import (
 	"cmp"

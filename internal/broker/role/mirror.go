@@ -13,13 +13,15 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// A broker of a mirror first copies its source, which is a broker group of another cluster. It registers with its own
-// controllers only after the promotion, which ends the copying. From then on, the broker takes part in elections like
-// any other broker. The file failover.go describes these elections.
+// A mirror is a cluster that copies another cluster. Each of its brokers copies one broker group of that cluster,
+// called its source. The copying ends when the mirror is promoted, which means that it takes over from the other
+// cluster. Only then does the broker register with the mirror's own controllers. From then on, the broker takes part in
+// elections like any other broker. The file failover.go describes these elections.
 //
-// After an election, brokers compare the epochs of their logs to find the part that the logs have in common. So the
-// messages that a mirror has copied from its source need an epoch, too. At the promotion, all of these messages are put
-// into a single epoch, with the number protocol.MirrorEpoch.
+// An epoch is the part of a log that one elected master has written. After an election, brokers compare the epochs of
+// their logs to find the part that the logs have in common. So the messages that a mirror has copied from its source
+// need an epoch, too. At the promotion, all of these messages are put into a single epoch, with the number
+// protocol.MirrorEpoch.
 
 // attachMirror prepares a broker of a mirror cluster to copy messages from the source cluster. It gives the broker's
 // store, which must be open, to the component that does the copying. On other brokers, attachMirror does nothing.
@@ -48,8 +50,8 @@ func (f *failover) runMirror(ctx context.Context) error {
 	return f.epochs.Begin(replication.Epoch{Number: protocol.MirrorEpoch})
 }
 
-// endsInMirror reports whether everything in this broker's log was copied from another cluster, of which this cluster
-// is or was a mirror. After the mirror is promoted, this stays true until one of its own masters writes to the log.
+// endsInMirror reports whether this broker's log holds only data that the broker has copied as a mirror. After the
+// mirror is promoted, this stays true until one of its own masters writes to the log.
 func (f *failover) endsInMirror() bool {
 	all := f.epochs.All()
 	return f.d.Mirror != nil && len(all) == 1 && all[0].Number == protocol.MirrorEpoch
@@ -90,9 +92,9 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// The source cluster accepts this request only if it is signed with the mirror's credentials. But a request
-		// whose remark marks it as forwarded is never signed with these credentials. So clear the remark. This is safe,
-		// because the gRPC endpoint has already checked the rights of the original caller.
+		// The request comes from a server of this cluster, such as the gRPC endpoint, which has already checked the
+		// rights of its client. The source cluster accepts the request only with the mirror's signature. But
+		// router.Signer does not sign requests that carry ForwardedMark, so remove the mark.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

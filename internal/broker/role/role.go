@@ -53,7 +53,7 @@ type Deps struct {
 
 	// Server is the id of the server on which this broker runs. See protocol.RegisterReplicaRequest.Server.
 	Server string
-	// Groups is the minimum number of broker groups in which each server of the cluster should run a broker.
+	// Groups is the minimum number of brokers that each server of the cluster should run, one for each broker group.
 	Groups int
 	// Copying reports whether a replica of the broker group is being moved to this server, and returns the rate limit
 	// for copying its log (see replication.Membership.Rate). It may be nil.
@@ -88,9 +88,9 @@ type Deps struct {
 	// Reopened says why the broker was closed and is now being opened again. It is the error that the previous Role.Run
 	// returned. It is nil when the process opens the broker for the first time.
 	Reopened *ReopenError
-	// Inherit fetches the master's values of the settings that determine how data is stored, and applies them to this
-	// broker. A slave needs these values to build its queues from the master's log. So it calls Inherit before it
-	// copies the log, and copies nothing if Inherit fails.
+	// Inherit copies some settings from the master to this broker: those that determine how data is stored. A slave
+	// needs these values to build its queues from the master's log. So it calls Inherit before it copies the log, and
+	// copies nothing if Inherit fails.
 	Inherit func(ctx context.Context, master inherit.Call) error
 }
 
@@ -155,7 +155,7 @@ type mode interface {
 	// masterFound is called when a name server has returned the master's address and the address of its replication
 	// port.
 	masterFound(addr, haAddr string)
-	// update makes a master recompute these two rules:
+	// update makes a master decide again:
 	//   - up to which log offset messages may be acknowledged to producers and read by consumers
 	//   - what a new message must wait for before it is acknowledged
 	//
@@ -265,8 +265,9 @@ func (r *Role) Run(ctx context.Context) error {
 // Clients stay connected during the promotion. The slave may still hold client requests that it could not forward to
 // the old master. It serves these requests itself as soon as it is the master.
 //
-// The callback is called when the broker's tables (topics, offsets and so on) are complete. It can return a
-// *protocol.Error to make the new master refuse messages for now, with that error as the reason.
+// promote calls ready after the broker's tables (topics, offsets and so on) are complete. If the first result of ready
+// is not nil, the broker becomes the master, but refuses sends with that error for now. If the second result is not
+// nil, the promotion fails.
 func (m *member) promote(kind Kind, ready func() (*protocol.Error, error)) error {
 	m.advance(following, promoting, ErrFollower)
 	if err := m.d.Assign(Identity{kind, protocol.MasterID}); err != nil {

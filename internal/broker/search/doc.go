@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package search serves SEARCH_MESSAGES (900205), which scans a queue for the messages that meet conditions. RocketMQ
-// has no such request.
+// Package search serves SEARCH_MESSAGES (900205), which scans a queue for the messages that meet given conditions.
+// RocketMQ has no such request.
 //
-// One request is a step, which has limits on its time, on the bytes that it reads and on the bytes that it returns.
-// The response names the queue offset for the next step. The broker keeps no state between steps, so a client cancels
-// a search by sending no further step, and can continue at another replica after a failover.
+// A search consists of a series of requests, called steps. The broker limits how long a step runs, how many bytes it
+// reads and how many bytes it returns. The response names the queue offset for the next step. The broker keeps no state
+// between steps, so a client cancels a search by sending no further step, and can continue at another replica after a
+// failover.
 //
 // Some offsets cannot be searched, for example because their messages are damaged or have been removed. A range of such
 // offsets is called a gap. A step ends at the first gap and reports it, so that the client knows exactly which offsets

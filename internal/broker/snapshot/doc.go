@@ -8,8 +8,8 @@
 // The state files of a snapshot never refer to messages that the snapshot lacks. To ensure this, the master reads the
 // state files first. Only then does it take the current end of the log as the end of the snapshot.
 //
-// The master returns the snapshot only when the log is committed up to that end, so that a failover cannot undo a part
-// of the snapshot.
+// Before it returns the snapshot, the master waits until all messages in the snapshot are committed (stored on enough
+// replicas). Otherwise a failover could drop messages from the cluster that the backup contains.
 //
 // The log of a snapshot may contain changes, such as a new topic, that the snapshot's state files do not contain yet.
 // These changes are not lost: a restored broker reads them from the log and applies them. A slave that has lost its

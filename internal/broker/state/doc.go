@@ -15,8 +15,8 @@
 //
 // # The contract
 //
-// Each table must define its behavior in the situations below, through the fields of its Table value. Every operation
-// in the last column goes through all tables that were added with State.Add.
+// The code that adds a table (State.Add) must answer the questions below, by setting fields of the Table struct. The
+// last column names the operation that uses these fields. Each operation goes through all tables.
 //
 //	question                          fields of Table                          operation
 //	how is it copied?                 Kind, Page, Restore, Apply, CaughtUp     replica copy: State.Follow

@@ -14,9 +14,9 @@
 //   - A broadcast member is a subgroup for a single consumer. It is used in consumer groups in which every consumer
 //     gets every message. It shares the retry topics of its consumer group.
 //
-// The Table stores which subgroups exist. It is saved, replicated and backed up like all tables of package state. It
-// does not decide which messages a subgroup gets, or when a subgroup expires. Package canary decides that for consumer
-// lanes, and package broadcast for broadcast members.
+// The type Table holds the list of subgroups. It is saved, replicated and backed up like all tables of package state.
+// It does not decide which messages a subgroup gets, or when a subgroup expires. Package canary decides that for
+// consumer lanes, and package broadcast for broadcast members.
 //
 // # How to use the table
 //
@@ -35,8 +35,8 @@
 //     the removal, the next master finishes it.
 //   - When a consumer group is deleted, its broadcast members are removed, too.
 //
-// A subgroup need not have an entry in the table of consumer groups. Code that looks up the settings of a broadcast
-// member must use those of Subgroup.Base.
+// The table of consumer groups may have no entry for a subgroup. To get the settings of a broadcast member, look up the
+// consumer group that it belongs to (Subgroup.Base).
 //
 // RocketMQ has no counterpart.
 package subgroup

@@ -18,14 +18,14 @@
 //  3. The master appends a record to its log that announces the new object.
 //  4. When that record is committed, the master and the replicas add the object to their catalogs.
 //
-// Brokers use an uploaded file only after the master has added it to the catalog, the replicated list of archived
-// files. This rule protects against an old master that keeps uploading because it has not noticed a failover yet. The
-// old master can no longer commit changes to the catalog. So its files stay unused, and the next master deletes them.
+// Brokers use an uploaded object only after step 4, when it is in the catalog. This rule protects against an old master
+// that keeps uploading because it has not noticed a failover yet. The old master can no longer commit changes to the
+// catalog. So its objects stay unused, and the next master deletes them.
 //
 // A broker removes a log file only when all messages of tiered topics in that file are safe in the archive. It checks
 // two conditions:
-//   - The broker has saved on its own disk which files of the archive hold these messages (the catalog).
-//   - The archive reports none of those files as missing.
+//   - The catalog on the broker's own disk lists the objects that hold these messages.
+//   - The archive reports none of those objects as missing.
 //
 // The lock order is: Tier.saving, Tier.committing, Tier.mu, the locks of the log. presence.mu is locked before
 // cache.mu, and neither of these two is held together with any other lock.

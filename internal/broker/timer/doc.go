@@ -30,14 +30,14 @@
 //     for a delivered message. So such messages wait in a separate queue.
 //   - Reading or storing a due message can fail. The message is then added to a later slot, to be tried again.
 //
-// A message can still be waiting although the progress has passed its due time. For example, a message that is due at
-// 10:00:00 may arrive when the progress is already at 10:00:05. So the Index keeps track of late messages: those that
-// arrived after their due time, and those that were moved to a later slot.
+// A waiting message can have an earlier due time than messages that are already delivered. For example, a message that
+// is due at 10:00:00 may reach the Index after the Scheduler has delivered everything up to 10:00:05. So the Index
+// keeps track of late messages: those that arrived after their due time, and those that were moved to a later slot.
 //
-// The Scheduler reports to slaves and to retention up to which due time all messages are delivered. While a late
-// message is still waiting, the reported time stays before the due time of that message. Otherwise the message would
-// look delivered: a new master could skip it, and retention could remove it.
+// The Scheduler reports a time to slaves and to retention: all messages that were due before this time are delivered.
+// While a late message is still waiting, the reported time stays before the due time of that message. Otherwise the
+// message would look delivered: a new master could skip it, and retention could remove it.
 //
-// To check whether a message is due, use Scheduler.Now instead of time.Now. Due times refer to the broker's clock
-// (Deps.Clock), which an operator can change.
+// To check whether a message is due, use Scheduler.Now instead of time.Now. Due times refer to the time on which the
+// servers of the cluster agree (package cluster/clock), and the clock of this machine may show a different time.
 package timer

@@ -28,6 +28,7 @@
 // # Decisions
 //
 //   - A topic is on disk before it accepts messages (topic.Table.WaitDurable, broker/lanes.go). Reason: recovery
-//     ignores the messages of unknown topics. The wait is cheap, because waiting requests share one sync: 20,000 first
-//     heartbeats of consumers, which create retry topics, take one second in total.
+//     ignores the messages of unknown topics. The wait is short, because all waiting requests share one disk sync. For
+//     example, the first heartbeat of a consumer group creates its retry topic, and 20,000 such heartbeats take one
+//     second in total.
 package topic

@@ -4,9 +4,9 @@
 // Package transaction tracks the transactions that are neither committed nor rolled back yet.
 //
 // A message that is sent in a transaction is first stored as a half message in RMQ_SYS_TRANS_HALF_TOPIC, where
-// consumers do not see it. When the transaction ends, the broker stores an op message in RMQ_SYS_TRANS_OP_HALF_TOPIC,
-// which contains the queue offset of the half message. After a commit, the broker also stores the final message, which
-// is the message that consumers receive. It is directly before the op message in the log.
+// consumers do not see it. When the transaction ends, the broker records that fact in RMQ_SYS_TRANS_OP_HALF_TOPIC. This
+// record is called an op (operation) message, and contains the queue offset of the half message. For a commit, the
+// broker also stores the message that consumers receive, directly before the op message in the log.
 //
 // The broker saves its progress as consumer offsets of the system group CID_RMQ_SYS_TRANS, one in the topic of half
 // messages and one in the topic of op messages. Every half message before the saved offset belongs to a transaction

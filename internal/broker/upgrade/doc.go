@@ -18,8 +18,8 @@
 //   - A new master without controllers also starts with a finished upgrade. But it keeps the older data format until a
 //     record needs the newer one, because Java slaves can copy only the older format.
 //
-//   - A broker that copies its data from elsewhere also copies whether the upgrade is finished. A slave takes this from
-//     its master, a mirror from its source cluster, and a restored store from its backup.
+//   - Copied data keeps its upgrade status (finished or unfinished). A slave has the status of its master, a mirror
+//     that of its source cluster, and a restored store that of its backup.
 //
 //   - If an existing broker group is turned into a cluster, the cluster's upgrade counts as finished if the group's
 //     upgrade was finished.
@@ -32,8 +32,8 @@
 //
 // The wait for Config.Delay also restarts from zero after a crash, and after the previous version has run on the same
 // data. To detect both cases, the broker saves two values at every clean stop: how long it has waited, and where its
-// log ends. If the log is longer at the next start, some process has written to it without saving these values. That
-// process has either crashed or run the previous version.
+// log ends. If the log is longer at the next start, some process has written to it without saving these values. Either
+// that process has crashed, or it was a broker of the previous version.
 //
 // RocketMQ has no counterpart. See docs/operate/upgrade.md.
 package upgrade

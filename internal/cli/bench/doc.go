@@ -7,8 +7,8 @@
 // To use little CPU time itself, the package encodes a request once. Before each send, it overwrites only the bytes
 // that differ.
 //
-// Several requests can be in flight on each connection, and the package calls their number the depth. There are two
-// ways to generate load:
+// A connection can have several requests that wait for their responses. The number of these requests is called the
+// depth. There are two ways to generate load:
 //
 //   - A closed loop sends the next request when a response arrives.
 //   - An open loop sends requests at a fixed rate. It measures the latency from the time at which a request was

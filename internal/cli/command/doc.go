@@ -7,7 +7,7 @@
 //     methods extend an error with advice on how to fix the problem.
 //   - ReadContexts reads the user's contexts. A context holds the address and the credentials of a cluster, saved under
 //     a name.
-//   - Confirmation, Watching and Settling are the flags --yes, --watch and --settle.
+//   - The types Confirmation, Watching and Settling implement the flags --yes, --watch and --settle.
 //   - CheckArgs and ParseValues set up argument checks, shell completion and the syntax of values for a whole command
 //     tree.
 //   - The types Attempt and UsageError distinguish invalid arguments from other errors. The program exits with code 2

@@ -240,8 +240,8 @@ func (f *serverFlags) fromEnvironment(flags *pflag.FlagSet, environ []string) (n
 	return names, err
 }
 
-// named converts flags that stand for particular settings into those settings. For example, the flag --advertise
-// becomes the setting brokerIP1. The general flag --set is handled by ParseSetFlags.
+// named converts flags into settings. It handles the flags that are shortcuts for a setting. For example, the flag
+// --advertise becomes the setting brokerIP1. The general flag --set is handled by ParseSetFlags.
 //
 // A flag can be set on the command line or by an environment variable, and one call handles only one of these two
 // sources. If byEnv is true, the result covers the flags that environment variables have set. If it is false, the

@@ -58,9 +58,9 @@ type settings struct {
 // load merges the settings from these sources, where a later source overrides an earlier one: the defaults, the
 // configuration file, the changes made at run time, the environment and the flags.
 //
-// A server may run several brokers, one for each broker group. For the first broker, the last argument is empty. For
-// each further broker, that argument holds the settings in which the broker differs from the first. These settings
-// override all other sources.
+// A server may run several brokers, one for each broker group. For the first broker, the argument "own" is empty. For
+// each further broker, it holds the settings in which the broker differs from the first. These settings override all
+// other sources.
 func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own ...config.KV) (s *settings, err error) {
 	f.loading.Lock()
 	defer f.loading.Unlock()
@@ -247,8 +247,8 @@ func (f *serverFlags) completeNode(s *settings, flags *pflag.FlagSet, r roles, e
 // (InFile).
 func (s *settings) completeBroker() {
 	b := s.node.Broker
-	// Both the broker's configuration and the exporter's own settings hold the type of the metrics exporter. Use the
-	// broker's value, because it includes any change that was made at run time.
+	// The type of the metrics exporter is loaded into two structs, the broker's and the exporter's. Use the broker's
+	// value, because it includes any change that was made at run time.
 	s.extras.exporter.Type = b.Metrics.Exporter
 	for _, kv := range config.List(b) {
 		source, _ := s.loaded.Source(config.Target{Config: b}, kv.Key)
@@ -261,9 +261,9 @@ func (s *settings) completeBroker() {
 	}
 	source, _ := s.loaded.Source(config.Target{Config: b}, "mappedHost")
 	if source == config.FromRequest && slices.Contains(s.node.Pinned, "brokerIP1") {
-		// Two settings name the broker's address for clients, and mappedHost normally wins over brokerIP1. But here
-		// brokerIP1 comes from a flag (--advertise) or from the environment, and mappedHost was set at run time. Flags
-		// and the environment override changes made at run time, so ignore mappedHost.
+		// Flags and the environment must override changes made at run time. Here brokerIP1 comes from a flag
+		// (--advertise) or the environment, and mappedHost was set at run time. Both settings name the broker's address
+		// for clients, and mappedHost would take precedence. So clear it.
 		b.Identity.MappedHost = ""
 	}
 	s.node.MetadataDir = filepath.Join(s.data, "metadata")

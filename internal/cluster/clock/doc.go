@@ -7,7 +7,8 @@
 // # Terms
 //
 //   - The machine time is what the clock of a machine shows. It is only a measurement, and may jump or drift.
-//   - The agreed time is the time that all parts of a server use. It advances with the monotonic clock.
+//   - The agreed time is the time that all parts of a server use. It advances with the monotonic clock, so it does not
+//     jump when someone sets the clock of the machine.
 //   - A correction moves the agreed time forward if most machines show a later time, or back if most show an earlier
 //     time. It moves the time only as far as necessary. For example, if three machines show 10:00, 10:05 and 10:20,
 //     an agreed time of 10:00 is corrected to 10:05, which is the median.
@@ -17,9 +18,10 @@
 // A server corrects its time only if the clocks of a majority of the machines disagree with it. So wrong clocks on a
 // minority of the machines have no effect. A server that is cut off from the others makes no corrections.
 //
-// A server that starts takes its time from another server whose time has been confirmed (is settled). If there is no
-// such server and the clocks disagree, it uses the earlier time. That is the safer error: with a clock that is ahead,
-// delayed messages would be delivered too early, and old messages would be deleted too early.
+// A starting server copies the agreed time from a server whose time is settled. If no server has a settled time, the
+// starting server compares the machine times. If it cannot tell which of two times is right, it uses the earlier one. A
+// clock that is behind does less harm: with a clock that is ahead, delayed messages would be delivered too early, and
+// old messages would be deleted too early.
 //
 // Servers of older releases do not report their time, so the other servers ignore them when they compare clocks. A
 // server that runs alone follows the clock of its own machine, and logs a warning when that clock jumps.

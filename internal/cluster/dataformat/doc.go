@@ -10,8 +10,9 @@
 //     the constant Current.
 //   - The stored format is the format that a program must understand to read a data directory. The broker raises it
 //     just before it writes or copies the first record of a new kind, and never lowers it.
-//   - The finished format is the newest format that the broker may write. Package broker/upgrade raises it only when an
-//     upgrade is finished. So during an upgrade, the previous version of Goddard can still open the data directory.
+//   - The finished format is the format of the last finished upgrade, and the newest format that the broker may write.
+//     Package broker/upgrade raises it. So during an upgrade, the previous version of Goddard can still open the data
+//     directory.
 //   - A member is another broker of the replica group. A member that reports no format, such as a RocketMQ broker, is
 //     assumed to understand only the oldest format, which is the constant Base.
 //   - A peer is a member that has a replication connection to this broker.

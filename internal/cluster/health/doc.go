@@ -10,9 +10,11 @@
 //
 // # Terms
 //
-//   - A symptom is a measured value that is bad in itself, or much worse than at the other brokers of the broker group.
-//   - A server is impaired if a symptom has lasted for some time, and Judge regards this server as its cause. Only a
-//     minority of the servers can be impaired at a time.
+//   - A symptom is a measurement that points to a fault. Some results are always symptoms, such as failed disk reads.
+//     Others, such as slow disk syncs, are symptoms only if they are much worse than at the other brokers of the broker
+//     group.
+//   - A server is impaired if Judge concludes that the server causes a symptom, and the symptom has lasted for some
+//     time. Only a minority of the servers can be impaired at a time.
 //   - The probation is the time that an impaired server must run without symptoms before it counts as healthy again.
 //   - The floor of a measurement is its lowest value in the last few seconds.
 //
@@ -31,6 +33,6 @@
 //     writes to measure. On a server without traffic, a slow disk delays no client, and test writes would only keep the
 //     disk from being idle.
 //   - If a master's followers lag, the usual cause is a slow network link on the master's server. But if the followers
-//     of a second master begin to lag soon afterwards, Judge does not rate the second master as impaired. Reason: lag
-//     behind two different masters points to high load, and replacing masters would not help.
+//     of a second master begin to lag soon afterwards, Judge does not rate the second master as impaired. Reason: if
+//     two masters have lagging followers, the likely cause is high load, and replacing the masters would not help.
 package health

@@ -11,9 +11,9 @@
 //
 //   - An entry is a JSON value that is identified by a kind and a key.
 //   - The revision of a table counts its changes. Each entry has the revision of its last change.
-//   - A recorded deletion is an entry without a value (a tombstone). It lets a server that was offline tell a deleted
-//     entry from an entry that the cluster never had.
-//   - The source of a Store is the id of the Table of which the Store is a copy. Each Table has such an id.
+//   - A recorded deletion is an entry without a value (a tombstone). A server that was offline may hold an entry that
+//     the cluster does not have. The tombstone shows that the cluster has deleted this entry.
+//   - The source is the id of a Table. Each Store remembers the source of the Table that it copies.
 //   - An import adds a server's own entries to the cluster's table, if that table lacks them. For example, a server
 //     that ran alone before it joined the cluster imports the topics that it created during that time.
 //

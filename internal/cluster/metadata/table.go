@@ -111,8 +111,9 @@ func (t *Table) accepts(e *Entry) bool {
 	return sameSource && old.Origin.Revision < e.Origin.Revision
 }
 
-// SetOrigin prepares the table for the recovery of a cluster from this one copy. Other servers may have newer copies,
-// which the recovered cluster imports later. The import must be able to tell which version of an entry is newer.
+// SetOrigin is called when a lost cluster is rebuilt from one server's copy of the table. Other servers may have newer
+// copies, and the rebuilt cluster imports their entries later. The import must be able to tell which version of an
+// entry is newer.
 //
 // So SetOrigin saves two values in the field Origin of each entry: the given id of the old cluster, and the entry's
 // present revision. If the argument "keep" is true, entries that already have an Origin stay unchanged.
@@ -208,8 +209,8 @@ type Update struct {
 // Update.Source.
 //
 // The update normally holds only the entries that have changed after that revision. It holds the whole table if the
-// revision is 0. It also holds the whole table if the copy has missed a deletion of which the table no longer has a
-// record (tombstone).
+// revision is 0. It also holds the whole table if the copy is too old: the table has already removed the record of a
+// deletion (a tombstone) that the copy has not seen.
 func (t *Table) Since(revision int64) Update {
 	u := Update{Revision: t.revision, Forgotten: t.forgotten, Whole: revision == 0 || revision < t.forgotten}
 	if u.Whole {

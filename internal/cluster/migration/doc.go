@@ -7,8 +7,9 @@
 // # Terms
 //
 //   - A source holds the facts about a Java broker. They come from the broker's responses, or from its data directory.
-//   - A way is one of the three methods of migration that docs/start/migration.md describes: in place, live, or by a
-//     mirror.
+//   - A way is one of the three methods of migration that docs/start/migration.md describes: in place (Goddard opens
+//     the Java broker's store), live (Goddard joins as a slave, and then takes over), or by a mirror (a Goddard cluster
+//     copies the Java cluster).
 //   - A finding is a problem that a rule has found in a Java broker's data or features. There are three kinds: a
 //     warning, a loss that an operator can choose to accept, and an obstacle that makes some methods of migration
 //     impossible.

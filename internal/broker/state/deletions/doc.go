@@ -13,9 +13,9 @@
 // tombstone prevents that: it holds the log offset of the deletion, and the rebuild skips the queue's messages before
 // that offset. The tombstone is kept until retention has removed that part of the log.
 //
-// An ordinary topic needs no tombstone. Its settings contain the point at which it was created, so any older message
-// with the same topic name must belong to a deleted topic. A light message queue has no settings that could hold this
-// information.
+// An ordinary topic needs no tombstone. Its settings contain the log offset at which it was created. A message with the
+// same topic name before that offset must belong to an earlier, deleted topic. A light message queue has no settings
+// that could hold this information.
 //
 // RocketMQ has no counterpart, and ignores the files of this package.
 package deletions

@@ -10,7 +10,8 @@
 // copies is intact, so either copy can repair the other. The state files themselves keep RocketMQ's format.
 //
 // The broker writes its state files through an Inventory, which wraps the file system. So the checksum and the
-// duplicate are updated automatically whenever a state file is replaced. This takes three steps:
+// duplicate are updated automatically whenever a state file is replaced. This takes three steps. The right column says
+// which content of the state file the next start accepts, if the broker crashes after that step:
 //
 //	step                                          after a crash
 //	write "changing" to the line, sync            any content is accepted
@@ -21,9 +22,10 @@
 // file is accepted with any content. So damage to the inventory cannot make an intact state file unusable.
 //
 // The files are checked at four times:
-//   - at the start, which also has to tell damage from edits and from the work of other programs (verdict.go, start.go)
+//   - at the start; this check must also find out whether a changed file is damaged, was edited, or was written by
+//     another program (verdict.go, start.go)
 //   - before a running broker reads a file, for example for a backup (scrub.go)
-//   - in each pass of scrubbing
+//   - during the periodic check of all data (package scrub)
 //   - at a stop, so that the next start does not mistake earlier damage for an edit
 //
 // A file that cannot be repaired is reported as a Fault. Package broker/state then copies the file's data from the

@@ -43,7 +43,7 @@ const (
 	Lock    = "lock"    // the queue locks of a client
 	Delay   = "delay"   // the delivery progress of delayed messages
 	Timer   = "timer"   // the delivery progress of timed messages
-	// Mark is a kind of record that older releases ignore. It has two uses.
+	// Mark is a kind of record that older releases accept, but whose content they ignore. It has two uses.
 	//
 	// First, a Mark record can wrap a record of a newer kind. A slave of an older release would fail on the unknown
 	// kind, but it skips the Mark record. A newer slave unwraps the inner record and applies it. Because older slaves
