@@ -28,7 +28,8 @@ const (
 	lmqSeparator = ","
 )
 
-// Messages in these system topics are not added to LMQs, because they only wait there for delivery to their real topic.
+// These constants name system topics in which a message waits for delivery to its real topic. While it waits there, the
+// message is not added to light message queues (LMQs).
 const (
 	systemPrefix = "rmq_sys_"
 	halfTopic    = "RMQ_SYS_TRANS_HALF_TOPIC"
@@ -265,8 +266,8 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 // the record's position in the log, and its queue offset.
 //
 // The check protects against offsets that a sender has made up. The offset comes from a message property, which the
-// store normally sets. But while LMQs are disabled, a sender can set it to any value, such as one billion. The store
-// would then have to fill the queue with a billion placeholders.
+// store normally sets. But while LMQs are disabled, a sender can set it to any value, such as one billion. If LMQs are
+// enabled later, recovery would have to write a billion placeholders into the queue to reach that offset.
 func (q *queue) canBeLMQ(physicalOffset, offset int64) bool {
 	// Accept any offset that is lower than the queue's first offset. After a crash, recovery adds the newest records
 	// first, and the older records in a second pass. For example, offset 3 can arrive when the queue starts at 100.

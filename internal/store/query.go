@@ -27,8 +27,8 @@ type QueryResult struct {
 	Count              int
 	LastTimestamp      int64 // is the store time of the newest indexed message (RocketMQ: indexLastUpdateTimestamp)
 	LastPhysicalOffset int64 // is the position of the newest indexed message (RocketMQ: indexLastUpdatePhyoffset)
-	// AllFrom is the physical offset from which the result is complete: the result has every matching message at or
-	// above it. Older messages are not in the key index, so the query cannot find them.
+	// AllFrom is a physical offset. The result has every matching message at or above it. Older matches may be missing,
+	// because the key index may have been turned off when they were stored.
 	//
 	// AllFrom is math.MaxInt64 if no part of the result is known to be complete, for example because the query has
 	// stopped at a limit.
@@ -211,8 +211,8 @@ type search struct {
 	before     int64 // is a physical offset; only messages below it are searched
 
 	found []int64 // holds the physical offsets of the matching records
-	// answer is a byte count that shows when the result is full. It adds up the sizes of all matching records,
-	// including a record that no longer fitted into the result. The result is full once this count exceeds queryBytes.
+	// answer is the total size in bytes of all matching records so far. Unlike the field "size", it also counts a
+	// record that did not fit into the result. So a value above queryBytes means that the result is full.
 	answer  int
 	read    int // is the number of bytes that were read from the log
 	size    int // is the total size of the records in found

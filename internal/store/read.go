@@ -15,7 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// These are the lowest and the highest effective value of ReadRequest.MaxBytes. A read clamps it to this range.
+// These are the bounds for ReadRequest.MaxBytes. If a positive MaxBytes is outside them, a read uses the nearer bound.
 const (
 	minReadBytes = 100
 	maxReadBytes = 128 << 20
@@ -217,7 +217,9 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 			continue
 		}
 		offset, next := u.Offsets(n + int64(done))
-		if next <= x.r.Offset { // The search in a batch queue has ended too early, because it could not read a block.
+		if next <= x.r.Offset {
+			// Skip a unit that lies before the requested offset. This happens in a batch queue if the search for that
+			// offset (UnitNumber) has failed, because the read then starts at the beginning of the queue.
 			done++
 			continue
 		}

@@ -74,7 +74,7 @@ type Store struct {
 // Local returns a reader for the messages on this machine. Unlike Store.Read, it never reads from tiered storage.
 func (s *Store) Local() *Local { return s.local }
 
-// Copier returns the part that a follower uses to copy the log of its master.
+// Copier returns the part of the store that a slave uses to copy the log of its master.
 func (s *Store) Copier() *Copier { return s.copier }
 
 // Repairer returns the part that finds and replaces damaged records.
@@ -238,8 +238,8 @@ func (s *Store) open(ctx context.Context) error {
 
 func (s *Store) config() *Config { return s.cfg.Load() }
 
-// Reconfigure replaces the settings of the running store with cfg. A setting that the store reads only at startup keeps
-// its old effect until the next start.
+// Reconfigure replaces the settings of the running store with cfg. The store reads some settings only when it is
+// opened. A change to one of those takes effect at the next start.
 func (s *Store) Reconfigure(cfg Config) error {
 	if err := cfg.Validate(); err != nil {
 		return fmt.Errorf("store settings: %w", err)

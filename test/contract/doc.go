@@ -2,8 +2,8 @@
 // Copyright The Goddard Authors
 
 // Package contract tests that a broker's state survives events such as a failover. The state consists of tables, such
-// as the topics or the consumer offsets. Each table is declared as a state.Table struct, in which some fields require
-// others. For example, a table that sets Flush must also set Files.
+// as the topics or the consumer offsets. Each table is declared as a state.Table struct. The tests also check that
+// these declarations are complete. For example, a table that sets the field Flush must also set Files.
 //
 // The tests run whole servers on a simulated clock, and use these terms:
 //

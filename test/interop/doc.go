@@ -11,7 +11,7 @@
 //
 // While many JVMs start at once, a request can take more than 3 s, which makes a client fail. The tests take these
 // precautions:
-//   - Of the tests that start many client processes, only one runs at a time for each CPU core.
+//   - Tests that start many client processes are limited to one running test per CPU core.
 //   - These tests restart a client that fails during its start.
 //   - A test that cannot restart its JVM runs alone. Only its own subtests run in parallel.
 package interop

@@ -64,7 +64,7 @@ type Options struct {
 	Free func(end int64) (keep bool)
 	// MayRemoveEarly returns the physical offset up to which log files may be removed before they expire. It lets the
 	// broker protect messages that its broker group still needs. For example, a slave must keep all messages that its
-	// master still has, because they would be lost if the slave became the master without them.
+	// master still has. Otherwise a failover to that slave would lose them.
 	//
 	// MayRemoveEarly is called when space is short, and can take some time. Its argument is true if the disk is too
 	// full, and false if the store exceeds fileReservedBytes. If MayRemoveEarly is nil, early removal has no limit.
@@ -83,8 +83,8 @@ type Cleaner struct {
 	log    Log
 	queues Queues
 	disks  disks
-	// manual is positive after an operator has requested a cleaning (CleanSoon). It is the number of further calls of
-	// Clean that may remove expired files at any hour of the day.
+	// manual counts how many more calls of Clean may remove expired files outside the configured hours. CleanSoon sets
+	// it when an operator requests a cleaning, and each call of Clean lowers it by one.
 	manual atomic.Int32
 	// kept holds the reason why the last call of Clean had to keep a log file that was due for removal. If the disk is
 	// full, this reason is added to the error with which messages are refused.
@@ -232,6 +232,8 @@ func (r *round) removeLogFiles(ctx context.Context) {
 		// Write a checkpoint before removing the file, so that the queue entries of the file's messages are on disk.
 		// Otherwise a crash could lose these entries, and recovery could not rebuild them from the removed file. A
 		// queue without newer messages would then start at offset 0 again.
+		//
+		// If the disk is too full, remove the file even if the checkpoint fails.
 		if err := c.queues.Checkpoint(starts[1]); err != nil && why != CauseDisk {
 			c.o.Logger.Warn("cannot remove an old log file, because the checkpoint before it failed", "err", err)
 			return
@@ -359,8 +361,8 @@ func (r *round) early(next int64, why Cause) Cause {
 	return ""
 }
 
-// delivered reports whether the broker has finished delivering the waiting messages, such as delayed messages, to their
-// real topics. It considers only the messages below the given physical offset.
+// delivered reports whether the log below the given physical offset is free of messages that the broker itself still
+// has to deliver. An example is a delayed message that is not due yet.
 func (r *round) delivered(next int64) bool {
 	return r.c.o.Undelivered == nil || r.c.o.Undelivered() >= next
 }

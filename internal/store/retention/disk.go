@@ -23,7 +23,7 @@ type disks struct {
 	// is least full, because the log can grow as long as one of them has space.
 	log    atomic.Pointer[vfs.Usage]
 	queues atomic.Pointer[vfs.Usage]
-	// This field logs the errors that occur when the usage of a disk is measured.
+	// fault logs failures to measure the usage of the log's disks.
 	fault faultlog.Fault
 
 	mu     vsync.Mutex
@@ -86,9 +86,9 @@ func (c *Cleaner) MeasureDisks() {
 // RoomFor allows data only up to 83 %. The margin covers data that was written since the disk was last measured.
 const roomMargin = 2
 
-// RoomFor returns an error if adding the given number of bytes to the log would make its disk too full. The disk is too
-// full when this store, or another store on the same disk, would begin to remove unexpired messages or to refuse new
-// messages.
+// RoomFor returns an error if adding the given number of bytes to the log would make its disk too full. The limit is
+// the usage at which a store begins to remove unexpired messages or to refuse new messages, minus roomMargin. The check
+// also protects other stores that share the disk.
 func (c *Cleaner) RoomFor(bytes int64) error {
 	u := c.disks.log.Load()
 	cfg := c.o.Config()

@@ -5,11 +5,12 @@
 // fileReservedTime, or when the disk lacks space. It also removes the messages of topics that have a shorter retention
 // time of their own. While a disk is full, it makes the store refuse new messages.
 //
-// The work is done in rounds (Cleaner.Clean).
+// The store calls Cleaner.Clean periodically. One such call is a round of cleaning.
 //
 // A topic with its own retention time shares its log files with other topics, so its expired messages cannot be deleted
-// at once. They are hidden instead: readers see no message of the topic below a physical offset, the topic start, which
-// moves forward as messages expire. The disk space is freed later, when the log file is removed.
+// at once. They are hidden instead. The store keeps a log position for the topic, called the topic start, and moves it
+// forward as messages expire. Readers see only the topic's messages from that position on. The disk space is freed
+// later, when the log file is removed.
 //
 // The age of a message is computed with a clock that does not follow sudden jumps of the machine's clock (see
 // ageClock). So a wrong system time does not remove all messages.
@@ -26,6 +27,6 @@
 // the first record of the next file, which was written right afterwards (log_times.go). The file's modification time
 // is not used, because copying a directory changes it, and that must not change which messages are kept.
 //
-// On a full disk, messages are removed before they expire only if that brings the usage below the limit
-// (Cleaner.cleaningHelps). If other files fill the disk, removing messages would not help.
+// On a full disk, messages are removed before they expire only if that can bring the usage down to
+// diskSpaceCleanForciblyRatio (Cleaner.cleaningHelps). If other files fill the disk, removing messages would not help.
 package retention

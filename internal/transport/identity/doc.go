@@ -6,8 +6,8 @@
 // A host name can lead to the wrong server, because DNS may return an old address that now belongs to another server.
 // The TCP connection still succeeds, so the caller would keep using the wrong server.
 //
-// To detect a wrong server, a server that connects to a member of its cluster by host name first asks that member for
-// its server id (GET_SERVER_IDENTITY).
+// So when a server (the caller) connects to another member of its cluster by host name, it first asks for that member's
+// server id (GET_SERVER_IDENTITY).
 //
 // The server id in the response decides what happens to the new connection:
 //   - Confirmed: it is the id of the expected server. The connection is used.

@@ -20,13 +20,13 @@ type callTable struct {
 	closed error          // if not nil, new calls fail with this error
 
 	timer *time.Timer // fires at the earliest deadline, to fail the calls that have timed out
-	next  time.Time   // the earliest deadline of a call
+	next  time.Time   // when the timer fires next; zero if it is not running
 
 	retired bool // new calls are refused, and the connection closes when the pending calls have ended
 
-	// single counts how many calls in a row have ended while no other call was pending. A count of callsBeforePause or
-	// more shows that the client sends one request at a time. Each caller may then read its own response from the
-	// socket, which saves waking the reader goroutine (see readTurn).
+	// single is used to detect a client that sends one request at a time. It counts how many calls in a row have ended
+	// while no other call was pending. Once the count reaches callsBeforePause, each caller may read its own response
+	// from the socket, which saves waking the reader goroutine (see readTurn).
 	//
 	// This counter is written under mu, and read without the lock.
 	single atomic.Int64

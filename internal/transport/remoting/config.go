@@ -85,7 +85,7 @@ type Config struct {
 	// responses are written. A broker uses it to write the messages of all these requests to its commit log together.
 	AfterBatch func()
 	// ConnOpened and ConnClosed, if set, are called when a connection begins and when it ends. ConnClosed gets a nil
-	// error if the peer has closed the connection.
+	// error if either side has closed the connection normally.
 	//
 	// Nothing is read from a connection while ConnOpened or ConnClosed runs for it. So neither function may wait for a
 	// response on that connection.
@@ -96,21 +96,20 @@ type Config struct {
 	Silent      func(*Conn)
 	SilentAfter time.Duration
 
-	// FullHold concerns clients that do not support the response code GO_AWAY. A stopping server delays its responses
-	// to such a client, so that the client's threads wait and stop sending. Normally, the delay ends as soon as the
-	// client pauses. If FullHold is not zero and the client has sent a request in the last 5 s, the delay lasts for
-	// FullHold instead.
+	// FullHold is how long a stopping server delays its responses to an active client that does not support the
+	// response code GO_AWAY. The delay makes the client's threads wait, so that they stop sending. A client is active
+	// if it has sent a request in the last 5 s. If FullHold is zero, the delay is short: it ends as soon as the client
+	// pauses.
 	//
 	// Set FullHold to protect client threads that sleep between their sends. After a short delay, such a thread might
 	// wake up and send just as the connection closes, and the send would fail. With a long delay, the thread sends
 	// while the connection is still open, and gets its response.
 	FullHold time.Duration
 
-	// callGap is used to detect that a client sends its requests in quick succession. That is the case if each response
-	// arrives at most this long after the previous response.
+	// callGap is the longest time between two responses for which a client still counts as busy.
 	//
-	// While a client sends one request at a time in quick succession, each caller reads its own response from the
-	// socket. This saves the cost of waking the connection's reader goroutine (see readTurn).
+	// While a busy client sends one request at a time, each caller reads its own response from the socket. This saves
+	// the cost of waking the connection's reader goroutine (see readTurn).
 	callGap time.Duration
 	// holdLimit is set only by tests. It is how long a stopping server delays its responses to clients that do not
 	// support GO_AWAY. Zero selects the default, which is the package constant of the same name.

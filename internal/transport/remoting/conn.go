@@ -77,7 +77,8 @@ type Conn struct {
 	// answers new requests with that code instead of executing them. Only the reader goroutine uses the flag.
 	refusing bool
 	// ignoring is a flag that a stopping server sets just before it closes the connection. From then on, the server
-	// discards new requests, and executes only oneway requests. Only the reader goroutine uses the flag.
+	// discards new requests that expect a response. It still executes oneway requests. Only the reader goroutine uses
+	// the flag.
 	ignoring bool
 	leaving  atomic.Bool // the server at the other end has announced that it is shutting down
 

@@ -28,13 +28,14 @@
 //   - On the client side, the lock readTurn.mu decides which goroutine may read the socket. The goroutine that holds
 //     this lock may take other locks.
 //
-// The second exception cannot cause a deadlock. A goroutine that has sent a request and wants to read the response
-// never waits for readTurn.mu: it only calls TryLock.
+// The lock readTurn.mu cannot cause a deadlock, because only the connection's reader goroutine ever waits for it. A
+// goroutine that wants to read the response to its own request only calls TryLock.
 //
 // # Rules for handlers
 //
-// An inline handler, which runs on the goroutine that reads the connection, must copy any part of Exchange.Request that
-// it keeps. The request's memory is reused when the handler returns. string(b) makes a copy, but slicing does not.
+// An inline handler is a handler that runs on the goroutine that reads the connection. It must copy any part of
+// Exchange.Request that it keeps, because the request's memory is reused when the handler returns. string(b) makes a
+// copy, but slicing does not.
 //
 // A handler that runs on a lane (a worker queue of package router) gets its own copy of the request. So it may keep any
 // part of the request after it returns.

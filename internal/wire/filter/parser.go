@@ -239,8 +239,8 @@ func (p *parser) list(separator tokenKind, o op, part func() (operand, error)) (
 // part returns the syntax node for x, which is one operand of an AND or an OR. It returns an error if x cannot be true
 // or false, for example if x is a number.
 //
-// In strict mode (p.check), an operand of AND must not be a constant that is never true. For example, "a = 1 AND FALSE"
-// is refused, because no message could match it.
+// In strict mode (p.check), a constant in an AND must be true. For example, "a = 1 AND FALSE" is refused, because no
+// message could match it.
 func (p *parser) part(x operand, o op) (*node, error) {
 	n, err := p.condition(x)
 	if err == nil && o == opAnd {

@@ -139,7 +139,7 @@ func isV6(host netip.AddrPort) bool { return host.Addr().Is6() && !host.Addr().I
 // IPv6 address.
 //
 // AppendRecord panics if the topic is longer than 32767 bytes, if the properties are longer than MaxProperties, or
-// if the body has nearly 2 GiB or more. The caller must check these sizes.
+// if the body is longer than about 2 GiB. The caller must check these sizes.
 func AppendRecord(dst []byte, r *Record) []byte {
 	if len(r.Properties) > MaxProperties || len(r.Topic) > math.MaxInt16 || len(r.Body) > math.MaxInt32-(1<<17) {
 		panic(fmt.Sprintf("message: record with topic of %d, properties of %d, body of %d bytes",

@@ -18,24 +18,26 @@
 //   - The offsets of a queue never go back.
 //   - A pull consumer starts at the offset that its group has committed last (model_commits_test.go).
 //   - A key stays in one queue of its topic, and ordered groups get the messages of a key in order.
-//   - If a consumer group has a lane, which takes over some of the group's messages, each message is handled by either
-//     the group or the lane, never by both (operation_lanes_test.go).
+//   - A lane takes over some of a consumer group's messages. Each message is handled by either the group or the lane,
+//     never by both (operation_lanes_test.go).
 //   - No message arrives before it is due.
 //   - Anything that was deleted, purged, recalled or rolled back never reappears.
 //   - An operation that has reported success has had its effect.
 //   - After the repair, all servers, producers, consumers and operations make progress, and all reserved memory is
 //     released.
-//   - With one impaired server of three, sends and deliveries are normal again within 15 s (service_test.go).
+//   - If one of three servers works badly, for example because its disk is slow, sends and deliveries are normal again
+//     within 15 s (service_test.go).
 //   - With three replicas, a flipped bit in any file of one server changes nothing for clients (fault_flip_test.go).
 //   - In a rolling restart, no send fails and no delivery takes more than 5 s (rolling_restart_test.go).
 //
 // The manual allows exceptions to these guarantees. For example, compaction removes the older messages of a key. The
-// model accepts an exception only under a rule that quotes the manual (model_rules_test.go), and only if the event that
-// the rule describes has happened at the right time. The last line of the run's event log (its history) shows how many
-// messages each rule has excused.
+// model has a rule for each exception, and each rule quotes the manual (model_rules_test.go). A rule applies only if
+// its cause, such as a compaction, has happened at a time when it could affect the message. The last line of the run's
+// event log (its history) shows how many messages each rule has excused.
 //
-// A seed fixes the schedule, but not the order of goroutines, so a failure may need several runs to appear again.
-// A failed run prints its history, and saves the logs of all servers and clients in a file.
+// A seed determines the schedule of faults and operations, but not the order of goroutines, so a failure may need
+// several runs to appear again. A failed run prints its history, and saves the logs of all servers and clients in a
+// file.
 //
 //	go test ./test/simulation/cluster                                     one run, and the tests of the model
 //	go test ./test/simulation/cluster -tags testall                       also the fixed seeds and the scenarios
