@@ -44,6 +44,12 @@ func openOrReplaceStorage(fsys vfs.FS, dir string, newID uint64, log *slog.Logge
 		return nil, err
 	}
 	err = s.open(newID)
+	if vfs.DataLost(err) && s.nodeID == 0 {
+		// An I/O error has kept state.json from being loaded. The backup tells whether other controllers have the
+		// state, and where they are.
+		backup := statefile.Sealed{FS: fsys, Path: s.path}
+		err = errors.Join(err, backup.ReadBackup(s.load))
+	}
 	switch {
 	case s.former != nil: // An earlier start has begun the replacement, and may not have removed all old files.
 		err = errors.Join(s.closeFiles(), s.replace(s.former))

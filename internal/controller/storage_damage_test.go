@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -164,5 +165,44 @@ func TestOnlyVoterKeepsDamagedFiles(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "state.json.journal") || !strings.Contains(err.Error(), "recover") {
 			t.Errorf("the error names no file or no remedy: %v", err)
 		}
+	}
+}
+
+// withUnreadableState returns the disk of usedStorage after a kill. The next read of state.json fails.
+func withUnreadableState(t *testing.T, voters ...uint64) *faultfs.Disk {
+	t.Helper()
+	_, disk := usedStorage(t, voters...)
+	disk = disk.AfterKill()
+	failed := false
+	disk.FailReads(func(op faultfs.Op) error {
+		if failed || op.Kind != faultfs.OpRead || op.Path != voterDir+"/state.json" {
+			return nil
+		}
+		failed = true
+		return syscall.EIO
+	})
+	return disk
+}
+
+func TestOnlyVoterKeepsUnreadableFiles(t *testing.T) {
+	t.Parallel()
+	disk := withUnreadableState(t, voterID)
+	if _, err := openOrReplaceStorage(disk, voterDir, 8, discard); !errors.Is(err, syscall.EIO) {
+		t.Fatalf("got %v, want the error of the disk", err)
+	}
+	s, err := openOrReplaceStorage(disk, voterDir, 8, discard)
+	if err != nil || !remembersAll(s) {
+		t.Fatalf("the disk works again, but the state is lost: %v", err)
+	}
+}
+
+func TestVoterWithUnreadableStateKnowsItsCluster(t *testing.T) {
+	t.Parallel()
+	s, err := openOrReplaceStorage(withUnreadableState(t, 1, 2, voterID), voterDir, 8, discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !startsAnew(s) || s.former.ClusterID != "c" || !slices.Equal(s.former.Servers, []string{"self:1", "other:1"}) {
+		t.Errorf("the voter goes on with id %d, and knows %+v", s.nodeID, s.former)
 	}
 }

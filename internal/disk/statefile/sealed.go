@@ -42,6 +42,11 @@ func (f Sealed) Read(decode func([]byte) error) (from string, err error) {
 	return Peek(f.FS, f.Path, f.checking(decode))
 }
 
+// ReadBackup is like Read, but reads only the backup. Read does not try the backup after an I/O error.
+func (f Sealed) ReadBackup(decode func([]byte) error) error {
+	return loadFile(f.FS, f.Path+backupSuffix, f.checking(decode))
+}
+
 // checking returns a function that verifies and removes the seal, and then calls decode.
 func (f Sealed) checking(decode func([]byte) error) func([]byte) error {
 	return func(file []byte) error {
