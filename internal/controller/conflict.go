@@ -20,7 +20,7 @@ import (
 // After Recover, the servers that were left out still have the old list of controllers. If most of them return, they
 // could elect a leader of their own, and two clusters would accept messages. The same could happen if Recover was used
 // on two servers, or while the others were only stopped. So each server asks the others before it takes part, and stops
-// if the cluster has continued without it. Servers that start at the same time ask again for some seconds.
+// if the cluster has continued without it. It keeps asking the servers that have not answered.
 
 // Former is a cluster from which a server was taken by Recover.
 type Former struct {
@@ -114,21 +114,28 @@ func (cf *conflictFinder) findConflict(ctx context.Context, state *State, asked 
 	return cmp.Or(conflicts...)
 }
 
-// conflictWait is how long a server that has started asks those that have not answered.
-const conflictWait = 10 * time.Second
+// conflictInterval is how often a server asks the servers that have not answered yet. During the first interval after
+// its start, it asks more often, because servers usually start together.
+const conflictInterval = 10 * time.Second
 
-// watchConflicts calls findConflict for servers that start at the same time as this one.
+// watchConflicts repeats findConflict until it finds a conflict, or ctx ends. So it also finds servers that start after
+// this server, or that become reachable later.
 func (cf *conflictFinder) watchConflicts(ctx context.Context, asked map[string]bool) error {
-	for end := time.Now().Add(conflictWait); time.Now().Before(end) && ctx.Err() == nil; {
+	started := time.Now()
+	for ctx.Err() == nil {
 		cf.view.mu.Lock()
 		state := &State{ID: cf.view.state.ID, Former: cf.view.state.Former, Nodes: cf.view.nodesLocked()}
 		cf.view.mu.Unlock()
 		if conflict := cf.findConflict(ctx, state, asked, true); conflict != nil {
 			return conflict
 		}
+		pause := conflictInterval
+		if time.Since(started) < conflictInterval {
+			pause = joinTimeout
+		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(joinTimeout):
+		case <-time.After(pause):
 		}
 	}
 	return nil

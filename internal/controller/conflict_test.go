@@ -8,9 +8,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/testcluster/testenv"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -20,7 +22,9 @@ import (
 // refusedToRun starts a stopped server again and checks that it stops with an error that contains each of the texts.
 func refusedToRun(t *testing.T, s *server, texts ...string) {
 	t.Helper()
-	c, err := controller.New(controller.Config{Dir: s.dir, Addr: s.addr, Logger: logger(s.addr)})
+	c, err := controller.New(controller.Config{
+		Dir: s.dir, Addr: s.addr, Logger: logger(s.addr), FS: testenv.Of(t).Disk, Key: testenv.Key(t),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,6 +116,30 @@ func TestOutdatedServersDoNotRun(t *testing.T) {
 		})
 		refusedToRun(t, servers[0], "removed from the cluster", "empty data directory")
 	})
+}
+
+// The outdated server runs for a while before it can reach the recovered cluster.
+func TestOutdatedServerStopsLater(t *testing.T) { virtual.Test(t, testOutdatedServerStopsLater) }
+
+func testOutdatedServerStopsLater(t *testing.T) {
+	old := startCluster(t, 3)
+	c := newClient(t)
+	waitPeers(t, c, old)
+	for _, s := range old {
+		s.stop()
+	}
+	if _, err := controller.Recover(vfs.OS, old[2].dir, nobodyRuns); err != nil {
+		t.Fatal(err)
+	}
+	stopped := make(chan struct{})
+	go func() {
+		defer close(stopped)
+		refusedToRun(t, old[0], "continued without this server")
+	}()
+	time.Sleep(patience / 2)
+	alone := startServer(t, old[2].dir, testport.ListenAt(t, old[2].addr), nil)
+	<-stopped
+	waitPeers(t, c, []*server{alone})
 }
 
 // A recovery is refused while another member runs.
