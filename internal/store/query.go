@@ -60,7 +60,7 @@ type keySearch struct {
 // The argument "most" is the maximum number of messages. The result is also limited to 15 MiB, but always includes the
 // first match.
 //
-// If ctx ends, Query returns the messages that it has found so far.
+// If ctx ends, Query stops early. If the result then lacks a match, More is true.
 //
 // If ctx carries a memory budget (budget.Reservation), Query reserves the memory for the result there, and waits while
 // the budget is used up. If the wait fails, the error may wrap budget.ErrNoMemory.
@@ -168,10 +168,7 @@ func (k *keySearch) queryOnce(ctx context.Context, topics []string, q search) (Q
 		complete = complete && all
 		res.Topics++
 	}
-	res.More = !complete
-	if caughtUp && complete {
-		res.AllFrom = k.index.from.Load()
-	}
+	indexedFrom := k.index.from.Load()
 	if err := budget.FromContext(ctx).GrowOrWait(walk, q.size); err != nil {
 		return res, err
 	}
@@ -191,6 +188,10 @@ func (k *keySearch) queryOnce(ctx context.Context, topics []string, q search) (Q
 		}
 		res.Records = records
 		res.Count++
+	}
+	res.More = !complete || res.Count < len(q.found)
+	if caughtUp && !res.More {
+		res.AllFrom = indexedFrom
 	}
 	return res, nil
 }

@@ -6,6 +6,7 @@ package store
 import (
 	"context"
 	"fmt"
+	"math"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -68,5 +69,45 @@ func TestQueryReadsEachMessageOnce(t *testing.T) {
 	bytes.Store(0)
 	if res, err := s.Query(ctx, "T", wanted, 32, 0, 1<<62); err != nil || res.Count != 0 || bytes.Load() != 0 {
 		t.Errorf("nobody waits for the answer: found %d, read %d bytes, %v", res.Count, bytes.Load(), err)
+	}
+}
+
+// The query is cancelled at each of its reads in turn.
+func TestCancelledQuerySaysThatMatchesAreMissing(t *testing.T) {
+	t.Parallel()
+	cfg := small("/store")
+	cfg.LogFileBytes, cfg.Files.TailBytes = 8<<20, 0
+	disk := faultfs.NewDisk()
+	s := open(t, cfg, on(disk))
+	const matches = 3
+	for range matches {
+		put(t, s, msg("T", 0, "found", message.PropKeys, "key"))
+	}
+	for range 5 { // pushes the matches out of memory
+		put(t, s, msg("T", 1, strings.Repeat("b", 1<<20)))
+	}
+	for last := int64(1); ; last++ {
+		ctx, cancel := context.WithCancel(t.Context())
+		var reads atomic.Int64
+		disk.FailReads(func(op faultfs.Op) error {
+			if op.Kind == faultfs.OpRead && strings.Contains(op.Path, "/commitlog/") && reads.Add(1) == last {
+				cancel()
+			}
+			return nil
+		})
+		res, err := s.Query(ctx, "T", "key", 32, 0, 1<<62)
+		cancel()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if res.Count == matches {
+			if last == 1 {
+				t.Fatal("no query was cut short")
+			}
+			return
+		}
+		if !res.More || res.AllFrom != math.MaxInt64 || reads.Load() < last {
+			t.Fatalf("cancelled at read %d: %d matches, More=%v, AllFrom=%d", last, res.Count, res.More, res.AllFrom)
+		}
 	}
 }
