@@ -64,6 +64,18 @@ func TestBroadcastPulls(t *testing.T) {
 	}
 }
 
+func TestHeldBroadcastOfProxyWithoutOffsetStore(t *testing.T) {
+	t.Parallel()
+	r := start(t, func(c *Config) { c.Offsets.Broadcast = false })
+	topic, g := r.topic(), r.group(deliverToAll)
+	held := r.held(topic, g, 0, long, proxied("c"))
+	r.nowHeld(1)
+	r.send(topic, "new", nil)
+	if got := <-held; got.Code != protocol.Success || got.bodies() != "new" {
+		t.Errorf("code %d: %s", got.Code, got.Remark)
+	}
+}
+
 func TestBroadcastThroughProxies(t *testing.T) {
 	t.Parallel()
 	r := start(t)

@@ -68,7 +68,7 @@ func (h *Reader) newHeld(p *pulling) *heldPull {
 		maxCount:    p.req.MaxMessages,
 		large:       p.req.LargeMessages,
 		client:      p.puller.Client,
-		proxied:     p.puller.Proxied,
+		proxied:     p.req.RequestSource == protocol.SourceProxyBroadcast,
 		proxyClient: p.proxyClient(),
 		requested:   p.req.QueueOffset,
 		maySuspend:  p.req.SysFlag&protocol.PullSuspend != 0,
