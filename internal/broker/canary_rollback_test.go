@@ -141,6 +141,30 @@ func TestLaneRemembersThatItsBaseReadsNoRetries(t *testing.T) {
 	})
 }
 
+func TestLaneKeepsRetriesThatItsBaseWouldNotRead(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		f := start(t).family(false)
+		topic, lane := f.base.topicName, f.lane.groupName
+		f.offsets.Commit(topic, f.base.groupName, 0, 0)
+		f.joins(f.base, protocol.Broadcasting)
+		f.define(map[string]string{"+lane.fallback": "5s"})
+		f.sends("c")
+		f.sendBack(&f.pull(topic, lane, 0, nil).records()[0], lane, 4, 0, nil)
+		f.offsets.Commit(topic, lane, 0, 1)
+
+		time.Sleep(20 * time.Second) // The retry waits for its delay of 30 s.
+		f.hasFault("has retries")
+		f.rollBack()
+		f.refused(f.tryDelete(lane), "has retries")
+
+		time.Sleep(20 * time.Second)
+		f.refused(f.tryDelete(lane), "has retries")
+		f.pulls(f.lane, protocol.RetryTopic(lane), "c")
+		f.offsets.Commit(protocol.RetryTopic(lane), lane, 0, 1)
+		f.deleteLane()
+	})
+}
+
 func TestLaneReturnsOnlyTopicsOfItsBase(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		f := start(t).family(false)

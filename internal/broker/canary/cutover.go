@@ -145,18 +145,36 @@ func (r *reconciler) fallBack(ctx context.Context, e *entry) error {
 	return r.stop(ctx, e, false)
 }
 
-// checkReturn returns an obstacle if a lane has unread messages below a physical offset, and cannot return them.
+// checkReturn returns an obstacle if a lane has messages that it cannot return: unread messages below a physical
+// offset, or retries.
 func (s *Service) checkReturn(e *entry, before int64) error {
 	reason := s.whyNoReturn(e)
 	if reason == "" {
 		return nil
 	}
 	topic, err := s.unreadTopic(e.name(), s.topicsToFinish(e), before)
-	if err != nil || topic == "" {
+	if err != nil {
 		return err
+	}
+	if topic == "" {
+		return s.checkReturnOfRetries(e)
 	}
 	return obstaclef("lane %s has unread messages in topic %s, which cannot go to the base, because %s: "+
 		"let a member of the lane consume them, or skip them with 'goddard offset reset'", e.name(), topic, reason)
+}
+
+// checkReturnOfRetries returns an obstacle if a lane has retries, and its base reads no retry topic.
+func (s *Service) checkReturnOfRetries(e *entry) error {
+	if !s.readsNoRetries(e) {
+		return nil
+	}
+	topic, err := s.topicWithRetries(e)
+	if err != nil || topic == "" {
+		return err
+	}
+	return obstaclef("lane %s has retries in topic %s, and the members of group %s read no retries: when the retries "+
+		"are due, let a member of the lane consume them, or skip them with 'goddard offset reset'",
+		e.name(), topic, e.base())
 }
 
 // whyNoReturn returns why the base cannot take the unread messages of a lane, or "" if it can.

@@ -6,14 +6,10 @@ package canary
 // How deleted lanes and old periods leave the table.
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/canary/split"
-	"github.com/goddard-mq/goddard/internal/store"
-	"github.com/goddard-mq/goddard/internal/wire/message"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 const (
@@ -22,23 +18,14 @@ const (
 	keptPeriods = 32
 	// maxPeriods is the number of periods at which the lanes of a family get no new rules.
 	maxPeriods = 128
-	// delayedReads limits how many delayed messages one step examines.
-	delayedReads = 16_384
 )
 
 // retire deletes the offsets and retry topics of a deleted lane, as soon as no retry of the lane is left.
 func (r *reconciler) retire(e *entry) error {
 	lane := e.name()
-	// The delayed retries come first, because they move to the retry topic.
-	waits, err := r.hasDelayedRetries(lane)
-	if waits || err != nil || e.Lane.Hold != 0 {
+	waiting, err := r.topicWithRetries(e)
+	if waiting != "" || err != nil || e.Lane.Hold != 0 {
 		return err
-	}
-	for _, q := range r.queuesOf(r.retryTopicsOf(lane)) {
-		next, err := r.nextOffset(lane, &e.Lane, q)
-		if err != nil || next < r.d.Store.NextOffset(q.Topic, q.QueueID) {
-			return err
-		}
 	}
 	if topics := r.d.Retries.OfGroup(lane); len(topics) > 0 {
 		if err := r.d.State.RemoveTopics(topics...); err != nil {
@@ -65,38 +52,6 @@ func (r *reconciler) retire(e *entry) error {
 	}
 	r.d.Logger.Info("deleted consumer lane has returned all messages to the base", "lane", lane, "base", e.base())
 	return nil
-}
-
-// hasDelayedRetries reports whether a retry of a lane may still wait for its delay.
-func (r *reconciler) hasDelayedRetries(lane string) (bool, error) {
-	topic := protocol.RetryTopic(lane)
-	if !r.d.Topics.Exists(topic) {
-		return false, nil
-	}
-	searched := r.progressOf(lane).delayed
-	var buffer []byte
-	for _, id := range r.d.Store.QueueIDs(protocol.TopicSchedule) {
-		first, end := r.d.Store.QueueRange(protocol.TopicSchedule, id)
-		from := max(first, r.d.Delay.Offset(int(id)+1), searched[id])
-		searched[id] = from
-		for _, u := range r.d.Store.Entries(protocol.TopicSchedule, id, from, delayedReads) {
-			var m message.Record
-			var err error
-			buffer, err = r.d.Store.ReadProperties(buffer, u.PhysicalOffset, &m)
-			if err != nil && !u.Filler() && !errors.Is(err, store.ErrNoMessage) {
-				return false, err
-			}
-			if target, _ := message.FindProperty(m.Properties, message.PropRealTopic); string(target) == topic {
-				return true, nil
-			}
-			searched[id]++
-		}
-		if searched[id] < end {
-			return true, nil
-		}
-	}
-	// Retention turns delayed messages into timed messages when it needs their log file.
-	return r.d.Timers.Counts()[message.HashString([]byte(topic))] > 0, nil
 }
 
 // dropOldPeriods removes the periods of a family that no side needs. A period stays while the log has its messages,

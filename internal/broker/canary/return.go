@@ -46,13 +46,11 @@ type returnProgress struct {
 	dirty bool
 	// reads is how many more reads the current step may make.
 	reads int
-	// delayed has, by queue of delayed messages, the offset below which there is no undelivered retry of the lane.
-	delayed map[int32]int64
 }
 
 func (r *reconciler) progressOf(lane string) *returnProgress {
 	if r.returns[lane] == nil {
-		r.returns[lane] = &returnProgress{next: map[store.QueueName]int64{}, delayed: map[int32]int64{}}
+		r.returns[lane] = &returnProgress{next: map[store.QueueName]int64{}}
 	}
 	return r.returns[lane]
 }
