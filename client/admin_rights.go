@@ -61,8 +61,8 @@ func (a *Admin) Grant(ctx context.Context, user string, rights ...Right) error {
 	return err
 }
 
-// Revoke takes the given rights away from a user. If the user lacks one of them, nothing changes, and the error has the
-// code [CodeNotFound].
+// Revoke takes the given rights away from a user. The user must hold at least one action of each right. Otherwise
+// nothing changes, and the error has the code [CodeNotFound].
 //
 // Only the listed actions are removed, and only from rights with exactly the same [Right.Resource]. The client
 // addresses in [Right.Sources] are not compared. For example, revoking [ActionPub] on "Topic:orders" does not change a
