@@ -28,8 +28,11 @@ const (
 	lmqSeparator = ","
 )
 
-// These constants name system topics in which a message waits for delivery to its real topic. While it waits there, the
-// message is not added to light message queues (LMQs).
+// These constants identify system topics whose messages are not added to light message queues (LMQs):
+//   - systemPrefix starts the names of several topics, such as rmq_sys_wheel_timer, where timed messages wait.
+//   - halfTopic is the topic where transactional messages wait for their commit.
+//
+// A waiting message is added to its LMQs later, when it is delivered to its real topic.
 const (
 	systemPrefix = "rmq_sys_"
 	halfTopic    = "RMQ_SYS_TRANS_HALF_TOPIC"
@@ -38,8 +41,8 @@ const (
 // minRecordSize is a lower bound for the size of records in bytes.
 const minRecordSize = 80
 
-// lmqList returns the value of the property that lists the LMQs of a message. It returns nil if the message is not
-// added to LMQs.
+// lmqList returns a message's property INNER_MULTI_DISPATCH, which lists the light message queues (LMQs) that the
+// message is added to. It returns nil if the message is not added to LMQs.
 func lmqList(topic, properties []byte) []byte {
 	names, ok := message.FindProperty(properties, message.PropMultiDispatch)
 	if !ok || !usesLMQs(names, text(topic)) {
@@ -48,8 +51,9 @@ func lmqList(topic, properties []byte) []byte {
 	return names
 }
 
-// usesLMQs reports whether a message in the given topic is added to LMQs. The first argument is the value of the
-// message's property INNER_MULTI_DISPATCH.
+// usesLMQs reports whether a message in the given topic is added to light message queues (LMQs). The argument "list"
+// holds their names, from the message's property INNER_MULTI_DISPATCH. The result is false if the list is empty. It is
+// also false for retry topics, and for the system topics in which delayed, timed and transactional messages wait.
 func usesLMQs(list []byte, topic string) bool {
 	return len(bytes.TrimSpace(list)) > 0 &&
 		!strings.HasPrefix(topic, retryPrefix) &&
@@ -58,7 +62,8 @@ func usesLMQs(list []byte, topic string) bool {
 		topic != halfTopic
 }
 
-// splitLMQs splits a list of LMQs. It ignores commas at the end, as Java's String.split does.
+// splitLMQs splits a comma-separated list of names of light message queues (LMQs). It ignores commas at the end, as
+// Java's String.split does.
 func splitLMQs(names []byte) []string {
 	return strings.Split(strings.TrimRight(string(names), lmqSeparator), lmqSeparator)
 }
@@ -67,8 +72,9 @@ func splitLMQs(names []byte) []string {
 // message is added to. Each name in the list must be a valid topic name that starts with %LMQ%, must appear only once,
 // and must differ from the message's own topic.
 //
-// The store itself does not refuse a message with an invalid list: it stores the message, but adds it to no LMQ. A Java
-// broker accepts some invalid lists too, but then stops adding messages to its queues.
+// Call CheckLMQs before appending a message, because the store itself does not refuse a message with an invalid list:
+// it stores the message, but adds it to no LMQ. A Java broker accepts some invalid lists too, but then stops adding
+// messages to its queues.
 func CheckLMQs(topic string, list []byte) error {
 	if !usesLMQs(list, topic) {
 		return nil
@@ -77,7 +83,7 @@ func CheckLMQs(topic string, list []byte) error {
 }
 
 // LMQOffsetsSize returns the maximum size in bytes of the property INNER_MULTI_QUEUE_OFFSET, which the store adds to a
-// message with this list of LMQs.
+// message with the given comma-separated list of light message queues (LMQs).
 func LMQOffsetsSize(list []byte) int {
 	const digits = 19
 	count := bytes.Count(list, []byte(lmqSeparator)) + 1
@@ -101,7 +107,8 @@ func checkLMQs(topic string, names []string) error {
 	return nil
 }
 
-// lmqNames returns the names of the LMQs of a message.
+// lmqNames returns the names of the light message queues (LMQs) to which a message is added. It returns nil if there
+// are none, or if the message's list of LMQs is invalid.
 func lmqNames(topic, properties []byte) []string {
 	list := lmqList(topic, properties)
 	if list == nil {
@@ -188,12 +195,13 @@ func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, 
 	return properties
 }
 
-// errOwnOffsets is the error for a batch in which the client has set the property with the LMQ offsets. Only the
-// store may set it. Recovery rebuilds the LMQs from this property, and could not tell the client's offsets from
-// those that the store has assigned.
+// errOwnOffsets is the error for a batch in which the client has set INNER_MULTI_QUEUE_OFFSET. This property lists a
+// message's offsets in its light message queues (LMQs), and only the store may set it. Recovery rebuilds the LMQs from
+// this property, and could not tell the client's offsets from those that the store has assigned.
 var errOwnOffsets = errors.New(message.PropMultiQueueOffset + " in a batch: only the broker sets this property")
 
-// dispatchLMQsLocked adds a record that has become readable to its light message queues (LMQs).
+// dispatchLMQsLocked adds a record to each of its light message queues (LMQs). It is called when the record has become
+// readable in the commit log.
 func (d *dispatcher) dispatchLMQsLocked(e *commitlog.Entry) {
 	for _, lmq := range *e.LMQs {
 		q := lmq.Counter.Owner.(*queue)
@@ -224,8 +232,8 @@ func (d *dispatcher) reportLMQArrivals(e *commitlog.Entry) {
 }
 
 // addToLMQs adds a record to its light message queues (LMQs) during recovery. It takes their names from the record's
-// properties. The argument "fill" is true in recovery's second pass over the log (fillGaps), which adds older entries
-// that are still missing from queues.
+// properties. The argument "fill" is true while fillGaps reads the log a second time, to add older entries that are
+// still missing from queues.
 func (r *recovery) addToLMQs(rec *message.Record, fill bool) error {
 	if !r.cfg.dispatchesLMQs() {
 		return nil
@@ -239,8 +247,8 @@ func (r *recovery) addToLMQs(rec *message.Record, fill bool) error {
 	return nil
 }
 
-// storedLMQs returns the names of the LMQs of a stored record, and the offset of the record in each LMQ. Both come from
-// the record's properties.
+// storedLMQs returns the names of the light message queues (LMQs) of a stored record, and the offset of the record in
+// each LMQ. Both come from the record's properties.
 func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 	given, _ := message.FindProperty(rec.Properties, message.PropMultiQueueOffset)
 	if len(given) == 0 || rec.SysFlag&message.FlagInnerBatch != 0 {
@@ -285,8 +293,8 @@ func (q *queue) canLack(physicalOffset, offset int64) bool {
 }
 
 // addToLMQ adds a record to one light message queue (LMQ) during recovery. The given offset is the record's queue
-// offset in that LMQ, and comes from the record's properties. The last argument is true during the second pass over the
-// log, which fills gaps in the queues.
+// offset in that LMQ, and comes from the record's properties. The argument "fill" is true while recovery reads the log
+// a second time, to add older entries that are still missing from queues.
 func (r *recovery) addToLMQ(rec *message.Record, name string, offset int64, fill bool) error {
 	q, err := r.queueNamed(name, 0, rec.PhysicalOffset)
 	if q == nil || err != nil {
@@ -305,5 +313,5 @@ func (r *recovery) addToLMQ(rec *message.Record, name string, offset int64, fill
 	}, fill)
 }
 
-// dispatchesLMQs reports whether messages are added to LMQs.
+// dispatchesLMQs reports whether the settings allow the store to add messages to light message queues (LMQs).
 func (c *Config) dispatchesLMQs() bool { return c.LMQ.Enable && c.LMQ.Dispatch }

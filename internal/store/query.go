@@ -23,10 +23,12 @@ import (
 
 // QueryResult is the result of a query by message key.
 type QueryResult struct {
-	Records            []byte // holds the records that were found, in the order of the log
-	Count              int
-	LastTimestamp      int64 // is the store time of the newest indexed message (RocketMQ: indexLastUpdateTimestamp)
-	LastPhysicalOffset int64 // is the position of the newest indexed message (RocketMQ: indexLastUpdatePhyoffset)
+	Records []byte // holds the records that were found, in the order of the log
+	Count   int
+	// LastTimestamp is the store time of the newest indexed message. RocketMQ calls it indexLastUpdateTimestamp.
+	LastTimestamp int64
+	// LastPhysicalOffset is the position of the newest indexed message. RocketMQ calls it indexLastUpdatePhyoffset.
+	LastPhysicalOffset int64
 	// AllFrom is a physical offset. The result has every matching message at or above it. Older matches may be missing,
 	// because the key index may have been turned off when they were stored.
 	//
@@ -201,7 +203,7 @@ func temporary(err error) bool {
 	return err != nil && !errors.Is(err, commitlog.ErrNoRecord) && !vfs.DataLost(err)
 }
 
-// search is the state of a query.
+// search holds the conditions of one query by message key or by tags, and the matches that were found so far.
 type search struct {
 	keys       *keySearch
 	ctx        context.Context
@@ -226,8 +228,8 @@ func (q *search) topic(topic string) (all bool, err error) {
 	k := q.keys
 	var r message.Record
 	before := len(q.found)
-	// last is the physical offset of the record that was read last. The index can return a record twice, if two of its
-	// keys have the same hash.
+	// last is the physical offset of the record that was read last. The search uses it to skip duplicates: the index
+	// can return a record twice, if two of its keys have the same hash.
 	last := int64(-1)
 	first := max(k.log.Min(), k.queues.hiddenBelow(topic)) // Messages below it are expired or purged.
 	// passed becomes true when the search reaches an expired or purged message. The search goes from new to old, so it
@@ -274,8 +276,8 @@ func (q *search) topic(topic string) (all bool, err error) {
 	return (all || passed) && !unreadable, cmp.Or(err, failure)
 }
 
-// matches reports whether the properties of a message contain the key. If "tags" is true, it compares the key with the
-// message's tags instead.
+// matches reports whether a message with the given properties has the searched key, as a message key or as its unique
+// id. If the argument "tags" is true, it reports instead whether the message's tags equal that key.
 func matches(properties []byte, key string, tags bool) bool {
 	if tags {
 		value, _ := message.FindProperty(properties, message.PropTags)

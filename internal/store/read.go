@@ -74,7 +74,7 @@ func checkOffset(res *ReadResult, offset int64) bool {
 // unitBatch is the number of units (queue entries) that are read from the queue at a time.
 const unitBatch = 64
 
-// reading is the state of one read.
+// reading holds the state of one call of Local.readQueue, which reads consecutive messages from a queue.
 type reading struct {
 	local    *Local
 	cfg      *LimitsConfig
@@ -92,7 +92,7 @@ type reading struct {
 	// physical offset, because they cannot be read.
 	skipBelow int64
 	limit     int64 // is a queue offset; the read returns only messages below it
-	// missed is true if the most recently requested record was missing or damaged.
+	// missed is true if the last record that this read tried to load from the log was missing or damaged.
 	missed    bool
 	fault     error          // is a temporary failure to read the unit or the record at res.Next
 	filtering time.Duration  // is the time spent in the filter; it is measured only if r.FilterTime is set
@@ -109,8 +109,9 @@ type reading struct {
 
 var readings = sync.Pool{New: func() any { return new(reading) }}
 
-// readQueue reads messages of a local queue, appends their records to dst, and fills in res. The caller has set res.Min
-// and res.Max, and has checked that the requested offset lies between them.
+// readQueue reads messages of a queue from this machine's log (not from tiered storage), appends their records to dst,
+// and fills in res. The caller has set res.Min and res.Max, and has checked that the requested offset lies between
+// them.
 func (l *Local) readQueue(dst []byte, q *queue, r *ReadRequest, res *ReadResult) []byte {
 	limits := &l.cfg.Load().Limits
 	x := readings.Get().(*reading)
@@ -151,8 +152,9 @@ func (x *reading) run() {
 		x.limit++
 	}
 	x.limit = min(x.limit, res.Max)
-	// The loop counts units, which are the entries of the consume queue. In a simple queue, each unit is one message,
-	// so the number of a unit is its queue offset. In a batch queue, one unit can cover several queue offsets.
+	// Convert the queue offsets to indexes of units, which are the entries of the consume queue. In an ordinary queue,
+	// each unit is one message, so its index equals its queue offset. In a batch queue, one unit stands for a whole
+	// batch of messages, and so can cover several queue offsets.
 	first := x.q.UnitNumber(x.r.Offset)
 	end := x.limit
 	if x.layout == consumequeue.Batch {
@@ -218,15 +220,16 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 		}
 		offset, next := u.Offsets(n + int64(done))
 		if next <= x.r.Offset {
-			// Skip a unit that lies before the requested offset. This happens in a batch queue if the search for that
-			// offset (UnitNumber) has failed, because the read then starts at the beginning of the queue.
+			// Skip a queue entry that lies before the requested offset. This can happen in a batch queue, where
+			// UnitNumber has to search for the entry with that offset. If the search fails, the read starts at the
+			// beginning of the queue.
 			done++
 			continue
 		}
 		if offset >= x.limit && res.Next == x.r.Offset {
-			// A batch queue (RocketMQ: BatchConsumeQueue) can have gaps in its offsets. Here, the whole range of
-			// offsets that this read covers lies in a gap. Let the next read start after that range, so that the
-			// consumer does not request the same empty range forever.
+			// A batch queue, which RocketMQ calls BatchConsumeQueue, can have gaps in its offsets. Here, the whole
+			// range of offsets that this read covers lies in a gap. Let the next read start after that range, so that
+			// the consumer does not request the same empty range forever.
 			res.Next = x.limit
 		}
 		if offset >= x.limit || x.full(u, res.Count, res.Bytes) {
@@ -271,7 +274,8 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 	return done, false
 }
 
-// reserve takes the memory for the next record from the memory budget, and reports whether that has succeeded.
+// reserve reserves the given number of bytes for the next record in ReadRequest.Memory, which limits the memory that
+// reads use. It reports whether enough memory was available.
 //
 // It first gives back the memory that was reserved for records that did not get into the result, for example because
 // the filter rejected them.

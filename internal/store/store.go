@@ -77,13 +77,14 @@ func (s *Store) Local() *Local { return s.local }
 // Copier returns the part of the store that a slave uses to copy the log of its master.
 func (s *Store) Copier() *Copier { return s.copier }
 
-// Repairer returns the part that finds and replaces damaged records.
+// Repairer returns the component of the store that finds and replaces damaged records.
 func (s *Store) Repairer() *Repairer { return s.repairer }
 
-// LogChecker returns the part that verifies the files of the log.
+// LogChecker returns the component of the store that verifies the files of the log.
 func (s *Store) LogChecker() *LogChecker { return s.checker }
 
-// DerivedChecker returns the part that verifies the consume queues and the key index.
+// DerivedChecker returns the component of the store that verifies the data that is derived from the log: the consume
+// queues and the key index.
 func (s *Store) DerivedChecker() *DerivedChecker {
 	return &DerivedChecker{
 		logger:       s.deps.Logger,
@@ -100,12 +101,12 @@ func (s *Store) DerivedChecker() *DerivedChecker {
 // Deleter returns the component of the store that deletes the queues of topics.
 func (s *Store) Deleter() *Deleter { return s.deleter }
 
-// Disk returns the part that reports the health of the disks.
+// Disk returns the component of the store that reports the health of the disks.
 func (s *Store) Disk() *Disk { return s.disk }
 
 // Open loads the store, recovers it after a crash and starts its background work. The caller must lock the data
-// directory (see Lock) before it calls Open, and must hold that lock until Close has returned. When ctx ends, recovery
-// stops and Open returns an error; ctx has no effect once Open has returned.
+// directory with the function Lock before it calls Open, and must hold that lock until Close has returned. When ctx
+// ends, recovery stops and Open returns an error; ctx has no effect once Open has returned.
 func Open(ctx context.Context, cfg Config, d Deps) (*Store, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("store settings: %w", err)

@@ -8,7 +8,8 @@
 //  1. Goroutine A holds the mutex and waits for time to pass, for example on a timer or a simulated disk or network.
 //  2. Goroutine B waits for the mutex, which stops the clock. So A never wakes up.
 //
-// Use a lock from this package in code that waits for a timer, a disk or the network while it holds the lock.
+// Use a lock from this package in code that waits for a timer, a disk or the network while it holds the lock. With a
+// sync.Mutex, such code could make a test in simulated time hang.
 //
 // Outside tests, Mutex and RWMutex work like the locks of package sync. Their only extra cost is to check a boolean
 // that says whether virtual time is in use.

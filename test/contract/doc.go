@@ -6,11 +6,10 @@
 // these declarations are complete. For example, a table that sets the field Flush must also set Files.
 //
 // The tests run whole servers on a simulated clock, and use these terms:
+//   - A case changes one table, and checks how a client sees that change. The cases are in cases_test.go.
+//   - An event happens to the servers after the changes, for example a failover. The events are in events_test.go.
+//   - A rule says that a state.Table which sets one field must also set another. The rules are in declarations_test.go.
 //
-//	case   a change of one table, and how a client sees that change: cases_test.go
-//	event  what happens to the servers after the changes, such as a failover: events_test.go
-//	rule   a field that a table needs because it has another field: declarations_test.go
-//
-// Each case is run with each event. A case that is exempt from an event must state the reason. The test fails if a
-// table has no case.
+// Each case (a change of a table) is run with each event (such as a failover), to check that the change survives. A
+// case that skips an event must state the reason. The test fails if a table has no case.
 package contract

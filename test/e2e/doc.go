@@ -5,7 +5,7 @@
 //
 // Each test starts the servers it needs on their own ports and data directories, and stops them. If a test fails, the
 // output of its servers is printed. A test also fails if one of its servers panics. Requests are sent with package
-// remoting. Frames that no client would send are written as bytes.
+// remoting. To send a frame that no real client would produce, a test writes raw bytes to the socket.
 //
 // A test that calls virtual.Test starts no processes. It runs the same command lines inside the test process, with a
 // simulated clock, an in-memory network and real files. So it cannot freeze a server, block a server in a system call,

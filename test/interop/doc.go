@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package interop tests the built binary with the official RocketMQ clients: Java 5.5.0 and 4.9.8, mqadmin (directory
-// java, needs a JDK and Maven) and rocketmq-client-go v2. Tests with several clients in one group also use Goddard's
-// own client.
+// Package interop tests the built binary with the official RocketMQ clients: Java 5.5.0 and 4.9.8, mqadmin and
+// rocketmq-client-go v2. The Java programs are in the directory "java", and need a JDK and Maven. Tests with several
+// clients in one group also use Goddard's own client.
 //
 // It is a separate module, so that programs that import Goddard's client do not depend on the other clients. With
 // INTEROP_SERVER=oracle the same tests run against the Java server. This shows that the tests expect only what RocketMQ
 // does.
 //
-// While many JVMs start at once, a request can take more than 3 s, which makes a client fail. The tests take these
-// precautions:
+// While many JVMs start at once, a request can take longer than a client's timeout of 3 s, so that the client fails.
+// The tests take these precautions:
 //   - Tests that start many client processes are limited to one running test per CPU core.
 //   - These tests restart a client that fails during its start.
 //   - A test that cannot restart its JVM runs alone. Only its own subtests run in parallel.

@@ -3,12 +3,13 @@
 
 // Package simulation tests the rules of replication and failover with random sequences of events, called histories.
 //
-// Only the code that makes the decisions is production code: controller.State and controller.Liveness (including how
-// they move replicas between servers), replication.Replica and replication.TruncateAt. Everything else is simulated. A
-// log is a list in memory. The network delays, repeats and loses requests. Processes and machines fail at any moment.
+// The simulation runs production code only for the decisions about elections and replication: controller.State and
+// controller.Liveness (including how they move replicas between servers), replication.Replica and
+// replication.TruncateAt. Everything else is simulated. A log is a list in memory. The network delays, repeats and
+// loses requests. Processes and machines fail at any moment.
 //
-// The same seed always produces the same history. Package cluster runs whole servers instead, and so tries far fewer
-// histories in the same time.
+// The same seed always produces the same history (sequence of events). The subpackage cluster is a second simulation,
+// which runs whole servers. It therefore tries far fewer histories in the same time.
 //
 //	go test ./test/simulation                                   3,000 histories
 //	go test ./test/simulation -tags testall                     12,000 histories

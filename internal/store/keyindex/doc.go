@@ -7,8 +7,8 @@
 // whose key hashes to that slot. Each entry contains the number of the previous entry in the same slot. The files are
 // filled one after another, and the last file is called the current file. One goroutine adds records, in log order.
 //
-// Changes to the current index file are first made in memory. For this purpose, the index keeps two things in memory:
-// the newest entries, and each 4 KiB page of slots that it has accessed.
+// Changes to the newest index file are first made in memory. For this purpose, the index keeps two parts of that file's
+// hash table in memory: the newest entries, and each 4 KiB page of slots that it has accessed.
 //
 // Checkpoint syncs the entries first, and then the slots that refer to them. So even after a power cut, a slot on disk
 // never refers to a missing entry.
@@ -18,7 +18,8 @@
 // the previous entry in that slot is 90. The slot is then reset to 90, and the key of entry 120 is added again from the
 // log.
 //
-// Entries and slots are verified with checksums when they are read. The index repairs damage by itself (repair.go).
+// Entries and slots are verified with checksums when they are read. The index repairs damage by itself. The code for
+// that is in repair.go.
 //
 // The corresponding classes of RocketMQ are IndexService, IndexFile and IndexHeader.
 package keyindex

@@ -83,8 +83,9 @@ type Cleaner struct {
 	log    Log
 	queues Queues
 	disks  disks
-	// manual counts how many more calls of Clean may remove expired files outside the configured hours. CleanSoon sets
-	// it when an operator requests a cleaning, and each call of Clean lowers it by one.
+	// manual counts how many more calls of Clean may remove expired files at any hour, and not only in the hours of the
+	// setting deleteWhen. CleanSoon sets it when an operator requests a cleaning, and each call of Clean lowers it by
+	// one.
 	manual atomic.Int32
 	// kept holds the reason why the last call of Clean had to keep a log file that was due for removal. If the disk is
 	// full, this reason is added to the error with which messages are refused.
@@ -98,7 +99,8 @@ type Cleaner struct {
 	// expiredEnds records how far the log has expired for each retention time. For example, the entry for one hour is a
 	// log position below which all messages are more than one hour old.
 	expiredEnds map[time.Duration]timeOffset
-	// state is the content of retention.json as it is on disk.
+	// state is what the cleaner must remember across restarts, such as the log position at which each topic's readable
+	// messages begin. It equals the content of the file retention.json on disk.
 	state state
 	// savedAt is when retention.json was last written, by the monotonic clock. It is 0 until this process has written
 	// the file.
@@ -129,7 +131,7 @@ func New(o Options, log Log, queues Queues) *Cleaner {
 const manualRounds = 20
 
 // CleanSoon allows the next calls of Cleaner.Clean to remove expired log files at any hour of the day. Normally they
-// are removed only in the configured hours, or when the disk is filling up.
+// are removed only in the hours of the setting deleteWhen, or when the disk is filling up.
 func (c *Cleaner) CleanSoon() { c.manual.Store(manualRounds) }
 
 // round holds the state of one call of Cleaner.Clean.
@@ -149,8 +151,9 @@ type round struct {
 	// earlyEnd is the physical offset up to which log files may be removed before they expire. It caches the result of
 	// Options.MayRemoveEarly, and is nil until this round has called that function.
 	earlyEnd *int64
-	// earlyCause is why space was short when earlyEnd was computed: the store was too large (CauseSize), or the disk
-	// was too full (CauseDisk). If the cause changes, earlyEnd is computed again.
+	// earlyCause is why space was short when this round last called Options.MayRemoveEarly: the store was too large
+	// (CauseSize), or the disk was too full (CauseDisk). The function's result, cached in earlyEnd, depends on the
+	// cause. So the round calls it again if the cause changes.
 	earlyCause Cause
 }
 
@@ -194,8 +197,9 @@ func (c *Cleaner) Now() time.Time {
 	c.clockMu.Unlock()
 	switch event {
 	case clockJumped:
-		// After a restart, the clock is ahead of the last saved time by the length of the downtime. That looks like a
-		// clock jump, but is normal. So warn only about a jump that is large enough to make all messages expire.
+		// Warn only about a jump that is large enough to make all messages expire. Smaller jumps are normal, because
+		// every restart looks like one: the clock is then ahead of the time that the cleaner last saved on disk, by the
+		// length of the downtime.
 		level := slog.LevelInfo
 		if ahead >= c.o.Config().Reserved {
 			level = slog.LevelWarn
@@ -262,8 +266,8 @@ func (r *round) removeLogFiles(ctx context.Context) {
 	}
 }
 
-// mayExpire reports whether this round may remove expired files. That is allowed in the configured hours, when the disk
-// is filling up, and after an operator has requested a cleaning (CleanSoon).
+// mayExpire reports whether this round may remove expired files. That is allowed in the hours of the setting
+// deleteWhen, when the disk is filling up, and after an operator has requested a cleaning through CleanSoon.
 //
 // After CleanSoon, mayExpire also sets r.now to the time of the machine's clock. So messages expire by that clock even
 // if it has just jumped forward, which retention would normally ignore. An operator who requests a cleaning is assumed
@@ -340,7 +344,8 @@ func (r *round) tooLarge() bool {
 // early decides whether the oldest log file may be removed to gain space, although it has not expired. The arguments
 // are the physical offset at which the file ends, and the reason for the removal: CauseSize or CauseDisk.
 //
-// It returns the given reason if the file may be removed, or "" if the broker group still needs the file.
+// It returns the given reason if the file may be removed, or "" if Options.MayRemoveEarly forbids that. For example, a
+// slave keeps the messages that its master still has, so that a failover does not lose them.
 func (r *round) early(next int64, why Cause) Cause {
 	c := r.c
 	if c.o.MayRemoveEarly == nil {
@@ -367,7 +372,7 @@ func (r *round) delivered(next int64) bool {
 	return r.c.o.Undelivered == nil || r.c.o.Undelivered() >= next
 }
 
-// logInterval is the time between two log lines for a warning that would otherwise appear in every round.
+// logInterval is the time between two log lines for a warning that would otherwise appear in every call of Clean.
 const logInterval = 10 * time.Minute
 
 // mayLog reports whether logInterval has passed since the named warning was last logged. If so, it starts a new

@@ -86,9 +86,10 @@ func (c *Cleaner) MeasureDisks() {
 // RoomFor allows data only up to 83 %. The margin covers data that was written since the disk was last measured.
 const roomMargin = 2
 
-// RoomFor returns an error if adding the given number of bytes to the log would make its disk too full. The limit is
-// the usage at which a store begins to remove unexpired messages or to refuse new messages, minus roomMargin. The check
-// also protects other stores that share the disk.
+// RoomFor returns an error if adding the given number of bytes to the log would make its disk too full. A disk is too
+// full at the usage at which the store begins to remove unexpired messages or to refuse new ones. RoomFor stays below
+// that usage by roomMargin. The check also protects other stores on the same disk, which would react to a full disk in
+// the same way.
 func (c *Cleaner) RoomFor(bytes int64) error {
 	u := c.disks.log.Load()
 	cfg := c.o.Config()

@@ -12,21 +12,25 @@
 // forward as messages expire. Readers see only the topic's messages from that position on. The disk space is freed
 // later, when the log file is removed.
 //
-// The age of a message is computed with a clock that does not follow sudden jumps of the machine's clock (see
-// ageClock). So a wrong system time does not remove all messages.
+// The age of a message is computed with a special clock, the type ageClock, which ignores a sudden forward jump of the
+// machine's clock for some time. Otherwise a system time that is wrongly set far ahead would make all messages expire
+// at once.
 //
 // The corresponding classes of RocketMQ are DefaultMessageStore.CleanCommitLogService and CleanConsumeQueueService.
 //
 // # Decisions
 //
 // To hide the expired messages of a topic with its own retention time, the store keeps one physical offset for the
-// whole topic (topics.go). All topics with the same retention time share the computation of that offset. So the work
-// does not grow with the number of queues, as it would with one offset for each queue.
+// whole topic: messages below it have expired. All topics with the same retention time share the computation of that
+// offset. So the work does not grow with the number of queues, as it would with one offset for each queue. The code is
+// in topics.go.
 //
 // A log file is as old as its newest message. Instead of searching for that message, retention uses the store time of
-// the first record of the next file, which was written right afterwards (log_times.go). The file's modification time
-// is not used, because copying a directory changes it, and that must not change which messages are kept.
+// the first record of the next file, which was written right afterwards. The file's modification time is not used,
+// because copying a directory changes it, and that must not change which messages are kept. The code is in
+// log_times.go.
 //
 // On a full disk, messages are removed before they expire only if that can bring the usage down to
-// diskSpaceCleanForciblyRatio (Cleaner.cleaningHelps). If other files fill the disk, removing messages would not help.
+// diskSpaceCleanForciblyRatio. Cleaner.cleaningHelps checks this. If other files fill the disk, removing messages would
+// not help.
 package retention

@@ -17,7 +17,7 @@
 //   - A disk, with the methods Delay, Fill, FailReads and FailWrites of Machine.Disk.
 //   - A clock, with the method Set of Machine.Wall.
 //   - The network, with the methods Cut, Slow, SetName and SetLookupTime of the Site.
-//   - An archive, with ObjectStore.SetFailing.
+//   - The object store, with ObjectStore.SetFailing.
 //
 // This package imports only low-level packages such as environ. So the tests of the broker, the name server and all
 // other higher layers can import it without causing an import cycle.

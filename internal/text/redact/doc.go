@@ -7,10 +7,10 @@
 // the path of an HTTP URL, a segment is secret if it looks like a token: it contains a UUID, or at least 16 letters and
 // digits in a row that look random. A shorter token in the path stays visible.
 //
-// Most code need not call this package. Secrets are hidden automatically in a server's log (Handler), in the error
-// output of commands (Writer), and in displayed settings (config.Shown).
+// Most code need not call this package, because secrets are hidden automatically in three places. Handler hides them in
+// a server's log, Writer in the error output of commands, and config.Shown in displayed settings.
 //
 // In two cases the secrets are not hidden automatically, so you must call this package yourself:
-//   - You shorten a URL, or quote a malformed URL. The filter of the log may not recognize the result as a URL.
-//   - You return an error that contains a URL to a client or an application. Such an error passes through no filter.
+//   - You shorten a URL, or quote a malformed URL. The logger may then not recognize the text as a URL.
+//   - You return an error that contains a URL to a client or an application. Nothing checks such errors for secrets.
 package redact

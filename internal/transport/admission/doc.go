@@ -2,7 +2,7 @@
 // Copyright The Goddard Authors
 
 // Package admission holds the rules that apply to a client's connection, whichever protocol the client speaks. The
-// servers for classic, gRPC and HTTP clients all use this package, so they all see the same address for a client.
+// servers for the remoting protocol, gRPC and HTTP all use this package, so they all see the same address for a client.
 //
 // The package has three main types:
 //   - Peer finds the address of the client. Behind a trusted load balancer, that address is in the PROXY header.

@@ -17,5 +17,6 @@
 // Some requests may be sent only by servers. If a cluster key is set, router.Gate refuses these requests on every
 // connection that was not authenticated with the key.
 //
-// Servers that have no cluster key connect to each other like clients.
+// If no cluster key is set, servers connect to each other in the same way as clients connect to them: without TLS, or
+// with the certificates of package tlsconfig.
 package clusterkey

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// callTable holds the requests that were sent and wait for a response (RocketMQ: responseTable).
+// callTable holds the requests that were sent and wait for a response. RocketMQ calls it responseTable.
 type callTable struct {
 	mu     sync.Mutex
 	byID   map[int32]call // the key is the request id, which RocketMQ calls "opaque"
@@ -26,7 +26,7 @@ type callTable struct {
 
 	// single is used to detect a client that sends one request at a time. It counts how many calls in a row have ended
 	// while no other call was pending. Once the count reaches callsBeforePause, each caller may read its own response
-	// from the socket, which saves waking the reader goroutine (see readTurn).
+	// from the socket, which saves waking the reader goroutine. The type readTurn decides who reads.
 	//
 	// This counter is written under mu, and read without the lock.
 	single atomic.Int64
@@ -308,8 +308,8 @@ func (t *callTable) setTimerLocked(c *Conn, at time.Time) {
 	t.timer.Reset(time.Until(at))
 }
 
-// expireGap is the minimum time between two checks for calls that have timed out (callTable.expire). Each check scans
-// all pending calls. With the gap, many calls with nearly the same deadline need only one scan.
+// expireGap is the minimum time between two runs of callTable.expire, which looks for calls that have timed out. Each
+// run scans all pending calls. With the gap, many calls with nearly the same deadline need only one scan.
 const expireGap = time.Millisecond
 
 // expire fails the calls whose deadline has passed, and sets the timer for the next deadline.

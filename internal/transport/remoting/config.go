@@ -16,8 +16,8 @@ import (
 // Config is the configuration of a server, a client or a connection. A limit or timeout that is zero gets its value
 // from DefaultConfig.
 type Config struct {
-	// MaxFrameBytes limits the size of a frame, including its length field (RocketMQ:
-	// com.rocketmq.remoting.frameMaxLength). Java peers close the connection when they receive a frame above 16 MiB.
+	// MaxFrameBytes limits the size of a frame, including its length field. It corresponds to RocketMQ's setting
+	// com.rocketmq.remoting.frameMaxLength. Java peers close the connection when they receive a frame above 16 MiB.
 	MaxFrameBytes int
 	// IdleTimeout is the time after which a connection without any traffic is closed. It should be at least 60 s, which
 	// is two heartbeat intervals, so that a client that sends only heartbeats stays connected.
@@ -35,22 +35,23 @@ type Config struct {
 	// Version is the RocketMQ version that every command reports, as an ordinal of the Java enum MQVersion. Clients
 	// decide by this number which features they may use.
 	Version int32
-	// Language is sent in every command. Servers send LanguageJava, because RocketMQ's clients were tested only against
-	// Java servers.
+	// Language is the programming language that this side reports in the header of every command. Servers report
+	// LanguageJava, because RocketMQ's clients were tested only against Java servers.
 	Language Language
 	// Serializer is the header format, JSON or Binary, of the requests that a client sends. A server ignores this
 	// field. It sends its own requests in the format of the client's last request, because some clients do not
 	// understand Binary.
 	Serializer Serializer
 
-	// TLS enables TLS if it is not nil. A server then accepts both TLS and plain connections (RocketMQ:
-	// tls.server.mode=permissive). A client then uses only TLS.
+	// TLS enables TLS if it is not nil. A server then accepts both TLS and plain connections, as RocketMQ does with
+	// tls.server.mode=permissive. A client then uses only TLS.
 	TLS *tls.Config
 	// AcceptPlain, if set, is called for each accepted connection without TLS. If it returns an error, the connection
-	// is closed (RocketMQ: tls.server.mode=enforcing). AcceptPlain must not block.
+	// is closed. A server can use this to require TLS, as RocketMQ does with tls.server.mode=enforcing. AcceptPlain
+	// must not block.
 	AcceptPlain func(addr string) error
-	// Sign, if set, is called for each outgoing request, and returns the command to send instead. Sign must not change
-	// its argument.
+	// Sign, if set, adds credentials such as an ACL signature to each outgoing request. It returns the signed command,
+	// which is sent in place of the original. Sign must not change its argument.
 	Sign func(*Command) *Command
 	// EditRequest, if set, is called for each outgoing request before Sign, and returns the command to send instead. It
 	// must not change its argument.
@@ -109,7 +110,7 @@ type Config struct {
 	// callGap is the longest time between two responses for which a client still counts as busy.
 	//
 	// While a busy client sends one request at a time, each caller reads its own response from the socket. This saves
-	// the cost of waking the connection's reader goroutine (see readTurn).
+	// the cost of waking the connection's reader goroutine. The type readTurn decides who reads.
 	callGap time.Duration
 	// holdLimit is set only by tests. It is how long a stopping server delays its responses to clients that do not
 	// support GO_AWAY. Zero selects the default, which is the package constant of the same name.

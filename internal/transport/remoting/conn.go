@@ -22,8 +22,8 @@ import (
 // Conn is a connection on which both sides may send requests.
 //
 // One goroutine, the reader, reads all bytes that have arrived and passes each request in them to the handler. It then
-// calls the hook Config.AfterBatch, in which a broker commits the received messages. Finally it writes all responses
-// with one system call.
+// calls the hook Config.AfterBatch, in which a broker starts writing the received messages to its commit log. Finally
+// it writes all responses with one system call.
 //
 // An idle connection is cheap. It has no buffers, because it borrows them from a pool only while it has data. With
 // Config.EventLoops, it does not even need its own reader goroutine, because one goroutine reads many connections.
@@ -70,7 +70,7 @@ type Conn struct {
 	received   atomic.Uint64 // the number of bytes received
 	requests   atomic.Int64  // the number of received requests that expect a response
 	// draining is set when the server stops. It tells the reader goroutine to make the client stop sending, to answer
-	// the remaining requests, and then to close the connection (Conn.drain).
+	// the remaining requests, and then to close the connection. Conn.drain does these steps.
 	draining   atomic.Bool
 	handedOver atomic.Bool // Config.HTTP2 has taken over the socket, so this Conn must not close it
 	// refusing is a flag that a stopping server sets. If the client supports the response code GO_AWAY, the server then
@@ -330,8 +330,9 @@ func (c *Conn) responseSerializer(s Serializer) Serializer {
 	return s
 }
 
-// requestSerializer returns the header format for requests to the peer. Servers understand both formats, but a client
-// may understand only the format that it sends itself.
+// requestSerializer returns the header format, JSON or binary, for requests to the peer. A client uses the format in
+// Config.Serializer, because servers understand both. A server uses the format of the client's last request, because
+// that may be the only format that the client understands.
 func (c *Conn) requestSerializer() Serializer {
 	if !c.accepted {
 		return c.cfg.Serializer

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package remoting sends and receives commands over TCP connections.
+// Package remoting implements RocketMQ's remoting protocol: it sends and receives requests and responses over TCP.
 //
 // A command is a request or a response. Each request has an id, which RocketMQ calls "opaque", and the response repeats
 // that id. A frame is an encoded command: its length, a header (JSON or binary) and a body. Both sides of a connection
@@ -17,14 +17,14 @@
 // eventloop, Linux only).
 //
 // An event loop first handles the requests of all connections that have received data. It then calls Config.AfterBatch
-// once, so that a broker can commit the messages of all these requests together.
+// once, so that a broker can write the messages of all these requests to its commit log together.
 //
 // A connection leaves its event loop and gets its own goroutine if it carries much data, uses TLS, or has a slow peer.
 //
 // # Locks
 //
 // To prevent deadlocks, code that holds a lock of this package takes no other lock. There are two exceptions:
-//   - The lock of the memory budget may be taken at any time.
+//   - The lock of Config.Memory, which limits the memory of all connections, may be taken at any time.
 //   - On the client side, the lock readTurn.mu decides which goroutine may read the socket. The goroutine that holds
 //     this lock may take other locks.
 //
@@ -40,54 +40,56 @@
 // A handler that runs on a lane (a worker queue of package router) gets its own copy of the request. So it may keep any
 // part of the request after it returns.
 //
-// To answer a request later, a handler saves the result of Exchange.ReplyTo and returns (nil, nil). It must then send
-// exactly one response through the saved value. If the response is never sent, a stopping server keeps waiting for it.
+// To answer a request later, a handler saves the result of Exchange.ReplyTo and returns neither a response nor an
+// error. It must then send exactly one response through the saved value. If the response is never sent, a stopping
+// server keeps waiting for it.
 //
-// ReplyTo.Queue only buffers a response, so call Conn.Flush afterwards. An inline handler can omit Flush, because the
-// goroutine that reads the connection flushes after it has handled the requests.
+// ReplyTo.Queue only buffers a response, so call Conn.Flush afterwards. A handler that runs on the goroutine that reads
+// the connection can omit Flush, because that goroutine flushes after it has handled the requests.
 //
 // Do not modify a response that your own code has not created. Some responses are global values that many requests
 // share, such as the broker's empty success response okAnswer.
 //
-// A callback that is passed to Conn.Go or Conn.Queue must not block, and neither must a store.Waiter. The goroutine
-// that runs the callback serves other requests too, so they would all wait. That goroutine may also hold a lock of the
-// store (Log.writing or releaser.releasing).
+// A callback that is passed to Conn.Go or Conn.Queue must not block. The goroutine that runs it serves other requests
+// too, so they would all wait. The same rule applies to a store.Waiter, the callback through which the store reports
+// the result of an append. That callback may even run while a lock of the commit log is held.
 //
 // # Stopping
 //
 // Server.Shutdown sends Goddard's own clients a notice that asks them to close their connections. It then waits until
-// all requests are answered (go_away.go).
+// all requests are answered. The code is in go_away.go.
 //
-// Other clients do not understand Goddard's shutdown notice. So the server makes them stop sending, and then closes
-// their connections itself (Conn.drain).
+// RocketMQ's clients do not understand Goddard's shutdown notice. So the server calls Conn.drain, which makes such a
+// client stop sending and then closes its connection.
 //
 // A client may send a request just as the server closes the connection, so that the request gets no response. A Java
 // client would then wait for its timeout. But if a Java client receives an invalid frame, it repeats its unanswered
-// requests at another broker at once. So the server sends such a frame to each Java client that was active in the last
-// 5 s (outgoing.failPending).
+// requests at another broker at once. So a stopping server sends such a frame to each Java client that was active in
+// the last 5 s. The method outgoing.failPending sends it.
 //
 // # Decisions
 //
 // One client must not delay the others, even if a handler has a bug. So if a handler blocks an event loop, another
-// goroutine takes over the loop (eventloop/group_linux.go).
+// goroutine takes over the loop. The code is in eventloop/group_linux.go.
 //
 // The package does its own buffering, so that one system call reads or writes many frames. A connection borrows a
-// buffer from a pool only while it has data, so idle connections need no buffers (incoming.go, socket_raw.go).
+// buffer from a pool only while it has data, so idle connections need no buffers. The code is in incoming.go and
+// socket_raw.go.
 //
-// One goroutine checks all connections of a server for timeouts (watchdog.go). The usual alternative, a deadline for
+// One goroutine, the watchdog, checks all connections of a server for timeouts. The usual alternative, a deadline for
 // each read, is too slow: setting the deadline costs more than the read itself.
 //
 // If a client does not read its responses, the server stops reading the client's requests. TCP flow control then blocks
 // the client's writes. This works with every client, because it needs no support in the protocol. If the unsent
-// responses still grow too large, the server closes the connection (outgoing_wait.go).
+// responses still grow too large, the server closes the connection. The code is in outgoing_wait.go.
 //
 // On the same port, a connection may begin with a TLS handshake, a load balancer's PROXY header or a RocketMQ frame.
-// The server tells them apart by their first bytes, which always differ (detect_protocol.go).
+// The server tells them apart by their first bytes, which always differ. The code is in detect_protocol.go.
 //
 // The server presents itself as a Java server of RocketMQ 5.5.0: it reports the language JAVA and the version number
-// 513 (config.go). Clients use these values to decide which requests they may send.
+// 513, which DefaultConfig sets. Clients use these values to decide which requests they may send.
 //
 // While a client sends one request at a time, the goroutine that has sent a request also reads the response from the
-// socket (turn.go). No second goroutine has to wake up just to pass the response on, which saves a fifth of the
-// client's CPU time.
+// socket. No second goroutine has to wake up just to pass the response on, which saves a fifth of the client's CPU
+// time. The code is in turn.go.
 package remoting

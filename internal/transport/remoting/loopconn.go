@@ -56,7 +56,8 @@ func (l *loopConn) SetReadDeadline(t time.Time) error {
 // nothing from that. It is faster on its own goroutine, which can run in parallel on another core.
 const detachBytes = 64 << 10
 
-// HandleInput reads what has arrived and handles the complete requests. The event loop calls it, so it never blocks.
+// HandleInput reads what has arrived and handles the complete requests. It never blocks, because it runs on an event
+// loop, whose other connections would have to wait.
 //
 // Some work has to block, such as a TLS handshake, and so cannot run on an event loop. For such work, HandleInput sets
 // Detach in its result. The event loop then moves the connection to a goroutine of its own.

@@ -86,9 +86,9 @@ func (c *Conn) framesAndFlush() (slow bool, err error) {
 // If the peer reads so slowly that the unsent responses reach Config.OutgoingLimit, this method leaves the remaining
 // input in the buffer and returns slow = true.
 //
-// On the client side, the goroutine that has sent a request may call this method itself to read its response (see
-// readTurn). That goroutine belongs to the application, so it must not run request handlers. If it finds a request from
-// the server, the method stops and leaves the request to the connection's reader goroutine.
+// On the client side, the goroutine that has sent a request may call this method itself to read its response, as the
+// type readTurn explains. That goroutine belongs to the application, so it must not run request handlers. If it finds a
+// request from the server, the method stops and leaves the request to the connection's reader goroutine.
 func (c *Conn) frames() (handled, slow bool, err error) {
 	c.x.Arrived = time.Now()
 	c.memory.setAwaitsInput(false)
@@ -150,8 +150,8 @@ func (c *Conn) handle(frame []byte) error {
 	if cmd.IsResponse() {
 		// If the response comes from a server, remember that server's language, version and header format.
 		//
-		// A response can also come from a client, because servers send requests too. A client responds in the format of
-		// the request, so its response does not show which format the client prefers.
+		// Do not remember them if it is a client's response to a request of the server. A client responds in the format
+		// of the request, so its response does not show which format the client prefers.
 		if !c.accepted {
 			c.notePeer(cmd)
 		}
@@ -200,7 +200,7 @@ func (c *Conn) stopReading() {
 	_ = c.nc.SetReadDeadline(time.Unix(1, 0)) // a deadline in the past interrupts a blocked read
 }
 
-// These durations control how a stopping server closes a connection gracefully (Conn.drain).
+// These durations control how Conn.drain closes a connection gracefully when the server stops.
 const (
 	// quietTime is how long a stopping server waits for another request on a connection. If none arrives, the server
 	// assumes that the client has stopped sending.
@@ -219,13 +219,14 @@ const (
 	// activeTime is how long a client counts as active after its last request. An active client may send another
 	// request just as a stopping server closes the connection. So the server takes two precautions for active clients:
 	//   - If Config.FullHold is set, the server delays its responses for the duration in that field, even if the client
-	//     pauses. This applies only to clients that do not support GO_AWAY.
+	//     pauses. A client thread cannot send while it waits for a response. This applies only to clients that do not
+	//     support GO_AWAY.
 	//   - The server makes Java clients repeat their unanswered requests at another broker.
 	activeTime = 5 * time.Second
 )
 
 // drain closes a client's connection gracefully when the server stops. It is used for all clients except Goddard's own,
-// which close their connections themselves when the server asks them to (see announceStop).
+// which close their connections themselves when the server sends them a shutdown notice with announceStop.
 //
 // If the server simply closed the socket, a request that is just being sent would get no response. A Java client would
 // then report an error or wait for its timeout. So the server first makes the client stop sending, and closes the
@@ -262,12 +263,14 @@ func (c *Conn) drain() error {
 	if err := c.unreadBatch(); err != nil {
 		return err
 	}
-	// A Java client may still send requests, which would get no response. For example, it may send asynchronously, or
-	// it may resume after a pause for garbage collection. So send the client an invalid frame. The client reacts by
-	// closing the connection and repeating its unanswered requests at another broker.
+	// Send an active Java client an invalid frame, on purpose. The client reacts by closing the connection and
+	// repeating its unanswered requests at another broker.
 	//
-	// A Java client logs an error when it receives an invalid frame. So send the frame only if the client has sent
-	// something within activeTime. An idle client is unlikely to have a request on its way.
+	// This is needed because the stopping server now discards new requests, but the client may still send some. For
+	// example, it may send asynchronously, or it may resume after a pause for garbage collection.
+	//
+	// Do not send the frame to a client that has been idle for activeTime. Such a client is unlikely to have a request
+	// on its way, and the frame would only make it log an error.
 	if language == LanguageJava && time.Since(c.x.Arrived) < activeTime {
 		c.out.failPending()
 		c.out.waitAnswered()

@@ -8,8 +8,8 @@
 // first DNS server is down: the operating system asks the second DNS server only after five seconds. A connection
 // attempt times out sooner, so a lookup that was cancelled with it would never succeed.
 //
-// For each host name, the cache keeps the addresses from the last successful lookup. If a lookup returns the same
-// addresses again, the pause before the next lookup doubles, up to a limit.
+// For each host name, the cache keeps the addresses from the last successful lookup. Lookups are repeated to notice new
+// addresses. If a lookup returns the same addresses as before, the pause before the next lookup doubles, up to a limit.
 //
 // While DNS does not answer, new connections go to cached addresses. The code calls these connections "unconfirmed",
 // because a cached address may belong to another server by now. When DNS answers again, each unconfirmed connection is

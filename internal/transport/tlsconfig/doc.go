@@ -5,7 +5,7 @@
 // its connections to other servers.
 //
 // An Endpoint holds the certificates of a server, and reads their files again when they change. A Client holds the TLS
-// options with which a command connects to servers.
+// options with which a command-line tool connects to servers.
 //
 // The corresponding classes of RocketMQ are TlsSystemConfig, TlsHelper and FileWatchService.
 package tlsconfig

@@ -16,8 +16,8 @@
 //   - Text after a complete expression is ignored.
 //   - "a = 3" has the result "failed" if the property "a" is "3.0", because "3.0" is not an integer.
 //
-// Unlike RocketMQ, this package limits the length, depth and cost of an expression, and the number of cached
-// expressions.
+// Unlike RocketMQ, this package limits the length of an expression, its depth of nesting, and the work of evaluating
+// it. It also limits the number of cached expressions.
 //
 // In RocketMQ, this package corresponds to the module filter (the classes SqlFilter, SelectorParser and
 // ComparisonExpression) and to the class ExpressionMessageFilter.

@@ -24,7 +24,7 @@ const (
 )
 
 // searchCost is how much the operator CONTAINS counts towards the limit MaxCost. An ordinary comparison counts as 1.
-// CONTAINS counts more, because it may have to search 32 KiB of text.
+// CONTAINS counts more, because it may have to search a whole property value, which can be almost 32 KiB long.
 const searchCost = 16
 
 // These texts appear in syntax errors, in the field SyntaxError.Want. Each describes what the parser expected at the

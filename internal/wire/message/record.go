@@ -40,7 +40,7 @@ type Record struct {
 	Magic   uint32 // MagicV1 or MagicV2; if it is 0, AppendRecord selects the layout
 	BodyCRC uint32 // the checksum of Body; if it is 0, AppendRecord computes it
 	QueueID int32
-	// Flag is a number that the producer's application can set for its own purposes (RocketMQ: Message.flag).
+	// Flag is a number that the producer's application can set for its own purposes. RocketMQ calls it Message.flag.
 	Flag           int32
 	QueueOffset    int64 // the position of the message in its queue
 	PhysicalOffset int64 // the position of the record in the commit log, in bytes
@@ -214,11 +214,12 @@ type RecordError struct {
 
 func (e *RecordError) Error() string { return fmt.Sprintf("record: %s at byte %d", e.Reason, e.Pos) }
 
-// DecodeRecord decodes the record at the start of b into r, and returns the size of the record. The slices of r
-// point into b. If checkCRC is true, DecodeRecord also verifies the checksum of the body, and checks that the end
-// of the record was not replaced by zeros.
+// DecodeRecord decodes the record at the start of b into r, and returns the size of the record. The slices of r point
+// into b. If checkCRC is true, DecodeRecord also verifies the checksum of the body, and checks that the end of the
+// record was not replaced by zeros.
 //
-// For a blank record, DecodeRecord returns the size and ErrBlank. All other errors have the type *RecordError.
+// For a blank record, which fills the unused end of a log file, DecodeRecord returns the size and ErrBlank. All other
+// errors have the type *RecordError.
 func DecodeRecord(b []byte, r *Record, checkCRC bool) (n int, err error) {
 	if len(b) < BlankSize {
 		return 0, &RecordError{len(b), "cut off in the size and magic"}

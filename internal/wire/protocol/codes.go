@@ -5,9 +5,9 @@ package protocol
 
 import "strconv"
 
-// These are the request codes (RocketMQ: RequestCode). The comment on each code names its sender and its receiver,
-// where "admin" is an administration tool. No recent RocketMQ release handles the codes that are marked as unused.
-// They are listed so that logs can show their names.
+// These are the request codes, which RocketMQ defines in the class RequestCode. The comment on each code names its
+// sender and its receiver, where "admin" is an administration tool. No recent RocketMQ release handles the codes that
+// are marked as unused. They are listed so that logs can show their names.
 const (
 	SendMessage                          int32 = 10     // sent from producer to broker
 	PullMessage                          int32 = 11     // sent from consumer to broker
@@ -229,8 +229,9 @@ const (
 	RelayConsumers                       int32 = 900020 // sent from proxy to broker (Goddard only)
 )
 
-// These are the response codes (RocketMQ: ResponseCode, RemotingSysResponseCode). The negative codes never appear on
-// the network. RocketMQ's broker uses them only internally, to report that a request to another server has failed.
+// These are the response codes. RocketMQ defines them in the classes ResponseCode and RemotingSysResponseCode. The
+// negative codes never appear on the network. RocketMQ's broker uses them only internally, to report that a request to
+// another server has failed.
 //
 // The response codes 209 to 211 had another meaning up to RocketMQ 5.2. In those releases they reported that one of
 // these ACL requests had failed: UpdateAndCreateACLConfig, DeleteACLConfig or UpdateGlobalWhiteAddrsConfig.

@@ -6,9 +6,9 @@
 // package virtual).
 //
 // Each run has a random seed, which determines the layout of the cluster and the features to test. A feature is a
-// setting, a kind of client traffic, an operator's task (an operation) or a fault. Auto-creation is enabled, and a
-// broker with a full disk may remove messages before they expire. For about a minute, faults are injected while
-// operations act on any of the topics and consumer groups. Then all faults are repaired.
+// setting, a kind of client traffic, an operator's task (an operation) or a fault. Topics and consumer groups are
+// auto-created, and a broker with a full disk may remove messages before they expire. For about a minute, faults are
+// injected while operations act on any of the topics and consumer groups. Then all faults are repaired.
 //
 // A checker, called the model, records the results that the clients and the simulated operator have received. It
 // verifies these guarantees:
@@ -16,38 +16,41 @@
 //   - Each message whose send was acknowledged reaches each consumer group, and keeps its queue and offset. No message
 //     is stored or handled twice.
 //   - The offsets of a queue never go back.
-//   - A pull consumer starts at the offset that its group has committed last (model_commits_test.go).
+//   - A pull consumer starts at the offset that its group has committed last. The check is in model_commits_test.go.
 //   - A key stays in one queue of its topic, and ordered groups get the messages of a key in order.
-//   - A lane takes over some of a consumer group's messages. Each message is handled by either the group or the lane,
-//     never by both (operation_lanes_test.go).
+//   - A lane is a second consumer group that takes over some of a group's messages. Each message is handled by either
+//     the group or the lane, never by both. The check is in operation_lanes_test.go.
 //   - No message arrives before it is due.
 //   - Anything that was deleted, purged, recalled or rolled back never reappears.
 //   - An operation that has reported success has had its effect.
-//   - After the repair, all servers, producers, consumers and operations make progress, and all reserved memory is
-//     released.
+//   - After the injected faults have ended, all servers, producers, consumers and operations make progress, and all
+//     reserved memory is released.
 //   - If one of three servers works badly, for example because its disk is slow, sends and deliveries are normal again
-//     within 15 s (service_test.go).
-//   - With three replicas, a flipped bit in any file of one server changes nothing for clients (fault_flip_test.go).
-//   - In a rolling restart, no send fails and no delivery takes more than 5 s (rolling_restart_test.go).
+//     within 15 s. The check is in service_test.go.
+//   - With three replicas, a flipped bit in any file of one server changes nothing for clients. The check is in
+//     fault_flip_test.go.
+//   - In a rolling restart, no send fails and no delivery takes more than 5 s. The check is in rolling_restart_test.go.
 //
-// The manual allows exceptions to these guarantees. For example, compaction removes the older messages of a key. The
-// model has a rule for each exception, and each rule quotes the manual (model_rules_test.go). A rule applies only if
-// its cause, such as a compaction, has happened at a time when it could affect the message. The last line of the run's
-// event log (its history) shows how many messages each rule has excused.
+// The manual allows exceptions to the guarantees above. For example, compaction removes the older messages of a key, so
+// consumers may never get them. For each exception, model_rules_test.go has a rule that quotes the manual and keeps the
+// checker from reporting a failure. A rule applies only if its cause, such as a compaction, has happened at a time when
+// it could affect the message. The last line of the run's event log (its history) shows to how many messages each rule
+// has applied.
 //
 // A seed determines the schedule of faults and operations, but not the order of goroutines, so a failure may need
-// several runs to appear again. A failed run prints its history, and saves the logs of all servers and clients in a
-// file.
+// several runs to appear again. A failed run prints the history of what happened, and saves the logs of all servers and
+// clients in a file.
 //
-//	go test ./test/simulation/cluster                                     one run, and the tests of the model
+//	go test ./test/simulation/cluster                                     one run, and tests of the checker
 //	go test ./test/simulation/cluster -tags testall                       also the fixed seeds and the scenarios
 //	make simulation                                                       new seeds
 //	go test ./test/simulation/cluster -run Seeds -seed 17 -count 5        one seed, five times
 //	go test ./test/simulation/cluster -run Seeds -seeds 9 -with pop,kill  random seeds with these features
 //	go test ./test/simulation/cluster -run Seeds -only single,pop -v -history
 //
-// To add a feature, write a file without a build tag that calls the function "register". See feature_test.go for the
-// hooks, and traffic_basic_test.go for examples.
+// To add a feature to the simulation, such as a new fault or kind of traffic, write a file that calls the function
+// "register". Give the file no build tag. feature_test.go describes the callbacks that a feature can provide, and
+// traffic_basic_test.go has examples.
 //
 // Code that runs in the simulation must not hold a contended sync.Mutex while it waits for a timer, the disk or the
 // network. A goroutine that waits for the mutex stops the simulated clock, so the test would hang. Use the locks of
