@@ -44,7 +44,7 @@ var layers = []string{
 	"budget/metered,budget/usage", "budget/...", "observe/...", "parallel,sleep,vsync",
 }
 
-// rules lists the restrictions that apply in addition to the order of the layers.
+// rules lists forbidden imports. They apply in addition to the import order that the variable "layers" defines.
 var rules = []rule{
 	{from: "...", to: roles, except: "node/...," + roles + ",testcluster/...,client/clienttest", direct: true, why: "only node builds roles; all other packages send them requests"},
 	{from: "broker/...", to: "broker", why: "package broker connects the packages below it, which get what they need as interfaces or functions"},

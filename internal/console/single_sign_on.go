@@ -3,7 +3,7 @@
 
 package console
 
-// This file connects package sso with the pages, the API and the audit log.
+// This file adds single sign-on, which package sso implements, to the console's web pages, API and audit log.
 
 import (
 	"cmp"
@@ -45,8 +45,9 @@ func newSignOn(c *Console) (*signOn, error) {
 	return s, err
 }
 
-// checkLogoutFormat returns an error if the cluster cannot store logouts yet. Storing them requires data format V6, so
-// every master must have finished the upgrade to that format.
+// checkLogoutFormat returns an error if the cluster cannot yet store the time of a logout, which ends the user's
+// sessions on all servers. Storing that time requires data format V6, so every master must have finished the upgrade to
+// that format.
 func checkLogoutFormat(snaps []*snapshot) error {
 	for _, snap := range snaps {
 		for _, n := range snap.Nodes {
@@ -108,7 +109,7 @@ func (s *signOn) bearerUser(w http.ResponseWriter, r *http.Request, token string
 	return user{}, err
 }
 
-// signOnRefusal returns the response for an error of package sso.
+// signOnRefusal converts an error of package sso to an error with an HTTP status and a message for the user.
 func signOnRefusal(err error) error {
 	switch {
 	case errors.Is(err, sso.ErrUnavailable):

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package controller elects the master of each broker group. It corresponds to RocketMQ's controller
-// (DLedgerController).
+// Package controller elects the master of each broker group. It corresponds to RocketMQ's class DLedgerController.
 //
-// The controllers of a cluster use raft to agree on a State. The State changes only by events, and State.Apply is a
-// pure function. The type Liveness decides when a master has failed and which broker succeeds it. Its methods use
-// neither a clock nor the network. Package broker/replication is the counterpart in the brokers.
+// The controllers of a cluster use raft to agree on a State. The State changes only by events, which are entries of the
+// raft log such as "a master was elected". State.Apply applies an event, and is a pure function. The type Liveness
+// decides when a master has failed and which broker succeeds it. Its methods use neither a clock nor the network. The
+// brokers talk to the controllers through package broker/replication.
 //
 // # Terms
 //
@@ -60,8 +60,8 @@
 // and the addresses of the servers. The mutex view.mu guards it. If view.mu and links.mu are both needed, view.mu is
 // locked first.
 //
-// Most other fields need no lock, because only the goroutine of the raft loop uses them. To access such a field,
-// another goroutine passes a function to consensus.call, which runs the function in the raft loop.
+// Most fields outside the type "view" need no lock, because only the goroutine of the raft loop uses them. To access
+// such a field, another goroutine passes a function to consensus.call, which runs the function in the raft loop.
 //
 // # Decisions
 //
@@ -71,15 +71,17 @@
 //     generates a random string and saves it with its data. When it registers, it also sends the strings of its earlier
 //     starts. An old copy of the data lacks the string of the last registration. Reason for not simply counting the
 //     starts: a broker that was restored from a backup could reach the expected count just by starting again.
-//   - If the controllers have refused a change of the in-sync set once, they refuse the same request at any later
-//     time (State.alter). Reason: a delayed duplicate of the request may still arrive. If it succeeded, it would change
-//     the set without the master's knowledge.
-//   - If a master asks to remove all its followers from the in-sync set, the leader keeps those that still run. It
-//     answers with success anyway, and increases the set's version (registry.proposeSet). Reason: each request names
-//     the version that it replaces, so the new version makes a delayed duplicate of the request invalid. After a
-//     refusal, the version would be unchanged, and the duplicate could still succeed later.
-//   - The requests of brokers contain the id of the cluster (forwarder.ofThisCluster). Reason: otherwise a server that
-//     was started with the wrong data directory could tell these brokers to follow the wrong master.
+//   - If the controllers have refused a change of the in-sync set once, they refuse the same request at any later time
+//     (State.alter). Reason: a delayed duplicate of the request may still arrive. If it succeeded, it would change the
+//     set without the master's knowledge.
+//   - If a master asks to remove all its followers from the in-sync set, the leading controller keeps those that still
+//     run, so that new messages still get a second copy. It answers with success anyway, and increases the set's
+//     version (registry.proposeSet). Reason: each request names the version that it replaces, so the new version makes
+//     a delayed duplicate of the request invalid. After a refusal, the version would be unchanged, and the duplicate
+//     could still succeed later.
+//   - A broker sends its cluster's id with its requests, and forwarder.ofThisCluster refuses the id of another cluster.
+//     Reason: otherwise a controller that was started with another cluster's data directory could tell the broker to
+//     follow the wrong master.
 //
 // These decisions concern the election of masters:
 //

@@ -44,7 +44,8 @@ type State struct {
 	// newest entry is last.
 	Released []string `json:"released,omitempty"`
 
-	// Mirror is nil unless the cluster was created as a mirror of another cluster.
+	// Mirror holds the state of a mirror, which is a cluster that copies another cluster. It is nil unless this cluster
+	// was created as a mirror.
 	Mirror *Mirror `json:"mirror,omitempty"`
 
 	// Metadata holds topics, consumer groups, settings and users. It stays nil as long as any controller runs an older
@@ -58,8 +59,8 @@ type State struct {
 	// version takes this key for its own key "groupCount". It then expects an int, finds a string, and fails.
 	RefuseOlder string `json:"GroupCount,omitempty"`
 
-	// Format is the newest data format that the servers of the cluster may write. It is set when an empty cluster is
-	// created, and when an upgrade is finished.
+	// Format is the highest version of the data format that the servers of the cluster may write. It is set when an
+	// empty cluster is created, and when an operator declares an upgrade finished.
 	//
 	// If Format is 0, the servers may write the formats up to dataformat.LastAutomatic.
 	Format int `json:"dataFormat,omitempty"`
@@ -110,10 +111,10 @@ type Replica struct {
 	// A Java broker can copy the master's messages, but is never elected master.
 	Registration int64 `json:"registration"`
 	// Instance identifies the registered process of the broker. It is a random string that the process generated at its
-	// start. For a RocketMQ broker, it is the check code that the broker sent when it requested its id.
+	// start. For a Java broker, it is the registerCheckCode from the broker's request for an id.
 	Instance string `json:"instance"`
-	// Server identifies the server on which the broker runs. For a server of the cluster, it is the Node.ID as text
-	// (see nodeName). It is "" if the server is unknown.
+	// Server is the id of the server on which the broker runs, or "" if that is unknown. If the server is listed in
+	// State.Nodes, the id is its Node.ID, which the function nodeName has converted to text.
 	Server string `json:"server"`
 	// Suspect is the reason why the broker may have lost messages, or "" if there is none. Only members of the in-sync
 	// set can be suspect.
@@ -123,14 +124,15 @@ type Replica struct {
 	// LogEnd is the offset at which the broker's log ended when it registered.
 	LogEnd int64 `json:"logEnd"`
 	// Lease is true if the broker, as master, needs a lease: a permission from the controllers to acknowledge messages
-	// for a limited time. See package lease.
+	// for a limited time. Brokers that run with allAckInSyncStateSet=false need a lease.
 	Lease bool `json:"lease"`
-	// Since keeps the broker out of old epochs: the broker may act as master or follower only in epochs greater than
-	// Since. The field is set to the group's present epoch when the broker is added to the group, and when
-	// Replica.Suspect is cleared.
+	// Since is the last epoch (a master's term of office) in which this broker must not be master or follower. It keeps
+	// a broker that may have lost data from continuing in the same epoch. Before the loss, the broker may have been
+	// that epoch's master, and have written messages that it now lacks.
 	//
-	// In both cases, the broker may have lost data. Its earlier process may have been the master in the present epoch,
-	// and have written messages that the broker now lacks. So the broker must not take part in that epoch again.
+	// Since is set to the group's present epoch in two cases:
+	//   - The broker is added to the group. It could be a former member that has lost its disk.
+	//   - The broker's mark "may have lost messages" (Suspect) is cleared, because it is outside the in-sync set.
 	Since int32 `json:"since"`
 }
 
@@ -362,8 +364,8 @@ type Register struct {
 	Suspect  string
 	Epoch    int32
 	LogEnd   int64
-	// Server identifies the server on which the broker runs. For a server of the cluster, it is the Node.ID as text
-	// (see nodeName). It is "" if the server is unknown.
+	// Server is the id of the server on which the broker runs, or "" if that is unknown. If the server is listed in
+	// State.Nodes, the id is its Node.ID, which the function nodeName has converted to text.
 	Server string
 	// Groups is the number of broker groups that the broker's server is configured to run. If that server belongs to
 	// the cluster, State.GroupCount is raised to at least this number.

@@ -83,8 +83,9 @@ const (
 	disabled          // The broker cannot store messages, or cannot read them.
 )
 
-// handicapOf returns whether a broker is healthy, impaired or disabled. It uses the last health check of the broker's
-// server, and the broker's last heartbeat.
+// handicapOf rates a broker as healthy, impaired (its server works much worse than the others) or disabled (it cannot
+// store or cannot read messages). It uses the last health check of the broker's server, and the broker's last
+// heartbeat.
 func (l *Liveness) handicapOf(now time.Time, g *Group, r *Replica) handicap {
 	switch record := l.verdict[serverOf(r)]; {
 	case record.Disabled() || l.contactOf(now, g, r).Full:

@@ -3,7 +3,7 @@
 
 // Package listener serves everything that clients need on one port: the name server, all brokers and gRPC. It does the
 // job of the remoting port of RocketMQ's proxy. Unlike that proxy, it keeps no consumer state: the members of consumer
-// groups, queue locks and message leases stay at the brokers.
+// groups, queue locks and the invisible times of popped messages stay at the brokers.
 //
 // # Terms
 //
@@ -34,5 +34,5 @@
 //     assigns). RocketMQ's tools connect to that address, which would bypass the listener. So in responses, the
 //     listener replaces the broker's address with its own address for that broker group (store_host.go). The message on
 //     disk is not changed.
-//   - No lock is held during a call to a peer or to a connection.
+//   - No lock is held during a call to a broker (through the type peer) or to a connection.
 package listener

@@ -10,8 +10,8 @@
 //
 // routes.go maps request codes to handlers. The handlers call the route table (routetable.go, registration.go,
 // unregistration.go, route.go, listing.go), which opens no sockets and reads no clock. expiry.go unregisters a broker
-// when its heartbeat times out or its connection closes. outdated.go compares the route table with the decisions of a
-// controller that runs in the same process.
+// when its heartbeat times out or its connection closes. outdated.go compares the route table with the elected masters,
+// if a controller runs in the same process.
 //
 // # Terms
 //

@@ -102,8 +102,11 @@ func (s *Server) connClosed(conn *remoting.Conn, err error) {
 	s.unregistrations.add(us, 0)
 }
 
-// Run applies unregistrations, unregisters expired brokers, and tells brokers when the smallest broker id in their
-// broker group has changed. It blocks until ctx is canceled, and always returns nil.
+// Run does the background work of the name server. It blocks until ctx is canceled, and always returns nil. The work
+// includes:
+//   - removing brokers that have unregistered or timed out from the route table
+//   - telling a broker group when its smallest broker id has changed, if notifyMinBrokerIdChanged is set
+//   - sending clients to another name server while the routes here are outdated
 func (s *Server) Run(ctx context.Context) error {
 	var others sync.WaitGroup
 	others.Go(func() { s.push(ctx) })
@@ -125,7 +128,7 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 }
 
-// applyUnregistrations removes the queued brokers from the route table.
+// applyUnregistrations takes all brokers from the queue s.unregistrations, and removes them from the route table.
 func (s *Server) applyUnregistrations() {
 	changes := s.table.unregister(s.unregistrations.take())
 	if s.config.Load().Brokers.NotifyMinID {

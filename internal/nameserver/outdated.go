@@ -42,7 +42,7 @@ const (
 	clientTime = 500 * time.Millisecond
 	// checkEvery is how often watchRoutes compares the route table with the masters that the controllers have elected.
 	checkEvery = 250 * time.Millisecond
-	// pollEvery is the time between two attempts to answer a waiting query.
+	// pollEvery is how often the name server tries again to answer a query that waits for a broker to register.
 	pollEvery = 5 * time.Millisecond
 )
 
@@ -70,8 +70,8 @@ type masterCheck struct {
 	// controller.
 	masters Masters
 	last    comparison
-	// since is when the route table began to differ from the decisions of the controllers. It is zero while there is no
-	// difference.
+	// since is when the route table began to disagree with the controllers about the elected masters, or when this
+	// server's controller lost contact with the raft leader. It is zero while neither is the case.
 	since time.Time
 	// waitUntil is the time until which route queries may wait for brokers that have not registered yet.
 	waitUntil time.Time
@@ -145,7 +145,7 @@ func (m *masterCheck) compare() (wait bool, outdated error) {
 	return wait, outdated
 }
 
-// comparison is the difference between the route table and the decisions of the controllers.
+// comparison describes how the masters in the route table differ from the masters that the controllers have elected.
 type comparison struct {
 	// noLeader is true if this process's controller has no contact with the raft leader of the controllers. The
 	// controller may then have missed the election of a new master.

@@ -41,8 +41,8 @@ const (
 	redirectFile = "redirect.json"
 	// maxRedirectBytes is the size of the largest body of SET_REDIRECT.
 	maxRedirectBytes = 1 << 20
-	// redirectTimeout is how long a redirected query waits for the name servers of the mirror. It is shorter than the
-	// timeout of Java clients, which is 3 seconds.
+	// redirectTimeout is how long this name server waits for a response after it has forwarded a client's query to
+	// another cluster. It is shorter than the timeout of Java clients, which is 3 seconds.
 	redirectTimeout = 2500 * time.Millisecond
 	// maxRedirected limits the client queries that this name server forwards to another cluster. At most this many
 	// queries may wait for a response at the same time.
@@ -50,7 +50,7 @@ const (
 )
 
 // redirector forwards the queries of clients to the name servers of another cluster. It is used when clients are moved
-// from this cluster to its mirror, but still have the address of this name server.
+// from this cluster to its mirror (a cluster that copies this one), but still have the address of this name server.
 type redirector struct {
 	fs vfs.FS
 	// path is the file that stores the addresses to which queries are forwarded. If it is "", the addresses are kept
@@ -104,7 +104,8 @@ func (r *redirector) use(to protocol.Redirect) {
 	}
 }
 
-// set saves a redirect to a mirror, and puts it into effect. It refuses the new redirect in two cases:
+// set saves and applies a redirect, which names the mirror cluster to which this name server forwards clients' queries.
+// It refuses the new redirect in two cases:
 //   - Clients are already redirected to a different mirror.
 //   - The new redirect comes from an older run of 'goddard mirror promote' than the redirect that is in effect.
 func (r *redirector) set(to protocol.Redirect) error {
@@ -243,8 +244,9 @@ func (r *redirect) ask(req *remoting.Command) *remoting.Command {
 	return &remoting.Command{Code: resp.Code, Remark: resp.Remark, Fields: resp.Fields, Body: body}
 }
 
-// SiteFiles returns the paths of the files that hold the key-value settings and the redirect. When the cluster restarts
-// as a mirror of another cluster, package oldsite renames these files, so that the name server no longer uses them.
+// SiteFiles returns the paths of the files that hold the name server's key-value settings and its redirect (the cluster
+// to which it forwards clients' queries). When this cluster restarts as a mirror of another cluster, package oldsite
+// renames these files, so that the name server no longer uses them.
 func SiteFiles(cfg *Config) []string {
 	kv := cfg.Files.KV
 	if kv == "" {

@@ -42,7 +42,7 @@ type routeTable struct {
 	clusters map[string]map[string]struct{}
 	live     map[brokerKey]*liveBroker
 	// mapped holds the client-facing address of each broker that is behind a forwarded port. Clients connect to this
-	// address, while other servers use the address that the broker has registered (mapped.go).
+	// address, while other servers use the address that the broker has registered.
 	mapped map[brokerKey]string
 	// conns maps the id of each connection to the brokers that have registered through it. The bool is true if the
 	// broker still uses this connection, and false if it has since registered through another one.
@@ -91,7 +91,7 @@ type brokerGroup struct {
 	// topics holds the topics that have queues in this group, by name.
 	topics map[string]*topic
 	// ordered maps the name of each ordered topic to the number of its write queues in this broker group. A topic is
-	// ordered if each sharding key must stay in the same queue, even during a failover (order.go).
+	// ordered if each sharding key must stay in the same queue, even during a failover.
 	ordered map[string]int32
 	// since is the time of the first registration under this broker name.
 	since time.Time
@@ -166,8 +166,8 @@ func (t *routeTable) pauseLocked() {
 }
 
 // lock locks the route table for a change. It takes routeTable.writing, which keeps other changes out, and
-// routeTable.mu, which keeps queries out. A long change needs both, because it releases mu from time to time
-// (pauseLocked).
+// routeTable.mu, which keeps queries out. A long change needs both, because it calls pauseLocked, which releases mu
+// from time to time.
 func (t *routeTable) lock() {
 	t.writing.Lock()
 	t.mu.Lock()
@@ -193,7 +193,7 @@ func (p *topic) clearEncodedLocked() {
 	}
 }
 
-// brokerChangedLocked invalidates the cached routes that contain a broker.
+// brokerChangedLocked marks all cached routes that contain the broker group g as outdated.
 func (t *routeTable) brokerChangedLocked(g *brokerGroup) {
 	t.changes++
 	g.changed = t.changes
@@ -273,8 +273,8 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 	return t.setPermsLocked(brokerName, func(int32) int32 { return protocol.PermReadWrite })
 }
 
-// deleteTopic removes a topic from the brokers of the given cluster, or from all brokers if the cluster name is "". If
-// a broker still has the topic, the broker's next registration adds it again.
+// deleteTopic removes a topic's queues in the given cluster from the route table. The cluster name "" means all
+// clusters. If a broker still has the topic, the broker's next registration adds it again.
 //
 // The argument "abandoned" is true if the sender of the delete request no longer waits for the response. Such a request
 // may have been delayed for long, for example because this process was paused. Someone may have created the topic again

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package node runs the roles of one server process. It starts and stops the roles in order, and reports their health.
-// It is the only package that depends on more than one role.
+// Package node runs the roles of one server process, such as its name server and its brokers. It starts and stops the
+// roles in order, and reports their health. It is the only package that depends on more than one role.
 //
 // A role is one kind of server, such as a name server, a broker, a controller or the gRPC endpoint. In RocketMQ, each
-// role is a process of its own (NamesrvStartup, BrokerStartup).
+// role is a process of its own, with a main class such as NamesrvStartup or BrokerStartup.
 //
 // A node has three health checks:
 //
@@ -51,14 +51,15 @@
 //
 // The following decisions concern how a server stops:
 //
-//   - A stop during recovery cancels the recovery (broker.New). Nothing is lost, because the next start repeats it.
-//     Reason: recovery can take minutes, and an orchestrator would kill the process before the recovery ends.
-//   - A planned stop waits for clients to move to other servers (drain.go) if the server is behind a load balancer. It
-//     also waits if the server runs a master with remoting clients, which find the new master only at their next route
-//     refresh. Other servers do not wait by default.
-//     Reason: waiting helps only if clients can move. The clients of a single server have no other server to move to.
-//   - A stop then waits up to 700 ms for requests in progress. The listeners and the gRPC endpoint get 2 s of their own
-//     if their clients can move to another server (drain.go). A second signal ends the process immediately (node.go,
-//     cli/signals.go).
-//     Reason: a single server should end within a second, and acknowledged messages are on disk anyway.
+//   - If the server is stopped while broker.New recovers a message store, the recovery is canceled. Nothing is lost,
+//     because the next start repeats it. Reason: recovery can take minutes, and an orchestrator would kill the process
+//     before the recovery ends.
+//   - A planned stop waits for clients to move to other servers if the server is behind a load balancer. It also waits
+//     if the server runs a master with remoting clients, which find the new master only at their next route refresh.
+//     Otherwise, it does not wait by default. drain.go implements this wait. Reason: waiting helps only if clients can
+//     move. The clients of a single server have no other server to move to.
+//   - After the wait for clients, the server waits up to 700 ms for requests in progress. Requests through package
+//     listener or the gRPC endpoint get a separate limit of 2 s if their clients can move to another server. A second
+//     SIGINT or SIGTERM ends the process immediately. Reason for the short limit: a single server should end within a
+//     second, and acknowledged messages are on disk anyway.
 package node

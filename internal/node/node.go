@@ -59,9 +59,9 @@ const (
 	RoleProxy      = "gRPC endpoint"
 )
 
-// finishTime limits how long requests in progress may take after a stop was requested. Long polls do not use this time,
-// because they are answered at once. Requests that take longer are cut off. That loses no acknowledged message, because
-// such messages are already stored.
+// finishTime limits how long requests in progress may take when the node stops. Requests that are still running after
+// this time are cut off. That loses no acknowledged message, because such messages are already stored. Long polls do
+// not delay the stop, because they are answered at once.
 const finishTime = 700 * time.Millisecond
 
 // furtherRetry is how long a server waits before it tries again, after one of these steps has failed:
@@ -96,7 +96,7 @@ type Addresses struct {
 	ConsolePassword string
 }
 
-// role is a server that a node starts and stops.
+// role is a server within this process, such as a broker or the name server. The node starts and stops it.
 type role interface {
 	// Serve accepts connections on a port, and blocks until Shutdown is called.
 	Serve(net.Listener) error
@@ -150,7 +150,8 @@ type node struct {
 	// grown holds the request handlers of the controller that starts when this single server becomes a cluster. It is
 	// nil until then.
 	grown atomic.Pointer[map[int32]router.HandlerFunc]
-	// ownID identifies this server to the others. It is the controller's id, or a random number without a controller.
+	// ownID identifies this server to the other servers. It is the id of the server's controller. If the server runs no
+	// controller, it is a random number.
 	ownID  int64
 	member bool // the server already belonged to a cluster when it started
 	// joinedEarlier is true if the server had joined a cluster before this start. It differs from node.member when the
@@ -171,8 +172,8 @@ type node struct {
 	// group is configured by cfg.Broker. Each other broker has its own configuration, with its own name, ports and
 	// store.
 	brokers []*brokerPart
-	// entrances holds the gRPC endpoint and the listeners, through which clients reach the brokers. They are stopped
-	// together.
+	// entrances holds the parts that pass clients' requests on to the brokers: the gRPC endpoint, and the proxy ports
+	// of package listener. They are stopped together.
 	entrances []*part
 	// restored is the name of the server's first broker group if that group was restored from a backup.
 	restored     string
@@ -201,10 +202,10 @@ const (
 	RaiseFileLimit = "raise the limit to 65536 or more (LimitNOFILE in systemd, ulimit -Hn, --ulimit nofile in Docker)"
 )
 
-// Run starts the roles of cfg, and runs them until ctx ends or a role fails. It returns after everything has stopped.
-// The error is nil if ctx has ended and all state was saved.
+// Run starts the roles that cfg configures, such as the name server and the broker, and runs them until ctx ends or a
+// role fails. It returns after everything has stopped. The error is nil if ctx has ended and all state was saved.
 //
-// When ctx ends, Run first gives clients time to move to other servers (drain.go), and then stops the roles.
+// When ctx ends, Run first gives clients time to move to other servers, and then stops the roles.
 //
 // Run modifies the configurations of the roles: it stores the numbers of the ports that it has opened.
 func Run(ctx context.Context, cfg Config) (err error) {
@@ -597,7 +598,8 @@ func (n *node) serve(name string, part func() error) {
 	})
 }
 
-// fault stores and logs the error of a part. The first error makes the node stop.
+// fault stores and logs the error with which a part of the node, such as a broker, has failed. The first such error
+// makes the node stop.
 func (n *node) fault(err error) {
 	n.log.Error("a part of the server failed", "err", err, events.Server.Attr())
 	n.mu.Lock()

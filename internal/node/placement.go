@@ -166,10 +166,11 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 	}
 	undeleted := map[string]error{}
-	// Now that the brokers have stopped, check again which stores may be deleted, because the answer may have changed.
-	// The controllers release a store by naming an instance id that is saved in it. Each start of a broker has its own
-	// id. Suppose that they have named the id A, but the broker registered again with the id B just before it stopped.
-	// B has then replaced A in the store, so the store must be kept.
+	// Check again which stores may be deleted, because the answer may have changed before the brokers stopped.
+	//
+	// At each start, a broker generates a random id and saves it in its store. The controllers allow the deletion of a
+	// store by naming such an id. Suppose that they have named the id A, but the broker registered again with the id B
+	// just before it stopped. B has then replaced A in the store, so the store must be kept.
 	for _, group := range released() {
 		// Load the broker's settings to find its store. The first argument of ownSettings only selects the broker's
 		// ports, which do not matter here, so pass 0.
@@ -183,9 +184,9 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 		root := loaded.Broker.Store.Root
 		var kept []string
-		// List what is left of the deleted store, for the log line below. Two kinds of files are not deleted: messages
-		// that were earlier moved out of the commit log and saved, and files that do not belong to the broker. Usually
-		// there are none, and the whole directory is gone. So an error of ReadDir is expected and ignored.
+		// List what is left of the deleted store, for the log line below. Two kinds of files are not deleted: the saved
+		// copies of messages that were truncated from the commit log, and files that do not belong to the broker.
+		// Usually there are none, and the whole directory is gone. So an error of ReadDir is expected and ignored.
 		entries, _ := n.cfg.Env.FS().ReadDir(root)
 		for _, e := range entries {
 			kept = append(kept, e.Name())

@@ -12,15 +12,17 @@
 //
 // # Design
 //
-// Flows and sessions are stored in the browser, in cookies that are encrypted and authenticated with the session key.
-// So every server with that key can serve every request, and people can log in while the controllers have no quorum.
-// The only state on the servers is the time of each person's last logout, which is in the cluster's metadata.
+// Sessions and unfinished logins (flows) are stored in the browser, in cookies. A secret that the servers share, the
+// session key, encrypts and authenticates these cookies. So every server with that key can serve every request, and
+// people can log in while the controllers have no quorum. The only state on the servers is the time of each person's
+// last logout, which is in the cluster's metadata.
 //
-// The session key is separate from the client secret, with which the console authenticates itself to the provider. If
-// the two were the same, anybody who can read the secret at the provider could forge a session cookie for any name.
+// The key that protects session cookies is separate from the OpenID Connect client secret, with which the console
+// authenticates itself to the identity provider. If the two were the same, anybody who can read the client secret at
+// the provider could forge a session cookie for any person.
 //
-// Service.Run fetches the provider's addresses and keys in the background. Neither the start of a server nor a request
-// of a local user waits for the provider.
+// Service.Run fetches the identity provider's endpoints and signing keys in the background. So a provider that is down
+// delays neither the start of a server, nor the requests of users whose accounts are stored in Goddard.
 //
-// RocketMQ has no counterpart. docs/operate/single-sign-on.md describes the feature for operators.
+// RocketMQ has no counterpart to this package. docs/operate/single-sign-on.md describes single sign-on for operators.
 package sso

@@ -7,7 +7,8 @@
 // Write replaces a file completely, and keeps the previous content as a backup, <file>.bak. Load reads the file. If the
 // file is missing or damaged, Load reads the backup.
 //
-// A Journal makes single changes durable without writing the complete file again.
+// A Journal is an append-only log of changes to a state file. It makes each change durable without rewriting the whole
+// state file.
 //
 // A JournaledFile combines a file and a journal. Changes go to the journal, and a goroutine writes the complete file
 // from time to time. Each change in the journal is stored with a version number of the content (the data version).
@@ -18,9 +19,9 @@
 // JournaledFile and Table use the same format for their journals. Both write the complete file through a small buffer,
 // so they need not hold its whole encoded content in memory.
 //
-// JournaledFile and Table use the same rule for when to write the complete file (policy.go). A small file is written
-// after each change. A large file is written only when its journal has become as large as the file, so that a small
-// change does not cause a large write.
+// JournaledFile and Table use the same rule for when to rewrite the whole state file. A small file is written after
+// each change. A large file is written only when its journal has become as large as the file, so that a small change
+// does not cause a large write.
 //
 // The type Sealed is for files that belong to no message store, such as the controller's state or the name server's
 // key-value settings. A Sealed file contains its own checksum. Its backup holds the current content, not the previous
@@ -33,7 +34,7 @@
 //   - If a file is damaged, its backup is used. If there is no usable backup, the broker does not start (file.go).
 //     Reason: if the broker started with an empty table of offsets, all consumer groups would silently start from the
 //     beginning.
-//   - A file counts as damaged if its JSON lacks the field that holds the table (statefile.Load and its callers). For
-//     example, {} is a damaged file, and not an empty table. Reason: every server writes that field, even if the table
-//     is empty.
+//   - A file counts as damaged if its JSON lacks the field that holds its entries, such as "offsetTable" in the file of
+//     consumer offsets. Load and its callers check this. For example, {} is a damaged file, and not an empty table.
+//     Reason: every server writes that field, even if the table is empty.
 package statefile

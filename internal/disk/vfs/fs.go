@@ -28,7 +28,7 @@ type FS interface {
 
 	// SyncDir syncs a directory: afterwards, the names in it are durable.
 	SyncDir(dir string) error
-	// SyncAll syncs all names and contents in the file system that contains dir. One call is cheaper than syncing
+	// SyncAll syncs every file and directory of the file system that contains dir. One call is cheaper than syncing
 	// thousands of files one by one.
 	SyncAll(dir string) error
 

@@ -2,7 +2,7 @@
 // Copyright The Goddard Authors
 
 // Package diagnostics saves the events of a process, such as starts and elections. It also serves the merged events of
-// the whole cluster, and the files for debug bundles.
+// the whole cluster, and the diagnostic files that the command 'goddard debug bundle' collects.
 //
 // # Decisions
 //

@@ -5,6 +5,6 @@
 // OpenTelemetry collectors.
 //
 // Other packages register their metrics in their own metrics.go, on the prometheus.Registerer that they are given. This
-// package adds the labels that all metrics of a role share. The metrics of a broker have the same names and labels as
-// in RocketMQ (BrokerMetricsManager).
+// package adds the labels that all metrics of a broker, or of a name server, share. The metrics of a broker have the
+// same names and labels as in RocketMQ's class BrokerMetricsManager.
 package metrics

@@ -4,11 +4,12 @@
 // Package mirrorsite coordinates the servers of a mirror. A mirror is a cluster that copies another cluster, its
 // source, until an operator promotes the mirror to serve clients itself.
 //
-// Each broker copies its own broker group (package broker/mirror). This package does the work that involves the
-// controller and several brokers:
+// Each broker of a mirror uses package broker/mirror to copy its own broker group from the source. This package does
+// the work that involves the controller and several brokers:
 //
 //   - source.go finds the broker groups of the source, and copies its users and settings.
-//   - requests.go serves the requests for the status and for the cut-over, which is the planned move to the mirror.
+//   - requests.go serves the requests for the mirror's status and for the cut-over, which is the planned move to the
+//     mirror.
 //   - promotion.go chooses the first master of each group after the promotion.
 //   - return.go decides what happens to a data directory if its server has served clients before, and now starts as a
 //     mirror.

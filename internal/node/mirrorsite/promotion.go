@@ -27,11 +27,13 @@ type promotion struct {
 	request    protocol.LeadMirrorHeader
 }
 
-// run promotes the broker group g, and blocks until the group has a master. It chooses the server that becomes the
-// first master, and stores that choice in the controllers' state.
+// run promotes the mirrored broker group g, so that it stops copying and serves clients itself. It blocks until the
+// group has a master. It chooses the server that becomes the first master, and stores that choice in the controllers'
+// state.
 //
-// If an earlier promotion has already stored a choice, this method only waits for the master. But with --force, it
-// chooses again if the group still has no master, because the server that was chosen earlier may be lost.
+// If an earlier promotion has already stored a choice, this method only waits for the master. But with 'goddard mirror
+// promote --force', it chooses again if the group still has no master, because the server that was chosen earlier may
+// be lost.
 func (p *promotion) run(ctx context.Context, g controller.MirroredGroup) error {
 	if g.Phase != protocol.MirrorPromoted || (p.request.Force && p.master() == "") {
 		if !p.request.Force {
@@ -88,9 +90,9 @@ func (p *promotion) leads(ctx context.Context) bool {
 	})
 }
 
-// lastServerWait limits how long a slow server of the mirror can delay a promotion without --force. As soon as one
-// server reports that it has finished copying the source cluster, the other servers have this much time to report too.
-// The first master is then chosen.
+// lastServerWait limits how long a slow server can delay 'goddard mirror promote', which makes a mirror cluster serve
+// clients itself. As soon as one server reports that it has finished copying the source cluster, the other servers have
+// this much time to report too. The first master is then chosen. The limit does not apply with --force.
 const lastServerWait = 300 * time.Millisecond
 
 // chooseFirst asks all servers of the mirror to finish copying the source, and returns the broker that will become the

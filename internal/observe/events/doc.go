@@ -4,8 +4,8 @@
 // Package events records the few important events of a server, such as elections, that help to explain an incident
 // afterwards.
 //
-// An event is an ordinary log record with one extra attribute, which names the kind of event (Kind.Attr). So a package
-// needs only its logger to report an event:
+// An event is an ordinary log record with one extra attribute, which names the kind of event. Kind.Attr returns that
+// attribute. So a package needs only its logger to report an event:
 //
 //	log.Info("master elected", "group", name, events.Election.Attr())
 //

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package lagtrend decides whether a consumer group falls behind, from readings of its progress in a topic.
+// Package lagtrend decides whether a consumer group is falling behind in a topic. It does so by comparing samples of
+// the group's progress over time.
 //
 // The observed period, called the window, is divided into four equal steps. By default, the window is 2 minutes and a
 // step is 30 seconds. A group begins to fall behind if all of the following is true:
@@ -13,9 +14,9 @@
 //     consumers have not committed their newest offsets yet.
 //   - The group has consumed something in the second half of the window. Otherwise the group is stuck, not slow.
 //
-// After that, the group counts as falling behind for as long as two conditions hold: the group still consumes, and its
-// lag is larger than it was half a window earlier.
+// Once a consumer group has begun to fall behind, it keeps that status for as long as two conditions hold: the group
+// still consumes, and its lag is larger than it was half a window earlier (one minute by default).
 //
-// Brokers apply this rule in package groupcheck. The console applies the rule on behalf of Java brokers, because
-// RocketMQ has no such check.
+// Goddard's brokers call this package from package groupcheck. Java brokers do not check whether a consumer group falls
+// behind, so the console runs the check for them.
 package lagtrend

@@ -11,10 +11,11 @@
 //	The in-sync brokers of group {group} are now {in_sync:list}.[ Broker {left} has left.]
 //	(the same in Chinese)
 //
-// The first line is the message of the log record. In that line, {name} matches any text and makes it a field, and a
-// final "..." matches the rest of a long message. The first entry that matches is used.
+// The first line of an entry in events.txt is a pattern for the event's log message. In this pattern, {name} matches
+// any text, which the sentences can then use as the field "name". A final "..." matches the rest of the message. The
+// first entry that matches is used.
 //
-// The other two lines may contain:
+// The English and the Chinese sentence of an entry in events.txt may contain these placeholders:
 //
 //	{name}         the value of a field
 //	{name:list}    a slice, with commas between its elements
