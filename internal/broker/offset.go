@@ -51,9 +51,9 @@ type offsetHandler struct {
 // exists and was stored recently (see store.Store.Recent). A client can turn this rule off with the field
 // SetZeroIfNotFound.
 //
-// A consumer lane is a group that takes some of another group's messages (see package canary). A lane has a start
-// position in the commit log. If the lane has no committed offset, this method converts that position to a queue
-// offset, which may need a read from disk.
+// There is a special case for canary releases, in which a second consumer group, called a lane, takes over some of a
+// group's messages (see package canary). A lane without a committed offset starts at a saved position in the commit
+// log. This method converts that position to a queue offset, which may need a read from disk.
 //
 // If "inline" is true, the method must not block. Instead of doing the conversion, it then returns
 // router.ErrWouldBlock, and the router runs the request again on a worker goroutine.
@@ -67,8 +67,8 @@ func (h *offsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Comm
 		return offsetAnswer(offset), nil
 	}
 	if h.role.LacksTables() {
-		// This broker has not copied the master's consumer offsets yet. If it answered "not found", the consumer group
-		// would start at the end of the queue and miss messages.
+		// Refuse the request, because this broker has not copied the master's consumer offsets yet. If it answered "not
+		// found", the consumer group would start at the end of the queue and miss messages.
 		return nil, role.ErrFollower
 	}
 	if group := string(req.ConsumerGroup); h.sides.IsLane(group) {
@@ -189,9 +189,9 @@ func hasAmbiguousKey(topic string, group []byte) bool {
 
 // whenCommitted acknowledges a successful offset commit, either at once or later.
 //
-// If the broker does not write offset changes to its log, whenCommitted returns the response at once. Otherwise it
-// returns nil, and the response is sent when the change is committed in the log, and so has reached the slaves. A
-// oneway request gets no response.
+// Some brokers write offset changes to the commit log, from which the slaves copy them (see state.State.Recording). On
+// such a broker, whenCommitted returns nil, and the response is sent after the change has been stored and replicated.
+// On other brokers, whenCommitted returns the response at once. A oneway request gets no response.
 func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 	if !h.state.Recording() {
 		return okEmpty

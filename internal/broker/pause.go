@@ -43,15 +43,17 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	if !req.Resume {
-		// Members can be paused only after the cluster's upgrade is finished. The validation of group settings already
-		// enforces this rule. So build temporary settings in which the member is paused, and validate them.
+		// Refuse the pause if the cluster has not finished its upgrade to a release that supports pausing. h.check
+		// already enforces this rule for group settings. So build temporary settings in which the member is paused, and
+		// pass them to h.check.
 		if err := h.check(protocol.NewSubscriptionGroupConfig(req.Group).WithPausedList(req.Member)); err != nil {
 			return nil, err
 		}
 	}
 	pause := func(before *group.Config) (*group.Config, error) {
-		// The pause may also apply to other brokers. For a broker that does not have the consumer group yet, "before"
-		// is nil. In that case, start from the settings that the group has on this broker.
+		// Compute the consumer group's new settings from its old ones. The request can apply to several brokers, so
+		// "before" may be the settings on another broker. It is nil if that broker does not have the consumer group
+		// yet. In that case, start from the settings that the group has on this broker.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,

@@ -83,7 +83,7 @@ func (h *pullHandler) serveInline(x *remoting.Exchange) (*remoting.Command, erro
 	return h.serve(x, true)
 }
 
-// serveOnLane serves a pull on a worker goroutine of the pull lane, where it may wait for the disk.
+// serveOnLane serves a pull on a pool of worker goroutines (a "lane"), where the pull may wait for the disk.
 func (h *pullHandler) serveOnLane(x *remoting.Exchange) (*remoting.Command, error) {
 	return h.serve(x, false)
 }
@@ -96,8 +96,9 @@ func (h *pullHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 		Lite:    x.Request.Code == protocol.LitePullMessage,
 		Inline:  inline,
 	}
-	// A client with a namespace cannot get its messages straight from the log files. The stored topic names include the
-	// namespace, which must first be removed from the response.
+	// SendsFiles lets the broker send messages straight from the log files to the socket. Turn it off for a client with
+	// a namespace. The stored topic names include the namespace, and the broker must remove it from each message before
+	// sending.
 	req.SendsFiles = !inline && x.Conn.SendsFiles() && namespace.Of(x) == ""
 	if err := req.Decode(x.Request.Fields); err != nil {
 		return nil, err

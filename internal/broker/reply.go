@@ -35,10 +35,11 @@ import (
 const pushReplyTimeout = 10 * time.Second
 
 const (
-	// requesterWait is how long the broker keeps a reply while the client that waits for it (the requester) reconnects
-	// from a stopping server to another one. It is shorter than the 3 s after which the sender of the reply gives up.
+	// requesterWait is the longest time that the broker holds back the reply of a request-reply call. The broker does
+	// so if the requester, the client that waits for the reply, is reconnecting because its server is stopping. The
+	// time is shorter than 3 s, because the sender of the reply gives up after 3 s.
 	requesterWait = 2 * time.Second
-	// requesterInterval is how often the broker checks whether a reconnecting requester has connected again.
+	// requesterInterval is how often the broker checks whether a client that waits for a reply has reconnected.
 	requesterInterval = 50 * time.Millisecond
 )
 
@@ -69,13 +70,13 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	if h.producers.ProducerMoves(requester) && time.Since(x.Arrived) < requesterWait {
 		return nil, h.serveAfterMove(x, slices.Clone(requester))
 	}
-	// A broker that has resigned from the master role can no longer store the reply, so it only pushes the reply
-	// to the waiting client. It does not pass the reply on to the new master, because that client may not have
-	// connected to the new master yet.
+	// If this broker has resigned as the master, it can no longer store the reply, so it only pushes the reply to the
+	// waiting client. It does not pass the reply on to the new master, because that client may not have connected to
+	// the new master yet.
 	//
-	// The broker pushes the reply even if the election of the new master has not ended yet. If it refused, the sender
-	// would retry with other brokers. But all masters of a stopping server resign together, so these brokers might
-	// refuse too, and the sender could run out of retries before the election ends.
+	// The broker does not refuse the reply either, even during the election of the new master. The sender would then
+	// retry with other brokers, which might refuse too: one server can run several masters, and they all resign when it
+	// stops. So the sender could run out of retries before the election ends.
 	pushOnly := h.role.Resigned()
 	m, result, err := h.sender.PrepareReply(&req, pushOnly)
 	if err != nil {
@@ -187,7 +188,8 @@ func (h *replyHandler) push(r *reply, m *store.Message, req *protocol.SendReques
 	})
 }
 
-// reply is a reply message that is being pushed and stored.
+// reply tracks the reply message of a request-reply call, while the broker pushes it to the waiting client and stores
+// it.
 type reply struct {
 	handler    *replyHandler
 	to         remoting.ReplyTo

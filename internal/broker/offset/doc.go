@@ -7,5 +7,6 @@
 //   - The pulled offset says how far the members of the group have read.
 //   - A pending reset is an offset that an administrator has set, and that the consumer has not received yet.
 //
-// RocketMQ: ConsumerOffsetManager, BroadcastOffsetManager, config/consumerOffset.json.
+// The package corresponds to RocketMQ's classes ConsumerOffsetManager and BroadcastOffsetManager. Like RocketMQ, it
+// saves the committed offsets in config/consumerOffset.json.
 package offset

@@ -71,8 +71,9 @@ type Options struct {
 	// VersionStep returns the number of offset commits after which the table's version number (Table.Version) is
 	// increased. The setting is consumerOffsetUpdateVersionStep.
 	VersionStep func() int64
-	// Recorded reports whether the broker writes the changes of this table to the log, as state records. If so, the
-	// table collects its changes until the broker fetches them with TakeChanges. A nil function means false.
+	// Recorded reports whether the broker writes the changes of this table to the commit log, from which the slaves
+	// copy them. If so, the table collects its changes until the broker fetches them with TakeChanges. A nil function
+	// means false.
 	Recorded func() bool
 	// LogOffset is needed if changes of this table are also recorded in the commit log. It returns the physical offset
 	// up to which these records have been applied to the table. The table saves this position in the offset file. At
@@ -98,8 +99,8 @@ type Table struct {
 	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
 	byTopic, byGroup index
 	deleted          deletedTopics
-	// The map t.deleted records which groups had read each deleted topic. unsavedMarks holds the names of the topics
-	// whose entry in that map has changed since the last save.
+	// unsavedMarks holds the keys of the map t.deleted whose values have changed and still have to be saved. That map
+	// records, for each deleted topic, which consumer groups had read it.
 	unsavedMarks map[string]struct{}
 	version      protocol.DataVersion
 
@@ -118,8 +119,8 @@ type Table struct {
 	pending atomic.Int64
 	dirty   atomic.Bool // true if the table has a change that the file lacks
 
-	// writing guards the fields below, and is held while the offset file is written. A write can take long, because it
-	// may wait for the slaves.
+	// writing guards the fields below, and is held while the offset file is written. That can take long, because the
+	// write first waits for Options.Sync to make the stored messages durable.
 	writing vsync.Mutex
 	file    *statefile.Table
 	// saving holds the changed entries that are being written to the offset file at this moment.
@@ -141,7 +142,7 @@ func (t *Table) Commit(topic, group string, queue int32, offset int64) {
 // CommitBytes stores an offset that a client commits. It takes the names as byte slices, to avoid allocations.
 //
 // If the topic or group has been deleted and its offsets have been removed, CommitBytes ignores the commit. So a late
-// commit does not bring the offsets back (see Options.Exists).
+// commit does not bring the offsets back.
 func (t *Table) CommitBytes(topic, group []byte, queue int32, offset int64) {
 	for {
 		if e := t.entryForClient(topic, group); e == nil || e.commit(t, queue, offset, true) {
@@ -162,8 +163,8 @@ func (t *Table) Publish(topic, group []byte, queue int32, offset int64) {
 	}
 }
 
-// MaxStray limits the offsets that a consumer group can commit for queue ids that do not exist in a topic (stray ids).
-// The limit applies to each pair of group and topic. Without it, a faulty client could fill the broker's memory and
+// MaxStray is the maximum number of stray queue ids for which a consumer group can commit offsets in one topic. A queue
+// id is stray if the topic has no such queue. Without this limit, a faulty client could fill the broker's memory and
 // offset file, as it can in RocketMQ.
 const MaxStray = 64
 
@@ -326,7 +327,7 @@ func (t *Table) TopicsOf(group string) []string { return t.TopicsWithout(group, 
 // lite topics that belong to the given parent topic. If the name of the parent topic is "", it leaves out nothing.
 //
 // The call stays fast even if the parent topic has very many lite topics. Their names share a prefix, so they are next
-// to each other in the sorted index, and TopicsWithout jumps over that whole range.
+// to each other in the table's sorted list of topics, and TopicsWithout jumps over that whole range.
 func (t *Table) TopicsWithout(group, parent string) (names []string) {
 	rest := ""
 	if parent != "" {
@@ -352,10 +353,9 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 // RemoveGroup removes all offsets of a consumer group, and reports whether there were any. The removal is on disk after
 // the next Flush.
 //
-// Set hasMembers if consumers of the group are still connected, because they will auto-create the group again. This
-// matters if one of the group's topics was deleted and re-created. The consumers still remember their offsets in the
-// old topic, and would use them in the new one. So with hasMembers, the table still remembers that the group must read
-// the new topic from its start (see TopicCreated).
+// Set hasMembers if consumers of the group are still connected. The table then keeps one fact about the group: which
+// queues it must read from the start, because their topic was deleted and re-created. The connected consumers will
+// auto-create the group again, and would otherwise use their offsets from the deleted topic in the new one.
 func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 	t.mu.Lock()
 	// restarts lists, by topic, the queues that the group must read from the start because the topic was re-created.

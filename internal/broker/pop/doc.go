@@ -13,30 +13,32 @@
 // topic. In a consumer group that orders messages by key, a lease blocks only the messages that have the same key. See
 // keys.go.
 //
-// The first row of the drawing shows the path of a request. The Service changes the table of cursors and leases. The
-// journal writes these changes to the log as a state record. When that record is committed, the client gets its
-// response.
+// The first row of the drawing shows the path of a request. Service handles the request by changing the type "table",
+// which holds the POP state in memory. The type "journal" appends these changes to the commit log, in an internal
+// record called a state record. When the log has committed that record, the client gets its response.
 //
 //	request ──> Service ──> table ──changes──> journal ──> state record ──committed──> response
 //	               │          └──> group offset = lowest unacknowledged offset
 //	               └──> polls: requests that wait for a message
 //
-// The type "table" is a pure state machine: it uses no clock, no lock and no store. Its code is in table.go, queue.go,
-// leases.go and change.go.
+// The type "table" holds the cursors and leases of all consumer groups. It is a pure state machine: it uses no clock,
+// no lock and no store. Its code is in table.go, queue.go, leases.go and change.go.
 //
-// To rebuild the POP state, the broker loads a snapshot, and then replays the changes from the log in order.
+// After a restart, the broker rebuilds the cursors and leases in two steps. It loads a saved snapshot of them, and then
+// replays their changes from the commit log, in order.
 //
-// It is harmless to replay a change that the snapshot already contains, because each change sets or removes a value
-// without reading the previous value. So the replay may start at any point before the snapshot began, and the table may
-// change while the snapshot is taken.
+// It is harmless to replay a logged change that the loaded snapshot already contains, because each change sets or
+// removes a value without reading the previous value. So the replay may start at any point before the snapshot began,
+// and pops may continue while a snapshot is taken.
 //
-// Idle queues cost almost nothing. A pop skips the queues that have no new messages (ready.go). A lite topic that has
-// no leases and is not being popped is removed from memory (idle.go).
+// Idle queues cost almost nothing. The file ready.go tracks which queues have new messages, so that a pop can skip the
+// others. The file idle.go frees the in-memory POP state of a lite topic when nobody pops that topic and none of its
+// messages waits for an acknowledgement.
 //
 // Lock order: queue.reading, then Service.mu, then the locks of the offset table and of the log. Under polls.mu, only
 // the lock of broadcast.Service is taken. No lock is acquired while readySets.mu is held.
 //
-// RocketMQ: PopMessageProcessor, AckMessageProcessor, ChangeInvisibleTimeProcessor, PopLongPollingService,
-// ConsumerOrderInfoManager. There is no counterpart of PopReviveService. The file revive.go only imports the
-// unacknowledged messages that a Java broker has left in the store.
+// The package corresponds to RocketMQ's classes PopMessageProcessor, AckMessageProcessor, ChangeInvisibleTimeProcessor,
+// PopLongPollingService and ConsumerOrderInfoManager. It has no counterpart of RocketMQ's PopReviveService. Despite its
+// name, the file revive.go only imports the unacknowledged messages that a Java broker has left in the store.
 package pop

@@ -26,10 +26,11 @@ const (
 	// expiryBatch is the maximum number of messages that the expiry task handles in one round. The expiry task (see
 	// expirer) retries the messages whose invisible time has ended.
 	expiryBatch = 1024
-	// expiryBytes limits the memory that the expiry task uses. After the task has appended this many bytes of messages
-	// to retry and dead-letter topics, it waits until they are stored before it reads more.
+	// expiryBytes limits the memory used to retry unacknowledged messages. After the broker has appended this many
+	// bytes to retry and dead-letter topics, it waits until they are stored before it reads more messages.
 	expiryBytes = 4 << 20
-	// expiryPause is the pause after a round that has handled fewer than expiryBatch leases.
+	// expiryPause is the shortest time between two searches for messages whose invisible time has ended. If a search
+	// finds a full batch (expiryBatch messages), the next one starts without this pause.
 	expiryPause = 10 * time.Millisecond
 	// retryPause is how long a background task waits before it retries work that has failed.
 	retryPause = time.Second
@@ -62,22 +63,25 @@ func (s *Service) dropOrphans(ctx context.Context) error {
 	return nil
 }
 
-// expirer is the expiry task. It copies the messages whose leases have ended to the retry or dead-letter topic. It
-// removes a lease only after the copy is in the log, so a crash cannot lose the message.
+// expirer is the background task that retries unacknowledged messages, also called the expiry task. Each popped message
+// has a lease, an entry that tracks its invisible time. When that time ends, the expirer copies the message to the
+// retry or dead-letter topic. It removes the lease only after the copy is in the log, so a crash cannot lose the
+// message.
 type expirer struct {
 	*Service
-	// found is a cache that prevents duplicate retries after a crash or failover. The previous master may have copied a
-	// message, but stopped before it removed the lease. So the cache lists the newest copies that an earlier master has
-	// stored in each retry or dead-letter queue. The method copiedBefore fills the cache.
+	// found is a cache that prevents duplicate retries after a crash or failover. The previous master may have copied
+	// an unacknowledged message to a retry or dead-letter queue, but stopped before it recorded that this was done. So
+	// the cache lists the newest copies that an earlier master has stored in each of these queues. The method
+	// copiedBefore fills the cache.
 	//
 	// The key of the inner map identifies the original message: it is the message's physical offset plus 1. The value
 	// is the time when the earlier master stored the copy.
 	found map[copyQueue]map[int64]int64
 	// wasReset holds the queues of %RETRY%GROUP in which an operator has reset the group's offset.
 	//
-	// The expiry task forwards the messages of %RETRY%GROUP to the retry topics of the POP consumers, who do not read
-	// %RETRY%GROUP themselves (forward.go). Normally it forwards each message only once. But an offset reset asks for a
-	// redelivery, so in the queues listed in wasReset, the task forwards the messages again.
+	// POP consumers do not read %RETRY%GROUP, the retry topic of pull consumers. So the expirer forwards its messages
+	// to the group's POP retry topics, as forward.go describes. Normally it forwards each message only once. But an
+	// offset reset asks for a redelivery, so in the queues listed here, it forwards the messages again.
 	wasReset map[key]bool
 }
 
@@ -163,10 +167,10 @@ func (e *expirer) round() (removed int, full bool, err error) {
 	list, ordered := e.table.ended(e.d.Now(), expiryBatch, e.retries)
 	e.unlock()
 	if len(list) > 0 {
-		// These messages were not acknowledged in time, and will now be copied to the retry or dead-letter topic. If
-		// this broker crashes meanwhile, the next master must find out which copies already exist. It looks for copies
-		// that were stored after the message's lease ended (see copiedBefore). So first write the current end times of
-		// the leases to the log.
+		// Save the leases, which say when each message's invisible time ended, before copying the messages to the retry
+		// or dead-letter topic. If this broker crashes while it copies, the next master must find out which copies
+		// already exist. It needs the saved times for that, because copiedBefore looks for a copy that was stored after
+		// the invisible time ended.
 		//
 		// Go on even if the leases cannot be written to the log. At worst, the next master does not recognize a copy
 		// after a crash, and the message is retried twice.
@@ -200,9 +204,12 @@ type copying struct {
 }
 
 func (c *copying) Appended(a *store.Appended) {
-	// The lease may be removed as soon as the copy of its message is in the log, even if the copy is not committed yet.
+	// The store has reported on the copy of an unacknowledged message. Treat it as a success if the copy is in the log,
+	// even if it is not synced or replicated yet. The expirer then removes the lease, the entry that marks the original
+	// as unacknowledged.
+	//
 	// That is safe, because the removal comes after the copy in the log. If a crash loses the copy, it loses the
-	// removal too, so the message still has its lease and is copied again.
+	// removal too, so the original is copied again.
 	if !a.InLog() {
 		c.err = fmt.Errorf("append to topic %s: %s: %v", c.message.Topic, a.Status, a.Err)
 		return
@@ -270,8 +277,9 @@ func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
 	return e.isDue(&c.expiry) && !e.copiedBefore(c), nil
 }
 
-// isDue reports whether a message whose lease has ended still has to be copied to the retry or dead-letter topic. It
-// returns false if the lease has been removed or changed in the meantime, for example by a late acknowledgement.
+// isDue reports whether a message whose lease (invisible time) has ended still has to be copied to the retry or
+// dead-letter topic. It returns false if the lease has been removed or changed in the meantime, for example by a late
+// acknowledgement.
 //
 // isDue also returns false if the topic or the consumer group has been deleted. As a side effect, it then discards the
 // group's cursor and leases in the queue. The messages do not count as acknowledged, so the group's committed offset
@@ -378,14 +386,14 @@ func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
 	return nil
 }
 
-// copiedBefore reports whether the retry or dead-letter topic already has a copy of the message. That happens if an
-// earlier master stored the copy, but stopped before it removed the lease.
+// copiedBefore reports whether an unacknowledged message already has a copy in the retry or dead-letter topic. That
+// happens if an earlier master stored the copy, but stopped before it recorded that this was done.
 //
 // copiedBefore recognizes the earlier master's copy by three conditions, which must all be true:
 //   - The copy is among the last expiryBatch messages of the retry or dead-letter queue.
-//   - The copy was stored after the lease ended.
-//   - The copy's field PreparedOffset is the physical offset of the original message plus 1. (In a message that is not
-//     a copy, this field is 0.)
+//   - The copy was stored after the original's invisible time ended.
+//   - The copy's field PreparedOffset is the physical offset of the original plus 1. Adding 1 keeps the value apart
+//     from 0, which ordinary messages have in this field.
 func (e *expirer) copiedBefore(c *copying) bool {
 	if c.visibleAt > e.leadsSince {
 		return false
@@ -401,7 +409,8 @@ func (e *expirer) copiedBefore(c *copying) bool {
 		var buffer []byte
 		for offset := max(first, end-expiryBatch); offset < end; offset++ {
 			var r message.Record
-			// A read error is ignored. At worst, the message is then copied twice.
+			// Skip a record that cannot be read. At worst, an existing copy is overlooked, and the message is retried
+			// twice.
 			buffer, _ = e.readOne(buffer[:0], key{name{topic: to.Topic}, to.QueueID}, offset)
 			if _, err := message.DecodeRecord(buffer, &r, false); err != nil {
 				continue

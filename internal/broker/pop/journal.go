@@ -30,8 +30,8 @@ type waiterFunc func(error)
 func (f waiterFunc) Committed(err error) { f(err) }
 func (waiterFunc) Flush()                {}
 
-// journal tracks which changes of the POP state have been saved. One goroutine takes the changes from table.out, and
-// writes them to the message log as state records. Service.mu guards the journal.
+// journal tracks which changes of the POP state have been saved. Unsaved changes collect in the buffer table.out. One
+// goroutine writes them to the commit log, in internal records called state records. Service.mu guards the journal.
 //
 // Only one state record is written at a time. Changes that are made while that record waits to be committed go into the
 // next record.
@@ -45,19 +45,16 @@ type journal struct {
 	waiters []Waiter
 	writing bool // whether a goroutine is running Service.write
 	writer  sync.WaitGroup
-	// failed is the error from writing the latest state record to the log, or nil if that write succeeded.
+	// failed is the error from the latest attempt to write POP changes to the log, or nil if that attempt succeeded.
 	failed error
 	closed bool
-	// unconfirmed is true if a state record must be written to the log even though it has no changes to carry.
-	// Committing such an empty record proves that this broker is still the master and can write its log.
-	//
-	// For example, this field is set when a consumer acknowledges a message for which this broker has no lease. Perhaps
-	// another broker has become the master and granted that lease. So before this broker reports success, it must prove
-	// that it is still the master.
-	//
-	// This field is also set when a state record cannot be written, so that the broker tries another write. The broker
-	// refuses pops until a write succeeds, and a refused pop produces no change to write. So without this field, the
-	// broker might refuse pops forever.
+	// unconfirmed is true if the journal must write a record to the log even if the POP state has not changed.
+	// Committing such an empty record proves that this broker is still the master and can write its log. Here are two
+	// cases that need this proof:
+	//   - A consumer acknowledges a message that this broker does not list as unacknowledged. Perhaps another broker
+	//     has become the master and delivered it. So this broker may report success only if it is still the master.
+	//   - The previous write has failed. The broker then refuses pops until a write succeeds. But a refused pop
+	//     produces no change to write, so without an empty record the broker might refuse pops forever.
 	unconfirmed bool
 }
 

@@ -30,10 +30,10 @@ func (n name) base() string {
 	return group
 }
 
-// groupExists reports whether the consumer group of a subscription exists.
+// groupExists reports whether the consumer group that n names exists.
 //
-// In a group with deliver.to=all, every member gets every message, so a subscription can belong to a single member.
-// That member must then exist too.
+// In a group with deliver.to=all, each member has its own offsets, and n can name a single member of the group. That
+// member must then exist too.
 func (s *Service) groupExists(n name) bool {
 	return s.hasGroup(n.base()) && (n.base() == n.group || s.d.Broadcast.Label(n.group) != "")
 }
@@ -62,8 +62,8 @@ const (
 	// offsets are saved and replicated. Meanwhile it occupies one of the worker goroutines that serve the pulls and
 	// pops of all groups. By default there are at least 18 workers, so the limit leaves some for other requests.
 	maxStarting = 8
-	// startPause is how long the broker delays its empty response when it cannot set up a new member yet, for example
-	// because too many members are starting. The delay keeps the client from asking again at once.
+	// startPause is how long the broker waits before it answers a pop with no messages, if it cannot set up the offsets
+	// of a new consumer yet. The delay keeps the client from asking again at once.
 	startPause = 100 * time.Millisecond
 )
 
@@ -165,8 +165,9 @@ func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader
 		return err
 	}
 	err = s.admitMember(p, c)
-	// If the new member's offsets cannot be set now, its first pop sets them. The member misses no message through this
-	// delay, because the offsets are still computed from the time at which it began to receive.
+	// Report success even if the new member's offsets cannot be set now, because its first pop will set them. The
+	// member misses no message through this delay: the offsets are still computed from the time at which it began to
+	// receive.
 	if errors.Is(err, errNotStarted) {
 		return nil
 	}
@@ -202,14 +203,14 @@ func (r *request) reviveQueue() int32 {
 	return 0
 }
 
-// groupOfHandle returns the name under which the lease of a receipt handle is stored. Usually that is the consumer
-// group's name, as the client has sent it.
+// groupOfHandle returns the group name under which the broker tracks the message of a receipt handle. Usually that is
+// the consumer group's name, as the client has sent it.
 //
-// In a group with deliver.to=all, each member has its own leases, which are stored under an internal name. The handle's
-// field reviveQueue identifies the member, and groupOfHandle returns that member's internal name.
+// In a group with deliver.to=all, each member gets every message, and is tracked under an internal group name of its
+// own. The handle's field reviveQueue identifies the member, and groupOfHandle returns that member's internal name.
 //
-// Rights are checked on the name that the client sends, so it must be the group's real name. A client that sends an
-// internal name gets an error.
+// groupOfHandle returns an error if the client itself sends an internal name. Access rights are checked on the name in
+// the request, so such a name would avoid the rules for the real group.
 func groupOfHandle(group string, reviveQueue int32) (string, error) {
 	if protocol.IsMemberGroup(group) {
 		return "", groupMissing(group)
@@ -255,9 +256,9 @@ func (f memberFilter) MatchProperties(properties []byte) bool {
 	return (!named || string(member) == f.label) && f.Filter.MatchProperties(properties)
 }
 
-// RemoveMember deletes the cursors and leases of a consumer that was removed from a group with deliver.to=all. In these
-// groups, each consumer has its own cursors and leases. The argument is the name under which they are stored (see
-// package broadcast).
+// RemoveMember deletes the POP state of a consumer that was removed from its group. It is for groups in which every
+// member gets every message (deliver.to=all), and so has its own POP state. The argument is the internal name that
+// package broadcast has given to the member.
 //
 // On a slave, RemoveMember does nothing, because the slave copies the deletion from its master.
 func (s *Service) RemoveMember(member string) {

@@ -25,8 +25,8 @@ type queue struct {
 	ordered bool // whether the last pop was an ordered pop
 	// attempt is the id that the client sent with the last ordered pop. A client that repeats a pop sends the same id.
 	attempt string
-	// holders maps the offset of a leased message to the id of the client that holds it. It may be nil. See
-	// holders.go.
+	// holders records which client is processing a popped message. It maps the message's queue offset to the client's
+	// id, and may be nil. The file holders.go explains how it is used.
 	holders map[int64]string
 
 	of      *subscription
@@ -34,10 +34,12 @@ type queue struct {
 	lite    bool      // whether the queue stores a lite topic
 	heapAt  int       // the index of the queue in table.active, or -1
 	keys    *keyIndex // the leases grouped by key, or nil if no pop has ordered by key
-	// checkAt is the time, in Unix milliseconds, when the expiry task must next look for ended leases in this queue.
+	// checkAt is the time, in Unix milliseconds, when the broker must next search this queue for messages whose
+	// invisible time has ended.
 	checkAt int64
 
-	// The fields below are used only by Service. The methods of the type "table" do not use them.
+	// Service uses the fields below to coordinate pop requests and to commit the group's offset. The state machine that
+	// manages cursors and leases (the type "table") does not use them.
 
 	// reading is held by the pop that is reading messages of this queue from the store.
 	reading vsync.Mutex
@@ -54,9 +56,9 @@ type queue struct {
 	published int64
 }
 
-// floor returns the lowest offset whose message the consumer group has not finished. A message that is popped but not
-// finished has a lease, so this is the lowest offset with a lease. If there are no leases, it is the offset of the
-// first message that was never popped.
+// floor returns the lowest offset that the consumer group still has to process. That is the offset of the first message
+// that was popped and still waits for its acknowledgement. If there is no such message, it is the offset of the first
+// message that was never popped.
 func (q *queue) floor() int64 {
 	if q.leases.count == 0 {
 		return q.cursor
@@ -119,11 +121,11 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 		return nil, true
 	case q.locked(d, now):
 		for l := range q.leases.from(0) {
-			// If the oldest unacknowledged message has no retries left, it blocks the ordered queue until the expiry
-			// task moves it to the dead-letter topic. So make that task check the queue now.
+			// If the oldest unacknowledged message has no retries left, it blocks the ordered queue until a background
+			// task, the expirer, moves it to the dead-letter topic. So make the expirer check the queue now.
 			//
-			// Usually the expiry task is already scheduled to check this queue. The exception is when an operator has
-			// lowered the group's retry limit, so that the message has run out of retries unexpectedly.
+			// Usually that check is already scheduled. The exception is when an operator has lowered the group's retry
+			// limit, so that the message has run out of retries unexpectedly.
 			if l.visibleAt <= now && l.exhausted(d.retries) {
 				t.checkBy(q, now)
 			}
@@ -246,9 +248,9 @@ type renewal struct {
 	holder     string // the id of the client that holds the message, or ""
 }
 
-// renew changes how long a delivered message stays invisible, by moving the end of its lease. The message is identified
-// by the values from its receipt handle. A lease that has already ended cannot be renewed, because the expiry task may
-// already be copying its message to the retry or dead-letter topic.
+// renew changes how long a delivered message stays invisible. The offset and popTime come from the message's receipt
+// handle. If the invisible time has already ended, renew changes nothing, because a background task may already be
+// copying the message to the retry or dead-letter topic.
 func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (lease, handleState) {
 	l, state := q.find(offset, popTime)
 	if state != current {
@@ -269,7 +271,8 @@ func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (le
 	return l, current
 }
 
-// expiry is a lease that has ended, and whose message has to be copied to the retry or dead-letter topic.
+// expiry describes a popped message that was not acknowledged within its invisible time. The message has to be copied
+// to the retry or dead-letter topic.
 type expiry struct {
 	queue *queue
 	lease
@@ -278,7 +281,8 @@ type expiry struct {
 	last bool
 }
 
-// ended finds the leases that have expired at the given time. The background task that retries messages calls it.
+// ended finds the popped messages whose lease (invisible time) has ended by the given time. The background task that
+// retries unacknowledged messages calls it.
 //
 // The result "list" holds the leases whose messages must be copied to a retry or dead-letter topic, up to the given
 // limit. The caller must pass each of these leases to table.finish or table.postpone.
@@ -317,9 +321,9 @@ func (t *table) finish(q *queue, l lease) {
 	}
 }
 
-// postpone is called when the message of an ended lease could not be copied to the retry or dead-letter topic. It
-// extends the lease to the given time, at which the copy is tried again. In the meantime, the expiry task can handle
-// the other ended leases.
+// postpone schedules another attempt to copy an unacknowledged message to the retry or dead-letter topic, after an
+// attempt has failed. It does so by extending the message's lease (invisible time) to the given time. Until then, the
+// message does not hold up the retries of other messages.
 func (t *table) postpone(q *queue, l lease, until int64) {
 	if q.has(l) {
 		l.visibleAt = until

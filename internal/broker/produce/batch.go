@@ -12,7 +12,7 @@ import (
 )
 
 // batchOverhead is the number of bytes by which the total size of a batch's records may exceed the maximum message
-// size (RocketMQ: MessageExtEncoder).
+// size. RocketMQ's class MessageExtEncoder allows the same margin.
 const batchOverhead = 64 << 10
 
 var errBatchTooLarge = errors.New("batch is too large")

@@ -17,9 +17,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// duplicateWait is the longest time that a send waits for the duplicate check. The check may have to wait until the
-// deduplication window is loaded, or until the original of a duplicate is committed. Clients time out after 3 s, so the
-// broker gives up earlier, while the client can still receive the error.
+// duplicateWait is the longest time that a send waits to learn whether its message is a duplicate. The broker may first
+// have to load its list of the topic's recent messages, or wait until an earlier send of the same message is committed.
+// Clients time out after 3 s, so the broker gives up earlier, while the client can still receive the error.
 const duplicateWait = 2 * time.Second
 
 // appendOnce appends the messages of a send to a topic that has a deduplication window. It leaves out the messages that

@@ -4,8 +4,8 @@
 // Package produce stores what clients send. Besides ordinary messages and batches, it handles replies, send-backs (a
 // consumer's request for a retry), the commit or rollback of a transaction, and the recall of a timed message.
 //
-// The package takes typed requests and returns typed results, and knows no transport. The caller has already checked
-// the client's rights. Response codes and remarks are those of package protocol.
+// The package does not depend on how a request has arrived: it takes decoded requests and returns Go structs. The
+// caller must already have checked the client's rights. Response codes and error texts are those of package protocol.
 //
 // A send is first checked. A delayed message, a timed message or the half message of a transaction is then redirected
 // to the system topic in which it waits. Finally the message is appended to the log. Sender.Start returns without
@@ -14,5 +14,6 @@
 //
 // Not supported: static topics.
 //
-// RocketMQ: SendMessageProcessor, EndTransactionProcessor, RecallMessageProcessor.
+// The package corresponds to RocketMQ's classes SendMessageProcessor, EndTransactionProcessor and
+// RecallMessageProcessor.
 package produce

@@ -20,7 +20,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// MergedRequest holds independent messages for one topic.
+// MergedRequest holds several sends to one topic, which a client has combined into one request. Unlike in a batch, each
+// message succeeds or fails on its own.
 type MergedRequest struct {
 	multisend.Header
 	Origin
@@ -147,8 +148,9 @@ func (h *Sender) startSlot(req *Request, t *topic.Config, slot *mergedSlot, held
 	return declined
 }
 
-// sharesAppend reports whether the message may be appended together with others, in one call of the store. Only
-// ordinary messages may, for two reasons:
+// sharesAppend reports whether the message may be appended together with others, in one call of the store. It returns
+// false for messages that need special handling, such as delayed, transactional or deduplicated ones. There are two
+// reasons:
 //   - The store accepts or refuses all messages of a call together. A message that the store might refuse individually
 //     would make the others fail too.
 //   - The store reports only the queue offset of the first message. The other offsets can be computed only if each
@@ -160,7 +162,8 @@ func (s *sending) sharesAppend() bool {
 		message.Transaction(m.SysFlag) == 0
 }
 
-// heldAppends holds checked messages of one topic until they are appended, with one call of the store for each queue.
+// heldAppends collects the messages of a merged request that have passed their checks. This lets the broker append all
+// messages for the same queue with one call of the store.
 type heldAppends struct {
 	sender     *Sender
 	messages   []store.Message

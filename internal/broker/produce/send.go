@@ -81,8 +81,8 @@ func (h *Sender) appendPrepared(s *sending, p *Pending, w store.Waiter) (refused
 	p.set(s)
 	h.inFlight.Add(1)
 	h.d.Store.Append(&s.message, w)
-	// Store.Commit starts writing the appended messages. If this request runs on the goroutine that reads the
-	// connection, that goroutine calls Commit later, after handling all the requests that it has received. One write
+	// Call Store.Commit to start writing the message, unless the request runs inline, on the goroutine that reads the
+	// connection. That goroutine calls Commit itself, after handling all the requests that it has received. One write
 	// then stores the messages of many requests.
 	if !s.req.Inline {
 		h.d.Store.Commit()

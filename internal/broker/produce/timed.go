@@ -36,7 +36,7 @@ func (p *sentProperties) deliverAt(now int64) (int64, error) {
 }
 
 // schedule sets the delivery time of a timed message. If that time has passed, the message is stored in its topic at
-// once. The checks and responses are those of RocketMQ (HookUtils.handleScheduleMessage).
+// once. The checks and error responses match RocketMQ's method HookUtils.handleScheduleMessage.
 func (h *Sender) schedule(s *sending) error {
 	c := &s.cfg.Timer
 	if !c.Enable {
@@ -60,15 +60,16 @@ func illegalTime(c *TimerSettings) error {
 			"or if set del msg, the delay time should be bigger than the current time", c.MaxDelay.Milliseconds())
 }
 
-// RecallTime returns the delivery time to put into the recall handle of a timed message. The argument is the message's
-// property TIMER_OUT_MS, which identifies its time slot.
+// RecallTime returns the delivery time to put into a recall handle, with which a client can cancel a timed message.
 //
-// A recall computes the message's slot from the time in the handle (timer.SlotOf). With a precision of one second, for
-// example, the slot 1000 holds the delivery times from 1001 to 2000 ms. A handle with the time 1000 would lead to the
-// previous slot, so RecallTime adds 1 ms.
+// Timed messages are grouped into time slots. The argument is the message's slot, as stored in its property
+// TIMER_OUT_MS. With a precision of one second, for example, the slot 1000 holds the delivery times from 1001 to 2000
+// ms. A recall searches the slot that holds the handle's time. The time 1000 belongs to the previous slot, so
+// RecallTime adds 1 ms.
 func RecallTime(slot int64) int64 { return slot + 1 }
 
-// writeTimed moves a timed message to rmq_sys_wheel_timer, the system topic in which it waits.
+// writeTimed addresses a timed message to rmq_sys_wheel_timer, the system topic in which it waits until it is due. It
+// saves the message's real topic and queue in its properties.
 func (s *sending) writeTimed() {
 	all := &s.all
 	m := &s.message

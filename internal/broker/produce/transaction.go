@@ -142,7 +142,8 @@ func (s *sending) writeHalf() (drop func(name []byte) bool) {
 
 // notStoredHalf reports whether the broker removes the named property from a half message before storing the message.
 //
-// The property with the delay level is removed, because a Java broker loses half messages that have a delay level.
+// The property with the delay level is removed, because a Java broker that later runs on this store would lose a half
+// message that has a delay level.
 //
 // PropCheckTimes and PropPreparedQueueOff are removed, because only brokers may set them. They mark the copy of a half
 // message that a Java broker stores when it checks a transaction. After a restart, this broker lets a marked copy
@@ -185,7 +186,8 @@ type ending struct {
 
 var endings = sync.Pool{New: func() any { return new(ending) }}
 
-// maxKeptRecord is the size, in bytes, of the largest record buffer that is returned to the pool.
+// maxKeptRecord limits the memory that the pool "endings" holds. A buffer for a half message is reused only if it has
+// at most this many bytes.
 const maxKeptRecord = 64 << 10
 
 // done releases one reference to e. The last call returns e to the pool.

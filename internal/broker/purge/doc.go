@@ -13,13 +13,14 @@
 //   - The request names the newest message to remove, and not "all messages". So a repeated request removes nothing
 //     more. If the master's log has lost the named message, for example in a crash, newer messages may have taken its
 //     place. The master then refuses the request.
-//   - After a power cut, or at a replica that has not caught up, the log can end before the position of a purge. New
-//     messages would then be stored below that position, and be hidden. So the position is lowered to the point where
-//     the new messages begin (table.confine).
+//   - After a power cut, or at a replica that has not caught up, the log can end before the position up to which a
+//     topic was purged. New messages would then be stored below that position, and be hidden. So the method
+//     table.confine lowers the position to the point where the new messages begin.
 //   - If a purged topic is deleted and created again, the new topic's messages are stored above the position of the old
 //     purge. So that purge does not hide them.
 //
 // The lock order is: Service.purging, table.saving, table.mu, the locks of the store.
 //
-// RocketMQ has no counterpart, and ignores the file of this package.
+// RocketMQ cannot purge a topic. A Java broker that runs on this store ignores purges.json, the file in which this
+// package saves the purges.
 package purge

@@ -4,8 +4,8 @@
 // Package redelivery appends copies of messages that are already in the log: delayed messages that are due, retries,
 // and dead letters.
 //
-// The first row of the drawing shows the path of a delayed message, and the second row that of a retry or dead letter.
-// Follower, Deliverer, Position, Requests and Copy are defined in this package.
+// The drawing shows how the parts of this package work together. The first row is the path of a delayed message, and
+// the second row that of a retry or dead letter. Here, a Follower is a reader of a queue, not a slave broker.
 //
 //	queue of a system topic ──> Follower ──> Deliverer ──> append ──> wait until stored ──> move the Position
 //	request of a client ──────> Requests ──> Copy ───────> append ──> wait until stored ──> answer
@@ -21,9 +21,9 @@
 // A Position is saved to disk only after the log is synced. So after a crash it may be too low, but never too high:
 // some messages may be delivered twice, but none is lost.
 //
-// After a failover, the new master must find out which waiting messages the old master has already delivered. For this
-// purpose, each delivered copy records the physical offset of the waiting message from which it was made. The new
-// master reads these offsets from its log (see Delivered).
+// After a failover, the new master must find out which delayed messages the old master has already delivered. For this
+// purpose, each delivered copy records the physical offset of its original in the system topic. The new master calls
+// FindDelivered to read these offsets from its log.
 //
 // If a consumer asks twice for the retry of the same message, only one copy is stored. The type Requests detects such
 // duplicates. The consumer gets its response only after the store has reported whether the copy was stored.

@@ -8,6 +8,8 @@
 //
 // The package sends the requests REGISTER_BROKER (103), UNREGISTER_BROKER (104) and QUERY_DATA_VERSION (322).
 //
-// It corresponds to RocketMQ's BrokerOuterAPI. It does not support compressedRegister, enableSingleTopicRegister, a
-// list of name servers from an address server or from DNS, or BROKER_HEARTBEAT (904) for acting masters.
+// The package corresponds to RocketMQ's class BrokerOuterAPI. It does not support these features of RocketMQ:
+//   - The settings compressedRegister and enableSingleTopicRegister.
+//   - Fetching the list of name servers from an address server or from DNS.
+//   - The request BROKER_HEARTBEAT (904), which RocketMQ uses in its slave-acting-master mode.
 package registration

@@ -24,23 +24,23 @@
 //
 // # Decisions
 //
-//   - The master acknowledges a message only when every broker that could be elected has it (Replica.Needed). So it
-//     waits for the current in-sync set, and also for brokers that are about to join the set. If the master has asked
-//     the controller to change the set, it waits for the members of both the old and the new set. Reason: the
-//     controller may already use the new set, although its response has not arrived yet.
+//   - The master acknowledges a message only when every broker that could be elected has it. So it waits for the
+//     current in-sync set, and also for brokers that are about to join the set. If the master has asked the controller
+//     to change the set, it waits for the members of both the old and the new set. Reason: the controller may already
+//     use the new set, although its response has not arrived yet. Replica.Needed implements this rule.
 //
-//   - A broker joins the in-sync set in two steps (Replica.Tick). First the master begins to wait for this broker
+//   - Replica.Tick adds a broker to the in-sync set in two steps. First the master begins to wait for this broker
 //     before it acknowledges new messages. The broker then joins as soon as it has all earlier messages. Reason: this
 //     gives the broker a fixed offset to reach. Under load, the master acknowledges new messages all the time, so the
 //     broker might otherwise never have them all.
 //
-//   - An epoch is the term of one master. A new master writes no record to the log to mark the start of its epoch. So
-//     if a master is replaced before it has stored anything, the next epoch begins at the same offset. The epoch file
-//     then keeps only the newer epoch (EpochFile.Begin). Reason: the older epoch has no records, so nothing is lost.
+//   - An epoch is the term of one master. The offset at which it begins is saved in an EpochFile, and no record in the
+//     log marks it. So if a master is replaced before it has stored anything, the next epoch begins at the same offset.
+//     The file then keeps only the newer epoch. Reason: the older epoch has no records, so nothing is lost.
 //
-//   - When a replica moves to another server, the rate limit controls how fast its lag shrinks, not how many bytes it
-//     receives (pace.go). For example, with a limit of 10 MB/s and producers that send 20 MB/s, the replica receives
-//     30 MB/s. Reason: if it received only 10 MB/s in total, it would never catch up.
+//   - When a replica moves to another server, pace.go limits the speed of the copy. The limit controls how fast the
+//     replica's lag shrinks, not how many bytes it receives. For example, with a limit of 10 MB/s and producers that
+//     send 20 MB/s, the replica receives 30 MB/s. Reason: at 10 MB/s in total, it would never catch up.
 //
 //   - When a follower stops responding, the master asks the controllers to remove it from the in-sync set. If that
 //     request gets no answer either, the master considers itself cut off from the cluster (Replica.Isolated). Reason:

@@ -6,12 +6,13 @@
 //
 // # Terms
 //
-//   - The status of a broker is "following", "promoting", "leading" or "resigned" (status.go). All other parts of the
-//     broker ask Role for the status.
-//   - The mode says who decides the status. In static mode, the settings decide (static.go). In failover mode, the
-//     controllers decide (failover.go).
-//   - A broker is suspect if it may have lost messages that it had confirmed. The controllers do not normally elect a
-//     suspect broker.
+//   - The status says whether a broker is the master. It is "following" (not the master), "promoting" (becoming the
+//     master), "leading" (the master) or "resigned" (no longer the master). All other parts of the broker ask Role for
+//     the status.
+//   - The mode says who decides the status. In static mode, the broker's settings decide. In failover mode, the
+//     controllers decide. The two modes are implemented in static.go and failover.go.
+//   - A broker is suspect if it may have lost messages that it had reported as stored. The controllers do not normally
+//     elect a suspect broker.
 //
 // A broker always becomes the master through member.promote, whether the settings or the controllers have chosen it. A
 // running master never turns directly into a slave. Instead, Run returns a *ReopenError, and the caller closes the
@@ -20,32 +21,33 @@
 // The package corresponds to RocketMQ's ReplicasManager, and to the parts of BrokerController that depend on
 // brokerRole.
 //
-// # Tables at a change of the role
+// # Keeping topics, offsets and other state when the master changes
 //
-// Besides its log, a broker has tables, such as its topics and consumer offsets (package state). A slave copies the
-// complete tables once, when it connects to its master (State.runCopies). After that, the slave learns of changes from
-// the log, to which the master writes them as state records.
+// Besides its log, a broker has tables, such as its topics and consumer offsets. The type State of package state
+// manages them. A slave copies the complete tables once, when it connects to its master. After that, the master writes
+// each change to the log as a "state record", and the slave reads the change from there.
 //
-// A slave copies the complete tables again whenever it may have missed a change, for example in these cases:
+// A slave copies all of the master's tables (topics, offsets and so on) again whenever it may have missed a change, for
+// example in these cases:
 //   - The master is a Java broker, which does not write the changes of its tables to the log.
-//   - The slave has failed to apply a change from the log. Its tables are then out of date, so it cannot be elected
-//     until the copy is done (failover.watchTables).
+//   - The slave has failed to apply a change from the log. Its tables are then out of date, so failover.watchTables
+//     keeps it from being elected until the copy is done.
 //
-// A slave applies a state record (a change of a table) only after the master has reported that part of the log as
-// confirmed. So the last records in a slave's log may not be applied yet. A slave that becomes the master first applies
-// these records (State.CatchUp).
+// A slave does not apply a table change as soon as it has copied it. It waits until the master reports that the
+// replicas have confirmed that part of the log. So the newest changes in a slave's log may not be applied yet. Before a
+// slave becomes the master, it calls State.CatchUp to apply them.
 //
-// A new master then finds out which delayed and timed messages the old master has already delivered (State.Lead,
-// redelivery.FindDelivered).
+// A new master also finds out which delayed and timed messages the old master has already delivered, so that it does
+// not deliver them again. State.Lead and redelivery.FindDelivered implement this step.
 //
 // After an election, a former master may have to cut off the records at the end of its log that its followers had not
-// confirmed. This could lose a message whose delivery the master has already saved as done.
+// confirmed. So a master must not save work as done while the record that holds the result can still be cut off.
 //
 // For example, a master delivers a delayed message by appending a copy of it to the log. Suppose that it saves the
 // message as delivered, and the copy is then cut off. No broker would deliver the message again, so it would be lost.
 //
-// To prevent this loss, the master first waits until its followers have confirmed the copy. Only then does it save the
-// message as delivered. The same rule applies to timed messages and transactions (State.Tasks, redelivery.Deliverer).
+// So a master saves a delayed message as delivered only after its followers have confirmed the delivered copy. It
+// treats timed messages and transactions in the same way. State.Tasks and redelivery.Deliverer implement this rule.
 //
 // With asynchronous replication, truncating the log after an election can remove the commit or rollback of a
 // transaction. Before the log is truncated, transaction.Manager.Rewind therefore marks such transactions as pending
@@ -53,14 +55,15 @@
 //
 // # Forwarding
 //
-// The type forwarder in broker/role/forward.go passes requests from a replica on to the master.
+// A broker that is not the master can pass on to the master the requests that only a master can serve, such as sends.
+// The type forwarder in forward.go does this.
 //
-// A master that has just been replaced is a special case. While it is still in the in-sync set, it forwards only oneway
-// requests, which need no response.
+// Forwarding is restricted on a master that has just been replaced. As long as that broker still counts as an in-sync
+// replica, it forwards only oneway requests, which need no response.
 //
-// A request that needs a response would hang. For example, the new master answers a send only when all in-sync replicas
-// have copied the message. The replaced master is one of these replicas, but it copies nothing until it has been
-// reopened as a slave.
+// If the replaced master forwarded a request that needs a response, that request would hang. For example, the new
+// master answers a send only when all in-sync replicas have copied the message. The replaced master is one of these
+// replicas, but it copies nothing until it has been reopened as a slave.
 //
 // # Decisions
 //
@@ -71,10 +74,10 @@
 //   - When a broker reads a damaged record, it replaces only that record, with a copy from another broker. Reason:
 //     truncating the log there would also remove intact records, and the other broker's copies of those may be damaged.
 //
-//   - If a damaged record lies after the last checkpoint, the broker truncates its log, and copies the rest again from
-//     the master (failover.repair, failover.unusable). Reason: recovery has already built the queues and tables from
-//     that part of the log, and has left out the damaged message. If the broker only replaced the record, the message
-//     would still be missing from its queue.
+//   - There is an exception for a damaged record in the newest part of the log, which the store has replayed during its
+//     recovery. The broker then truncates its log, and copies the rest again from the master. Reason: recovery has
+//     built the queues and tables without the damaged message. If the broker only replaced the record, the message
+//     would still be missing from its queue. The code is in failover.repair and failover.unusable.
 //
 //   - A broker takes the replacement for a damaged record from another broker only if both logs have the same epoch
 //     (the term of one master) at that offset (Role.LogPart). Reason: if the epochs differ, different masters have
@@ -99,14 +102,14 @@
 //     (failover.callControllers). Reason: a frozen controller then delays nothing, and the extra copies of a request
 //     have no effect.
 //
-//   - A replica that fails to apply a change to its tables must not be elected. To prevent its election, it registers
-//     again with the controllers and declares itself suspect, as if it had lost messages (failover.watchTables).
-//     Reason: controllers of earlier releases already understand that declaration. They elect a suspect broker only if
-//     an operator forces the election, or if the group has no other broker.
+//   - A replica that fails to apply a change to its tables must not be elected. So failover.watchTables makes it
+//     register again with the controllers as suspect, as if it had lost messages. The controllers elect a suspect
+//     broker only if an operator forces the election, or if the group has no other broker. Reason for reusing
+//     "suspect": controllers of earlier releases already understand it.
 //
 //   - A slave keeps track of the pending transactions (transaction/follow.go). Reason: as a new master, it must accept
 //     commits and rollbacks at once.
 //
-//   - A slave keeps no index of timed messages (timer/progress.go). Reason: a new master can start to deliver timed
-//     messages while it is still building that index.
+//   - A slave keeps no index of timed messages, and builds one only when it becomes the master. Reason: a new master
+//     can start to deliver timed messages while it is still building that index. The code is in timer/progress.go.
 package role

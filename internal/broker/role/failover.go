@@ -59,8 +59,8 @@ type failover struct {
 	// elect no other master for a short time. See replication.Replica.Leased.
 	weak bool
 
-	// savedLog holds the id of the broker group's log. All replicas of the group have the same id (see
-	// replication.Saved.Log). savedLog is a copy of identity.Log that any goroutine may read.
+	// savedLog is a copy of identity.Log that any goroutine may read. That value is an id which all replicas of one
+	// commit log share, and which tells this log from unrelated ones.
 	savedLog atomic.Pointer[string]
 	// noRoom is true if the broker group is being moved to this server, and the last call of roomFor has found too
 	// little disk space for the group's log.
@@ -128,7 +128,8 @@ type failover struct {
 	stopsSent atomic.Int32
 }
 
-// epochFileName is the name of the file that lists the epochs of the log. The file is in the directory of the store.
+// epochFileName is the name of the file that records at which offset of the log each epoch begins. An epoch is the term
+// of one master. The file is in the directory of the store.
 const epochFileName = "epochFileCheckpoint"
 
 func newFailover(m *member) *failover {
@@ -158,9 +159,9 @@ func (f *failover) open(
 		return err
 	}
 	f.savedLog.Store(new(f.identity.Log))
-	// A broker closes and opens again within the same process if its log must be truncated, or if it may have lost
-	// confirmed messages. So far, these facts are only in memory (d.Reopened). Save them in config/replica.json first,
-	// so that a crash cannot make the broker forget them.
+	// If the broker was just closed and reopened within this process, d.Reopened holds the reason. Two reasons must
+	// survive a crash: that the log has to be truncated, and that the broker may have lost confirmed messages. So save
+	// them in config/replica.json before going on.
 	if e := d.Reopened; e != nil && (e.truncate || e.suspect != "") {
 		if err := f.saveReopening(e); err != nil {
 			return err
@@ -203,8 +204,9 @@ func (f *failover) open(
 	st.SameBoot = f.identity.Boot == d.Boot.ID()
 	st.End = max(f.identity.End, 0)
 	st.Group = storeGroup{f}
-	// Wait hides each message from consumers until the replicas have confirmed it. With Keep, the message stays hidden
-	// even after its send has timed out. Otherwise a consumer could read a message that disappears in a failover.
+	// Hide each message from consumers until the replicas have confirmed it, so that no consumer reads a message that
+	// then disappears in a failover. The option Wait turns this on. The option Keep leaves the message hidden even
+	// after its send has timed out.
 	f.replicas.release = store.Release{Wait: true, Keep: true}
 	master.Group = f
 	master.Timing = groupTiming
@@ -216,8 +218,9 @@ func (f *failover) open(
 	return nil
 }
 
-// saveReopening copies two facts from the given error to config/replica.json, so that they survive a crash: the offset
-// at which the log has to be truncated, and the reason why the broker may have lost messages.
+// saveReopening saves why the broker was closed and opened again, so that this survives a crash. It copies two facts
+// from e to config/replica.json: the offset at which the log has to be truncated, and the reason why the broker may
+// have lost messages.
 func (f *failover) saveReopening(e *ReopenError) error {
 	change := func(s *replication.Saved) {
 		s.Suspect = cmp.Or(e.suspect, s.Suspect)
@@ -264,8 +267,11 @@ func (f *failover) logOpened() error {
 		return err
 	}
 	newest := f.identity.Epoch
-	// Goddard saves each epoch in config/replica.json before it adds the epoch to the log. A Java broker does not
-	// update that file. So if the log has a newer epoch than the file, a Java broker has run on this store.
+	// If a Java broker has run on this store, mark this broker as suspect, which means that it may lack messages.
+	//
+	// The epochs (the terms of the masters) reveal this case. Goddard saves each new epoch in config/replica.json
+	// before it adds the epoch to f.epochs. A Java broker does not update config/replica.json, so it can leave a newer
+	// epoch in f.epochs.
 	if e := f.epochs.All(); len(e) > 0 && e[len(e)-1].Number > newest {
 		newest = e[len(e)-1].Number
 		f.suspect = cmp.Or(f.suspect, "its newest epoch is not known to it")
@@ -513,12 +519,10 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	// Refuse to become the master if this broker has failed to apply a change to its tables (topics, offsets and so
 	// on). The other brokers copy the master's tables, so the whole group would lose that change.
 	//
-	// The broker may become the master anyway if both of these are true:
-	//   - It has told the controllers that it may lack data (f.suspect).
-	//   - It has not completed a copy of the tables since it was opened.
-	//
-	// In that case, the controllers have elected the broker although they knew that it may lack data. They do so only
-	// if an operator demands it, or if the group has no other broker.
+	// Make an exception if the controllers knew that the broker may lack data, and elected it anyway. They do so only
+	// if an operator demands it, or if the group has no other broker. f.suspect holds the warning that the broker gave
+	// them when it registered. That warning no longer counts if the broker has since copied all tables from a master,
+	// which WasComplete reports.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}
@@ -527,8 +531,8 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	}
 	promoted := f.endsInMirror()
 	if len(f.epochs.All()) == 0 {
-		// This is the first epoch of the log. Let it start where the log begins, so that it covers all existing
-		// messages.
+		// The log has no epochs (terms of a master) yet, but it may already hold messages. Let the first epoch start
+		// where the log begins, so that every message belongs to an epoch.
 		end = begin
 	}
 	if err := f.epochs.Begin(replication.Epoch{Number: epoch, Start: end}); err != nil {
@@ -550,8 +554,9 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 // group has no master. It returns "" if the broker is ready.
 func (f *failover) unready() string {
 	if phase := f.mirrorPhase(); phase != "" && phase != protocol.MirrorPromoted {
-		// Report a mirror as ready even if its source is down. Otherwise load balancers would stop sending requests to
-		// the mirror, just when an operator needs to reach it to promote it.
+		// This broker is a mirror, a standby copy of a broker in another cluster. Report it as ready even if that
+		// cluster is down. Otherwise load balancers would stop sending requests to the mirror, just when an operator
+		// needs to reach it to make it take over.
 		return ""
 	}
 	f.mu.Lock()
@@ -580,8 +585,8 @@ func (f *failover) unready() string {
 // returns nil if this broker accepts the message, or can forward it to the master.
 func (f *failover) refusalOfGroup() error {
 	if f.mirroring.Load() {
-		// A mirror never stores the messages of clients. That is normal for a mirror and not a fault of the group, so
-		// report no error.
+		// This broker is a mirror: it copies a broker of another cluster, and refuses all sends from clients. That is
+		// normal for a mirror and not a fault of the replica group, so report no error.
 		return nil
 	}
 	select {
