@@ -20,8 +20,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Admin manages topics, consumer groups, offsets and users, and finds messages. Its methods may be called
-// concurrently (RocketMQ: DefaultMQAdminExt).
+// Admin manages topics, consumer groups, offsets and users, and finds messages. Its methods may be called concurrently.
+// This type corresponds to RocketMQ's class DefaultMQAdminExt.
 type Admin struct {
 	cfg    adminConfig
 	a      *admin.Conn
@@ -146,9 +146,9 @@ func (a *Admin) Message(ctx context.Context, topic, id string) (*Received, error
 	return m, a.failure(op, err)
 }
 
-// MessagesByKey returns the messages of a topic that have the given key (see [Message.Keys]), sorted by the time
-// when they were stored. It returns at most the newest 64 messages of each broker. If some brokers fail, it returns
-// the messages of the other brokers together with an error.
+// MessagesByKey returns the messages of a topic whose [Message.Keys] include the given key, sorted by the time when
+// they were stored. It returns at most the newest 64 messages of each broker. If some brokers fail, it returns the
+// messages of the other brokers together with an error.
 func (a *Admin) MessagesByKey(ctx context.Context, topic, key string) ([]*Received, error) {
 	found, err := messageadmin.ByKey(ctx, a.a, a.any(), messageadmin.KeyQuery{Topic: a.cfg.cluster.fullName(topic), Key: key})
 	errs := []error{err}

@@ -72,7 +72,7 @@ func (a *Admin) TopicAttributes(ctx context.Context, topic string) (Attributes, 
 }
 
 // SetTopicAttributes changes attributes of a topic at all brokers that have the topic. It gives no warning if the
-// change deletes messages, as a shorter "reserve.time" does.
+// change deletes messages, for example if it shortens "reserve.time", the topic's retention time.
 func (a *Admin) SetTopicAttributes(ctx context.Context, topic string, attributes Attributes) error {
 	op := "set attributes of topic " + topic
 	configs, err := topicadmin.TopicConfigsToChange(ctx, a.a, a.some(), a.cfg.cluster.fullName(topic))

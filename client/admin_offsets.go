@@ -46,7 +46,8 @@ func (a *Admin) ResetQueueOffset(ctx context.Context, group string, queue Queue,
 	return changes[0], nil
 }
 
-// resetOffsets moves a group in one queue of a topic, or in all queues if queue is nil.
+// resetOffsets sets a consumer group's offset in one queue of a topic to the given position. If queue is nil, it sets
+// the offsets in all queues of the topic.
 func (a *Admin) resetOffsets(
 	ctx context.Context, group, topic string, queue *groupadmin.QueueRef, to Start,
 ) ([]OffsetChange, error) {
@@ -84,7 +85,8 @@ func (a *Admin) CopyOffsets(ctx context.Context, source, target, topic string) (
 	return a.setOffsets(ctx, op, plan)
 }
 
-// setOffsets applies a plan, and returns the changes that the brokers have confirmed.
+// setOffsets sends the new consumer offsets listed in plan to the brokers. It returns the changes that the brokers have
+// confirmed.
 func (a *Admin) setOffsets(ctx context.Context, op string, plan *groupadmin.OffsetPlan) ([]OffsetChange, error) {
 	done, err := groupadmin.SetOffsets(ctx, a.a, plan)
 	var changes []OffsetChange

@@ -17,7 +17,8 @@ import (
 // Action is something that a user does with a resource.
 type Action string
 
-// A producer needs ActionPub on its topic. A consumer needs ActionSub on its topic and on its group.
+// These are the actions that a [Right] can allow or deny. A producer needs ActionPub on its topic. A consumer needs
+// ActionSub on its topic and on its group.
 const (
 	ActionPub    Action = "Pub"
 	ActionSub    Action = "Sub"
@@ -41,12 +42,13 @@ type Right struct {
 	Deny bool
 }
 
-// TopicRight returns the right to some actions on a topic.
+// TopicRight builds a [Right] that allows the given actions on a topic. Pass it to [Admin.Grant] or [Admin.Revoke].
 func TopicRight(topic string, actions ...Action) Right {
 	return Right{Resource: "Topic:" + topic, Actions: actions}
 }
 
-// GroupRight returns the right to some actions on a consumer group.
+// GroupRight builds a [Right] that allows the given actions on a consumer group. Pass it to [Admin.Grant] or
+// [Admin.Revoke].
 func GroupRight(group string, actions ...Action) Right {
 	return Right{Resource: "Group:" + group, Actions: actions}
 }
@@ -96,7 +98,7 @@ func (r Right) overlaps(held Right) bool {
 	return r.Resource == held.Resource && r.Deny == held.Deny && slices.ContainsFunc(r.Actions, isHeld)
 }
 
-// entriesOf returns rights in the form of a request.
+// entriesOf converts rights to the entries of a request that grants or revokes them.
 func (a *Admin) entriesOf(rights []Right) (entries []userrequest.Entry, err error) {
 	for _, r := range rights {
 		var actions []string
@@ -112,8 +114,9 @@ func (a *Admin) entriesOf(rights []Right) (entries []userrequest.Entry, err erro
 	return entries, nil
 }
 
-// fullResource adds the namespace to a resource. It refuses a name that no topic or group can have, because such a
-// right would have no effect.
+// fullResource adds the client's namespace to the name in a Right.Resource. For example, "Topic:orders" becomes
+// "Topic:test%orders". It returns an error for an invalid topic or group name, because a right on that name would have
+// no effect.
 func (a *Admin) fullResource(resource string) (string, error) {
 	kind, name, _ := strings.Cut(resource, ":")
 	check := map[string]func(string) error{"Topic": protocol.CheckTopic, "Group": protocol.CheckGroup}[kind]
@@ -130,7 +133,7 @@ func (a *Admin) fullResource(resource string) (string, error) {
 	return kind + ":" + a.cfg.cluster.fullName(name), nil
 }
 
-// rightsOf returns the rights in a request or response.
+// rightsOf converts rights from the form in which brokers send and receive them to the public type Right.
 func rightsOf(entries []userrequest.Entry) (rights []Right) {
 	for _, e := range entries {
 		r := Right{Resource: e.Resource, Sources: e.Sources, Deny: e.Deny}

@@ -17,7 +17,7 @@ import (
 // Role is a predefined set of rights. A role applies to the whole cluster, even with the option [Namespace].
 type Role string
 
-// Each role includes the roles before it.
+// The roles that a user can have. Each role may do everything that the roles listed above it may do.
 const (
 	RoleNone     Role = ""         // has only the rights from [Admin.Grant]
 	RoleViewer   Role = "viewer"   // sees state, settings and messages
@@ -80,8 +80,8 @@ func (a *Admin) DeleteUser(ctx context.Context, user string) error {
 	return err
 }
 
-// changeUser asks the brokers to create, change or delete a user. If at least one broker has stored the secret key in
-// c, changeUser returns the user's new credentials, even together with an error.
+// changeUser asks the brokers to create, change or delete a user. If c carries a new secret key and at least one broker
+// has stored it, changeUser returns the user's new credentials, even together with an error.
 func (a *Admin) changeUser(ctx context.Context, c userrequest.Command) (keys Credentials, err error) {
 	op := fmt.Sprintf("change user %s (%s)", c.Name, c.Op)
 	if c.Role != nil && !slices.Contains([]Role{RoleNone, RoleViewer, RoleOperator, RoleAdmin}, Role(*c.Role)) {

@@ -62,7 +62,7 @@ func (p *Producer) complete(c *asyncCall, res SendResult, err error) {
 	p.callbacks.add(c)
 }
 
-// report passes the result of a call to the tracers and to the application.
+// report passes the result of a SendAsync call to the producer's tracing hooks, and then to the application's callback.
 func (p *Producer) report(c *asyncCall) {
 	// Tell Producer.Flush and Producer.Close, which wait for all earlier calls of SendAsync, that this call has ended.
 	// The statement is deferred so that it also runs if the application's callback calls runtime.Goexit.
@@ -103,14 +103,15 @@ type asyncSend struct {
 	// deadline of the whole send.
 	attemptDeadline time.Time
 	result          SendResult
-	noWait          bool // Message.NoWait
+	noWait          bool // a copy of Message.NoWait
 	alone           bool // whether the message must not be merged with others
 	declined        bool // whether the broker has just declined the message in a merged request
 	// timer makes the attempt fail at attemptDeadline. It is needed only if this message shares a request with other
 	// messages, and has an earlier deadline than that request. Otherwise the request's own timeout is enough, and this
 	// field is nil.
 	timer *time.Timer
-	// unwatch stops watching the context of the call. It is nil if the context can never be canceled.
+	// unwatch cancels the context.AfterFunc that fails this send when the caller's context ends. It is nil if that
+	// context can never be canceled.
 	unwatch func() bool
 
 	// users is a reference count. It starts at 2: one for the goroutine that writes the request, and one for the
@@ -165,7 +166,7 @@ func (p *Producer) sendUnbatched(c *asyncCall, m *Message) *Error {
 	return nil
 }
 
-// chooseQueue sets the queue of the first attempt, and returns the deadline of that attempt.
+// chooseQueue sets a.queue to the queue for the first attempt to send m. It returns the deadline of that attempt.
 func (a *asyncSend) chooseQueue(m *Message, now time.Time) time.Time {
 	p := a.p
 	r := a.route
@@ -188,8 +189,8 @@ func (a *asyncSend) chooseQueue(m *Message, now time.Time) time.Time {
 	return p.tryDeadline(now, a.deadline, r, nil, a.queue.Broker, p.cfg.retriesOf(o))
 }
 
-// begin starts the first attempt. It returns false if that is not possible immediately, for example because no
-// connection is open.
+// begin starts the first attempt to send the message, without blocking. It returns false if the attempt cannot start at
+// once, for example because no connection to the broker is open.
 func (a *asyncSend) begin(now time.Time) bool {
 	p := a.p
 	addr, failed := p.master(a.route, a.queue)
@@ -247,8 +248,8 @@ func (a *asyncSend) answered(resp *remoting.Command, err error) {
 	if err != nil {
 		return
 	}
-	// After a decoding error, the send continues in asyncSend.resume, which decodes the response again and handles the
-	// error.
+	// If the broker has refused the message, or its response cannot be decoded, keep a copy of the response.
+	// asyncSend.resume then reads that copy on another goroutine, and retries the send or reports the error.
 	var h protocol.SendResponse
 	if resp.Code != protocol.Success || h.Decode(resp.Fields) != nil || !a.succeed(resp, &h, time.Now()) {
 		a.trip.resp = resp.Clone()

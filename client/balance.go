@@ -8,8 +8,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Balance is a strategy that assigns the queues of a topic to the members of a group (RocketMQ:
-// AllocateMessageQueueStrategy).
+// Balance is a strategy that assigns the queues of a topic to the members of a group. It corresponds to RocketMQ's
+// interface AllocateMessageQueueStrategy.
 type Balance struct{ strategy assign.Strategy }
 
 // Strategies for [BalanceBy]. Functions such as [MachineRooms] and [BalanceFunc] return further strategies.
@@ -22,8 +22,8 @@ var (
 	ConsistentHash = Balance{assign.ConsistentHash{}}
 )
 
-// BalanceBy sets the strategy that assigns queues to the members of the group. All members must use the same
-// strategy. The default is [Average] (RocketMQ: allocateMessageQueueStrategy).
+// BalanceBy sets the strategy that assigns queues to the members of the group. All members must use the same strategy.
+// The default is [Average]. RocketMQ calls this setting allocateMessageQueueStrategy.
 func BalanceBy(b Balance) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) {
 		if b.strategy != nil {
@@ -34,15 +34,15 @@ func BalanceBy(b Balance) ConsumerOption {
 
 // BalanceAtBroker makes the consumer ask a broker which queues are assigned to it, so that one place computes the
 // assignment for all members. The broker applies the strategy set by [BalanceBy], which must be [Average],
-// [AverageByCircle] or [ConsistentHash]. RocketMQ brokers support this since version 5.0 (RocketMQ:
-// clientRebalance=false).
+// [AverageByCircle] or [ConsistentHash]. RocketMQ brokers support this since version 5.0. The option corresponds to
+// clientRebalance=false in the Java client.
 func BalanceAtBroker() ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.assignedByBroker = true })
 }
 
-// FixedQueues returns a strategy that assigns exactly the given queues to this member, regardless of the other
-// members. The application must make sure that every queue is given to a member. The queues of the group's retry
-// topic are assigned with [Average] (RocketMQ: AllocateMessageQueueByConfig).
+// FixedQueues returns a strategy that assigns exactly the given queues to this member, regardless of the other members.
+// The application must make sure that every queue is given to a member. The queues of the group's retry topic are
+// assigned with [Average]. FixedQueues corresponds to RocketMQ's class AllocateMessageQueueByConfig.
 func FixedQueues(queues ...Queue) Balance {
 	var s assign.Config
 	for _, q := range queues {
@@ -51,13 +51,14 @@ func FixedQueues(queues ...Queue) Balance {
 	return Balance{s}
 }
 
-// MachineRooms returns a strategy that assigns only the queues of brokers in the given machine rooms (data
-// centers). The name of each broker must have the form room@broker. All members must list the same rooms (RocketMQ:
-// AllocateMessageQueueByMachineRoom).
+// MachineRooms returns a strategy that assigns only the queues of brokers in the given machine rooms (data centers).
+// The name of each broker must have the form room@broker. All members must list the same rooms. RocketMQ calls this
+// strategy AllocateMessageQueueByMachineRoom.
 func MachineRooms(rooms ...string) Balance { return Balance{assign.MachineRoom{Rooms: rooms}} }
 
 // MachineRoomNearby returns a strategy that assigns the queues of each machine room (data center) to the members in the
-// same room. The queues of a room without members are shared by all members (RocketMQ: AllocateMachineRoomNearby).
+// same room. The queues of a room without members are shared by all members. RocketMQ calls this strategy
+// AllocateMachineRoomNearby.
 //
 // The first argument is the strategy that divides the queues of one room among the members that share them.
 // roomOfBroker returns the room for a broker name, and roomOfMember returns the room for a client id.
@@ -86,7 +87,8 @@ var _ assign.Strategy = balanceFunc(nil)
 // Name returns the name of the strategy.
 func (balanceFunc) Name() string { return "CUSTOM" }
 
-// Assign returns the queues of self.
+// Assign calls the application's function f, and returns the queues that f assigns to the member whose client id is
+// self.
 func (f balanceFunc) Assign(self string, queues []protocol.MessageQueue, members []string) []protocol.MessageQueue {
 	var share []protocol.MessageQueue
 	for _, q := range f(self, queuesOf(queues), members) {

@@ -81,11 +81,11 @@ func (p *Producer) sendBatch(ctx context.Context, batch []*Message) ([]SendResul
 
 // joinBatchErrors combines the errors of a batch that was sent in several requests into one error.
 //
-// ErrNotDurable tells the application that its messages are stored, so the application does not send them again. If any
-// request has failed in another way, the result therefore leaves out the ErrNotDurable errors of the other requests.
+// The result wraps ErrNotDurable only if no request has failed in another way. ErrNotDurable tells the application that
+// all its messages are stored, so the application would not resend the messages of a failed request.
 //
-// Errors with MaybeStored come first. The application must learn that some messages may be stored, and errors.As finds
-// only the first *Error.
+// Errors with MaybeStored come first in the result, because errors.As finds only the first *Error, and the application
+// must learn that some messages may be stored.
 func joinBatchErrors(parts []*Error) error {
 	var failed, notDurable []error
 	for _, err := range parts {

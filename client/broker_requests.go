@@ -86,8 +86,8 @@ func (r brokerRequests) checkGroup(group string) error {
 	return protocol.Errorf(protocol.SystemError, "The Consumer Group <%s> not exist in this consumer", group)
 }
 
-// resetOffsets sets the group's progress in the queues of this member. The broker sends the request
-// to every member.
+// resetOffsets handles RESET_CONSUMER_CLIENT_OFFSET: it moves this member's queues to the consumer offsets in the
+// request. It ignores other queues, because the broker sends the same request to every member of the group.
 func (r brokerRequests) resetOffsets(x *remoting.Exchange) (*remoting.Command, error) {
 	var h protocol.ResetOffsetHeader
 	if err := header.Decode(x.Request.Fields, &h); err != nil {
@@ -109,7 +109,8 @@ func (r brokerRequests) resetOffsets(x *remoting.Exchange) (*remoting.Command, e
 	return nil, nil
 }
 
-// status returns the progress in the queues of this member.
+// status answers GET_CONSUMER_STATUS_FROM_CLIENT with the current consumer offset in each of this member's queues of
+// the requested topic.
 func (r brokerRequests) status(x *remoting.Exchange) (*remoting.Command, error) {
 	var h protocol.ConsumerStatusHeader
 	if err := header.Decode(x.Request.Fields, &h); err != nil {

@@ -33,7 +33,9 @@ func (q *callbackQueue) add(c *asyncCall) {
 	q.unlock()
 }
 
-// unlock releases mu. If callbacks are waiting and there is no spare goroutine (see callbackQueue), it starts one.
+// unlock releases q.mu. If callbacks are waiting, it also starts a goroutine to run them, because the existing
+// goroutines may be blocked in other callbacks. It starts none if q.spare shows that a new goroutine is already about
+// to look at the queue.
 func (q *callbackQueue) unlock() {
 	start := q.first != nil && !q.spare
 	q.spare = q.spare || start

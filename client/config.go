@@ -19,7 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// clusterConfig holds the options of every client.
+// clusterConfig holds the options that all kinds of client have in common, such as the name server addresses.
 type clusterConfig struct {
 	nameServers  []string
 	logger       *slog.Logger

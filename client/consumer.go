@@ -24,14 +24,14 @@ import (
 
 // Handler processes a message. The message is done when the handler returns nil.
 //
-// If the handler returns an error or panics, the message is delivered again later, to any member of the consumer
-// group. After too many attempts (see [MaxAttempts]), the message is moved to the group's dead-letter queue. To
-// choose the delay, or to give up at once, return the error of [RetryAfter] or [DeadLetter]. Goddard brokers store
-// the first 512 bytes of the error text with the message, see [Received.FailureReason].
+// If the handler returns an error or panics, the message is delivered again later, to any member of the consumer group.
+// When the message has used up [MaxAttempts], it is moved to the group's dead-letter queue. To choose the delay, or to
+// give up at once, return the error of [RetryAfter] or [DeadLetter]. Goddard brokers store the first 512 bytes of the
+// error text with the message, and the next receiver can read them from [Received.FailureReason].
 //
-// A handler must not change the message, because the consumer may pass the same value to a handler again. Handlers
-// run concurrently (see [Concurrency]) and in no particular order, unless the consumer is [Orderly]. The context is
-// canceled after [HandlerTimeout], or when Close has waited for [DrainTimeout].
+// A handler must not change the message, because the consumer may pass the same value to a handler again. Up to
+// [Concurrency] handlers run at the same time. They run in no particular order, unless the consumer is [Orderly]. The
+// context is canceled after [HandlerTimeout], or when Close has waited for [DrainTimeout].
 type Handler func(ctx context.Context, m *Received) error
 
 // BatchHandler is a [Handler] that processes several messages in one call. If it returns an error, all messages of
@@ -39,7 +39,7 @@ type Handler func(ctx context.Context, m *Received) error
 type BatchHandler func(ctx context.Context, batch []*Received) error
 
 // Consumer is a member of a consumer group. Each message of the group's topics is delivered to one member. With the
-// option [Broadcast], it is delivered to all members (RocketMQ: DefaultMQPushConsumer).
+// option [Broadcast], it is delivered to all members. This type corresponds to RocketMQ's class DefaultMQPushConsumer.
 //
 // Messages are delivered at least once: they may be delivered again after a crash, or when a queue is assigned to
 // another member.
@@ -396,8 +396,8 @@ func (c *Consumer) commitLoop() {
 	}
 }
 
-// commitAll stores the consumer offsets of all queues of this member. The boolean argument is true when the consumer is
-// giving up the queues. Even unchanged offsets are then stored again, see [groupQueue.commit].
+// commitAll stores the consumer offsets of all queues of this member. The argument "last" is true when the consumer is
+// giving up the queues. Even unchanged offsets are then stored, because a broker may have lost them in a crash.
 //
 // After a network error at a broker, commitAll skips the remaining queues of that broker. Their requests would probably
 // fail too, and each could take as long as CallTimeout.

@@ -10,15 +10,15 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
 
-// Credentials identifies the client to servers that have access control enabled. See [SignWith].
+// Credentials identifies the client to servers that have access control enabled. Pass it to the option [SignWith].
 type Credentials struct {
 	AccessKey     string // the name of the user
 	SecretKey     string // the user's secret, with which requests are signed
 	SecurityToken string // needed only for temporary keys
 }
 
-// SignWith makes the client sign all requests with c. The secret key itself is never sent. By default, requests are
-// not signed (RocketMQ: AclClientRPCHook).
+// SignWith makes the client sign all requests with c. The secret key itself is never sent. By default, requests are not
+// signed. RocketMQ's Java client signs requests with the class AclClientRPCHook.
 func SignWith(c Credentials) Option {
 	return clusterOption(func(cluster *clusterConfig) { cluster.credentials = c })
 }

@@ -22,16 +22,17 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// ErrDuplicate is wrapped by the error of [Producer.SendInTransaction] and [Producer.Request] if the topic's
-// deduplication window already contains a message with the same keys. The new message was not stored. The other
-// send methods return no error in this case, but set [SendResult.Duplicate].
+// ErrDuplicate means that the broker did not store a message, because the topic deduplicates messages and has recently
+// stored one with the same keys. The errors of [Producer.SendInTransaction] and [Producer.Request] wrap it. The other
+// send methods return no error for a duplicate, but set [SendResult.Duplicate].
 var ErrDuplicate = errors.New("the deduplication window of the topic has a message with the same keys")
 
-// refuseDuplicate returns an error that wraps ErrDuplicate if the broker has dropped o as a duplicate of a different
-// message. The argument consequence ends the error text, and says what this means for the application.
+// refuseDuplicate returns an error that wraps ErrDuplicate if the broker has dropped the message o because an earlier
+// message had the same keys. The argument consequence is appended to the error text, to say what this means for the
+// application.
 //
-// If the stored message has the same id as o, an earlier attempt of this same send has stored it. The send has then
-// succeeded, and refuseDuplicate returns nil.
+// If the earlier message also has the same id as o, a previous attempt of this same send has stored it. The send has
+// then succeeded, and refuseDuplicate returns nil.
 func refuseDuplicate(op string, o *outgoing, res SendResult, consequence string) *Error {
 	if !res.Duplicate || res.ID == o.id {
 		return nil
@@ -46,7 +47,8 @@ func (p *Producer) homeOf(r *route.Route, keys []string, id string) string {
 	return p.homes.Of(r, r.Identity(id, strings.Join(keys, message.KeySeparator)), time.Now())
 }
 
-// homeFor returns the broker group that gets all attempts to send o.
+// homeFor returns the name of the broker group to which o is sent in a topic with deduplication. Retries go to the same
+// group, because only the group that has stored a message can recognize its duplicate.
 func (p *Producer) homeFor(r *route.Route, o *outgoing) string {
 	return cmp.Or(o.home, p.homeOf(r, o.keys, o.id), r.Write[0].BrokerName)
 }
@@ -61,11 +63,11 @@ func (p *Producer) repeatDeadline(deadline time.Time, retries int) time.Time {
 	return deadline
 }
 
-// homeQueue chooses a writable queue, by round robin, in the broker group whose name is home.
+// homeQueue chooses a writable queue, by round robin, in the broker group whose name is home. It never chooses another
+// group, because only the group that has stored a message can recognize a retry as a duplicate.
 //
-// The route may have no writable queue in that broker group, for example during a failover. homeQueue then returns a
-// placeholder queue in the same broker group, because other brokers could not recognize a duplicate. A send to the
-// placeholder fails while the broker group has no master.
+// If the route has no writable queue in that group, for example during a failover, the result has the queue id
+// protocol.AnyQueue. A send to that queue fails while the group has no master.
 func (p *Producer) homeQueue(r *route.Route, home string) Queue {
 	q := p.rotation.next(r.Topic, r.Write, func(broker string) bool { return broker == home })
 	if q.BrokerName != home {

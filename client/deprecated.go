@@ -3,7 +3,8 @@
 
 package client
 
-// Names of earlier releases. They keep working, and docs/operate/upgrade.md lists their replacements.
+// This file holds deprecated parts of the client's API. They keep working, and docs/operate/upgrade.md lists their
+// replacements.
 
 import (
 	"errors"
@@ -144,7 +145,8 @@ func (m *Message) delivery() Delivery {
 	return m.Delivery
 }
 
-// checkDelivery returns an error if the time of delivery is invalid, or is set in several fields.
+// checkDelivery returns an error if m has an invalid delivery time, or sets more than one of the fields Delivery,
+// DelayLevel and DeliverAt.
 func (m *Message) checkDelivery() error {
 	level, at, current := m.DelayLevel != 0, !m.DeliverAt.IsZero(), !m.Delivery.Immediate()
 	if level && at || current && (level || at) {

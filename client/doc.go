@@ -8,18 +8,18 @@
 // identified by its queue and by its offset, which is its position in that queue. Name servers store the route of
 // each topic: the list of its queues and of the brokers that have them.
 //
-//   - A [Producer] sends messages, also in transactions (RocketMQ: DefaultMQProducer,
-//     TransactionMQProducer).
-//   - A [Consumer] is a member of a consumer group. The members share the queues of their topics,
-//     and brokers store the group's progress (its consumer offsets). If the handler fails, the
-//     message is delivered again later. An [Orderly] consumer handles the messages of each queue in
-//     order. With [Broadcast], every member receives every message (RocketMQ: DefaultMQPushConsumer).
-//   - A [SimpleConsumer] is a member of a consumer group too, but owns no queues. The application asks for messages
-//     and acknowledges each of them (RocketMQ: SimpleConsumer).
+//   - A [Producer] sends messages, also in transactions. It corresponds to RocketMQ's classes DefaultMQProducer and
+//     TransactionMQProducer.
+//   - A [Consumer] is a member of a consumer group. The members share the queues of their topics, and brokers store the
+//     group's progress (its consumer offsets). If the handler fails, the message is delivered again later. An [Orderly]
+//     consumer handles the messages of each queue in order. With [Broadcast], every member receives every message. This
+//     type corresponds to RocketMQ's class DefaultMQPushConsumer.
+//   - A [SimpleConsumer] is a member of a consumer group too, but owns no queues. The application asks for messages and
+//     acknowledges each of them. RocketMQ has a consumer of the same name.
 //   - A [Reader] reads the queues of one topic from any position, without joining a consumer group. It suits tools,
-//     replays and pipelines (RocketMQ: DefaultLitePullConsumer).
-//   - An [Admin] creates topics, finds messages and returns the lag of consumer groups (RocketMQ:
-//     DefaultMQAdminExt).
+//     replays and pipelines. This type corresponds to RocketMQ's class DefaultLitePullConsumer.
+//   - An [Admin] creates topics, finds messages and returns the lag of consumer groups. This type corresponds to
+//     RocketMQ's class DefaultMQAdminExt.
 //
 // For example:
 //

@@ -34,7 +34,7 @@ var ErrNotDurable = errors.New("the message is stored and will be delivered, but
 //	if errors.Is(err, client.CodeTimeout) { ... }
 type Code int32
 
-// Codes set by the client itself (RocketMQ: ClientErrorCode).
+// These codes are set by the client itself, not by a broker. They correspond to RocketMQ's class ClientErrorCode.
 const (
 	// CodeClient means that the client itself refused or ended the call: a message or an option is invalid, the
 	// client is closed, or the context was canceled.
@@ -53,8 +53,8 @@ const (
 	CodeNoReply Code = 10006
 )
 
-// Response codes of brokers that applications often handle (RocketMQ: ResponseCode). Brokers can also return codes
-// that are not listed here.
+// These are the response codes of brokers that applications often handle. RocketMQ defines them in its class
+// ResponseCode. Brokers can also return codes that are not listed here.
 const (
 	// CodeSystemError is the broker's general code for a failure. [Error.Remark] has the reason.
 	CodeSystemError = Code(protocol.SystemError)
@@ -182,8 +182,8 @@ func CodeOf(err error) Code {
 	return CodeClient
 }
 
-// retriedCodes holds the response codes after which a send is retried at another broker (RocketMQ:
-// DefaultMQProducer.retryResponseCodes).
+// retriedCodes holds the response codes after which a send is retried at another broker. RocketMQ keeps this list in
+// DefaultMQProducer.retryResponseCodes.
 var retriedCodes = map[Code]bool{
 	Code(protocol.SystemError):         true,
 	Code(protocol.SystemBusy):          true,

@@ -13,8 +13,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// groupQueue is a queue that is assigned to a consumer. It pulls messages, passes them to the
-// worker pool and tracks which of them are done (RocketMQ: ProcessQueue).
+// groupQueue is a queue that is assigned to a consumer. It pulls messages, passes them to the worker pool and tracks
+// which of them are done. This type corresponds to RocketMQ's class ProcessQueue.
 //
 // The progress is the offset of the first message that is not done. Handlers finish in any order, so one slow message
 // holds the progress back. For example, if message 5 is still running and messages 6 to 9 are done, the progress is 5.
@@ -50,8 +50,8 @@ type groupQueue struct {
 	// way to the broker, and the stored progress would move backwards. The mutex guards the fields "waiting" and
 	// "stored".
 	committing vsync.QueuedMutex
-	// waiting is true while this member waits for the queue's previous owner to store its final progress. It becomes
-	// false when this member has loaded that progress.
+	// waiting is true just after a rebalance, while this member gives the queue's previous consumer time to store its
+	// last consumer offset. It becomes false when this member has loaded that offset.
 	waiting bool
 	stored  int64 // the progress that was last stored, or -1 if that is unknown
 
@@ -65,7 +65,8 @@ type groupQueue struct {
 	blocked  bool  // whether pulling has paused because too many messages wait
 	dropped  bool
 	released bool
-	// final is true once the progress must no longer change, because another member may own the queue.
+	// final is true once returning handlers must no longer advance the consumer offset, because another member of the
+	// group may have taken over the queue.
 	final bool
 	// lost is true if this orderly consumer no longer holds the queue's lock at the broker. The progress must not be
 	// stored then, because it could overwrite the progress of the member that has the lock now.
@@ -172,14 +173,16 @@ func (q *groupQueue) dropAt(offset int64) bool {
 	return q.drop()
 }
 
-// finalizeLocked freezes the progress: handlers that return later do not change it.
+// finalizeLocked freezes the queue's consumer offset, so that handlers that return later do not advance it. It also
+// stops counting the queue's messages towards the CachedBytes limits.
 func (q *groupQueue) finalizeLocked() {
 	q.final = true
 	q.addBytesLocked(-q.bytes)
 }
 
-// finalize cancels the queue's handlers and freezes the progress, so that handlers that return later do not change it.
-// The result is false if the consumer has lost the queue's lock at the broker, and so must not unlock the queue.
+// finalize cancels the queue's handlers and freezes the consumer offset, so that handlers that return later do not
+// advance it. It returns false if the consumer has lost the queue's lock at the broker. The caller must then not unlock
+// the queue.
 func (q *groupQueue) finalize() (locked bool) {
 	q.cancelHandlers()
 	q.mu.Lock()
@@ -485,8 +488,9 @@ func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	lost := q.lost
 	q.mu.Unlock()
 	p := q.progress()
-	// An unchanged offset is stored again only if the consumer group already had a stored offset when this member got
-	// the queue.
+	// Skip an unchanged offset, unless this is the last commit for the queue: the broker may have lost the offset in a
+	// crash. That exception applies only if the consumer group already had a stored offset when this member got the
+	// queue.
 	storeAgain := last && q.found
 	if lost || q.waiting || (p == q.stored && !storeAgain) {
 		return nil

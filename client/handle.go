@@ -42,9 +42,9 @@ func (c *Consumer) run(tasks []*task) {
 		}
 		if q.end() && c.handlerCtx.Err() == nil {
 			c.release(q)
-			// The consumer has now finished giving up the queue, which it could not do while the handler was running.
-			// In that time, a rebalance may have assigned the same queue to this member again. That rebalance could not
-			// start to consume the queue, because the old handler was still running. So request another rebalance.
+			// Request a rebalance, in case this queue has been assigned to this member again while its last handler was
+			// still running. The consumer could not start to consume the queue again until it had released it, which
+			// has happened only now.
 			c.rebalanceSoon()
 		}
 	}()

@@ -75,8 +75,9 @@ func (c *handlerContext) Err() error {
 	return nil
 }
 
-// Value returns the parent's value for key. The lookup goes through c.timed if that exists. When a handler derives a
-// child context, package context calls Value to find c.timed, and attaches the child directly to it.
+// Value returns the parent's value for key. If Done has created c.timed, the standard context that holds the timer,
+// Value asks that context. This makes child contexts cheaper: package context finds c.timed through Value, and then
+// needs no extra goroutine to pass a cancellation on to a child.
 func (c *handlerContext) Value(key any) any {
 	ctx, _ := c.current()
 	return ctx.Value(key)

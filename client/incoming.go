@@ -56,9 +56,8 @@ func readRecord(r *message.Record, topic, broker string) *Received {
 // cloned returns copies of a body and its properties in one allocation.
 func cloned(body, properties []byte) ([]byte, string) {
 	both := append(append(make([]byte, 0, len(body)+len(properties)), body...), properties...)
-	// The properties string shares its memory with the body, and the bytes of a string must never change. The
-	// application may change the body and append to it. So the capacity of the body ends where the string begins, and
-	// an append cannot overwrite the string.
+	// Limit the capacity of the body, so that it ends where the properties begin. Otherwise an application that appends
+	// to the body would overwrite the properties string, which is in the same buffer.
 	return both[:len(body):len(body)], unsafe.String(unsafe.SliceData(both[len(body):]), len(properties))
 }
 

@@ -23,8 +23,8 @@ type LatencyFaultTolerance interface {
 	Available(broker string) bool
 }
 
-// FaultTolerance sets the rules by which the producer avoids failed or slow brokers. If f is nil, no broker is
-// avoided (RocketMQ: sendLatencyFaultEnable, which is off by default).
+// FaultTolerance sets the rules by which the producer avoids failed or slow brokers. If f is nil, no broker is avoided.
+// RocketMQ's Java client avoids brokers only if its setting sendLatencyFaultEnable is turned on.
 //
 // The default rules use the same times as RocketMQ. A broker is avoided:
 //   - for 2 s after a response that took at least 550 ms,
@@ -34,20 +34,20 @@ type LatencyFaultTolerance interface {
 //   - for 30 s after a response that took at least 15 s,
 //   - for 10 s after a failure.
 //
-// After a failover, the new master is not avoided because of the failures of the old master.
+// After a failover, the failures of the old master are forgotten, so the producer can use the new master at once.
 func FaultTolerance(f LatencyFaultTolerance) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.faults = f })
 }
 
-// faults is the default LatencyFaultTolerance (RocketMQ: LatencyFaultToleranceImpl).
+// faults is the default LatencyFaultTolerance. This type corresponds to RocketMQ's class LatencyFaultToleranceImpl.
 type faults struct {
 	mu      sync.RWMutex
 	until   map[string]time.Time // for each broker name, the time until which the broker is avoided
 	masters map[string]string    // for each broker name, the last known address of its master
 }
 
-// penalties maps the latency of a response to the time for which the broker is avoided (RocketMQ:
-// latencyMax, notAvailableDuration).
+// penalties lists how long a producer avoids a broker after a slow response. If the response took at least the time
+// "took", the broker is avoided for the time "out". RocketMQ calls these values latencyMax and notAvailableDuration.
 var penalties = []struct{ took, out time.Duration }{
 	{15 * time.Second, 30 * time.Second},
 	{5 * time.Second, 10 * time.Second},
@@ -56,7 +56,8 @@ var penalties = []struct{ took, out time.Duration }{
 	{550 * time.Millisecond, 2 * time.Second},
 }
 
-// failureLatency is the latency that a failed request counts as.
+// failureLatency determines how long a producer avoids a broker after a failed send. The failure is looked up in the
+// table penalties as if it were a response that took at least this long.
 const failureLatency = 10 * time.Second
 
 func newFaults() *faults {

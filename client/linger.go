@@ -13,8 +13,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// openBatches collects messages into batches, see [Linger] (RocketMQ: ProduceAccumulator). A nil
-// openBatches does nothing.
+// openBatches implements the option [Linger]: it collects messages into batches, and sends each batch when it is full
+// or has waited long enough. It corresponds to RocketMQ's class ProduceAccumulator. A producer without that option has
+// a nil *openBatches, on which sendAll does nothing.
 type openBatches struct {
 	p *Producer
 
@@ -52,13 +53,13 @@ var lingerings = sync.Pool{New: func() any { return new(lingering) }}
 type lingeringCall struct {
 	call  *asyncCall
 	index int
-	// unwatch stops watching the call's context. It returns false if the context has already ended. The watcher then
-	// completes the call with an error, so the batch must not complete it again. The field is nil if the context can
-	// never be canceled.
+	// unwatch cancels the context.AfterFunc that fails the call when its context ends. If unwatch returns false, that
+	// function has already started and reports an error to the application, so the batch must not report a second
+	// result. The field is nil if the context can never be canceled.
 	unwatch func() bool
 }
 
-// keep appends a copy of m and returns its index.
+// keep adds a deep copy of m to the messages of the batch, and returns the copy's index in l.copies.
 func (l *lingering) keep(m *Message) int {
 	if cap(l.bodies)-len(l.bodies) < len(m.Body) {
 		// Begin a larger buffer without copying. The earlier messages keep their bodies in the old buffer.
@@ -132,7 +133,8 @@ func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openB
 	return b, i, nil
 }
 
-// watch arranges for the call c to fail as soon as its context ends. For the result, see lingeringCall.unwatch.
+// watch makes the SendAsync call c fail as soon as its context ends. The returned function undoes this, like the stop
+// function of context.AfterFunc. It is nil if the context can never be canceled.
 func (o *openBatches) watch(b *openBatch, c *asyncCall) (unwatch func() bool) {
 	if c.ctx.Done() == nil {
 		return nil
@@ -161,14 +163,15 @@ func (o *openBatches) sendAll() {
 	}
 }
 
-// sendLocked closes a batch and sends it in a new goroutine.
+// sendLocked removes b from the batches that accept more messages, and sends it in a new goroutine.
 func (o *openBatches) sendLocked(b *openBatch) {
 	delete(o.byKey, b.part.batchKey)
 	b.timer.Stop()
 	go b.send(o.p)
 }
 
-// send sends a closed batch and passes on its results.
+// send sends the messages of b to the brokers, and reports each result to the Send or SendAsync call that added the
+// message. No message may be added to b any more.
 func (b *openBatch) send(p *Producer) {
 	defer p.sends.Done()
 	for i := range b.copies {
@@ -203,7 +206,8 @@ func (b *openBatch) sendOrHalve(p *Producer, deadline time.Time, indexes []int) 
 	if b.errs == nil {
 		b.errs = make([]*Error, len(b.results))
 	}
-	// Brokers answer a batch that is too large with SYSTEM_ERROR.
+	// Split the batch if the broker has refused it as illegal or too large. Brokers report a batch that is too large
+	// with the general code SYSTEM_ERROR. Do not resend a batch that may have been stored.
 	halve := len(indexes) > 1 && !err.MaybeStored && (err.Code == CodeMessageIllegal || err.Code == Code(protocol.SystemError))
 	var again []int
 	for _, i := range indexes {
@@ -230,7 +234,8 @@ func (b *openBatch) wait(ctx context.Context, i int) (SendResult, error) {
 	}
 }
 
-// abandoned returns the error for a message whose context has ended. The message stays in the batch.
+// abandoned returns the error for a send whose context ended before its batch had a result. The error has MaybeStored
+// set, because the message is still sent with the batch.
 func (b *openBatch) abandoned(ctx context.Context) error {
 	err := wrap(opSend(&Message{Topic: b.part.topic}), "", ctx.Err())
 	err.MaybeStored = true

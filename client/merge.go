@@ -27,7 +27,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/multisend"
 )
 
-// merger holds the sends that wait to be written to brokers that accept merged requests. The zero value is empty.
+// merger combines the messages of separate Send and SendAsync calls into shared requests, called merged requests. It
+// holds the messages until its goroutine writes them to their connections. The zero value is ready to use.
 type merger struct {
 	offered atomic.Bool // whether any broker has announced that it accepts merged requests
 
@@ -96,7 +97,8 @@ func (m *merger) withdrawOffer(box *outbox, broker string) {
 	delete(box.offers, broker)
 }
 
-// add puts a send into the outbox of its topic. It returns false if the topic has no outbox. It does not block.
+// add queues a send so that it can share a request with other sends to the same topic. It does not block. It returns
+// false if no broker of the topic is known to accept such requests. The caller must then write the send itself.
 func (m *merger) add(a *asyncSend) bool {
 	if !m.offered.Load() {
 		return false
@@ -212,7 +214,8 @@ func (b *outbox) write(conns []*remoting.Conn) []*remoting.Conn {
 	return conns
 }
 
-// mergeable returns how many of the sends, from the first on, go into the next request. The result is at least 1.
+// mergeable returns how many sends at the front of the slice can share one request. They must go to the same broker
+// over the same connection, and fit within the size limits of a request. The result is at least 1.
 func mergeable(sends []*asyncSend) int {
 	first := sends[0]
 	size := 0

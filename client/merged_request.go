@@ -24,9 +24,10 @@ type mergedRequest struct {
 	box    *outbox
 	addr   string
 	header multisend.Header
-	// sends has an element for each message of the request. Three events can end an attempt: the response, the end of
-	// its context, and its deadline. Only the first event may take effect. So the code for each event swaps the element
-	// for nil, and does nothing if the element was already nil.
+	// sends holds the state of each message of the request, or nil once that message has an outcome. Three events
+	// compete to set the outcome: the broker responds, the caller's context ends, or the message times out. Only the
+	// first may take effect. So the code for each event swaps the element for nil, and does nothing if it was already
+	// nil.
 	sends []atomic.Pointer[asyncSend]
 }
 
@@ -78,13 +79,14 @@ func writeMerged(box *outbox, sends []*asyncSend) {
 	}
 }
 
-// deadlineSlack is how late an attempt in a merged request may time out. The request times out at the latest deadline
-// of its attempts. An attempt gets its own timer only if its deadline is more than deadlineSlack earlier. The attempts
-// of a request begin at almost the same time, so most of them need no timer.
+// deadlineSlack is how long after its deadline a message may time out if it shares a request with other messages. This
+// tolerance saves timers. The request has one timeout, at the latest deadline of its messages, and a message gets its
+// own timer only if its deadline is more than deadlineSlack earlier.
 const deadlineSlack = 10 * time.Millisecond
 
-// watch arranges for message i of the request to fail when the context of its send ends. If the attempt's deadline is
-// more than deadlineSlack before the given deadline of the request, watch also starts a timer for the attempt.
+// watch makes message i of the request fail if the caller's context ends or the message times out. The whole request
+// times out at the given deadline, so watch starts a separate timer only if the message's own deadline is more than
+// deadlineSlack earlier.
 func (r *mergedRequest) watch(i int, a *asyncSend, deadline time.Time) {
 	if ctx := a.call.ctx; ctx.Done() != nil {
 		a.unwatch = context.AfterFunc(ctx, func() { r.fail(i, ctx.Err()) })
@@ -109,8 +111,9 @@ func (r *mergedRequest) answered(resp *remoting.Command, err error) {
 	case err == nil && resp.Code == protocol.Success:
 		r.passResults(resp)
 	case err == nil && resp.Code == multisend.Declined:
-		// The broker no longer accepts merged requests. For example, the connection leads to a server that forwards
-		// requests to the master, and after a failover the new master runs an earlier release.
+		// Send each message again in a request of its own, because the broker no longer accepts several sends in one
+		// request. This can happen if the connection leads to a server that forwards requests to the master, and after
+		// a failover the new master runs an earlier release.
 		r.p.merger.withdrawOffer(r.box, string(r.header.BrokerName))
 		r.each(func(_ int, a *asyncSend) { a.decline() })
 	default:
@@ -118,8 +121,9 @@ func (r *mergedRequest) answered(resp *remoting.Command, err error) {
 	}
 }
 
-// each calls f for every send whose attempt has not ended yet, with the send's position in the request. f must end the
-// attempt, because its context and its timer can no longer do so.
+// each removes from r all sends that still wait for an outcome, and calls f with each of them and its index in the
+// request. f must pass an outcome to the send. Otherwise the send would wait forever, because a timeout or a canceled
+// context affects only sends that are still in r.
 func (r *mergedRequest) each(f func(i int, a *asyncSend)) {
 	for i := range r.sends {
 		if a := r.sends[i].Swap(nil); a != nil {

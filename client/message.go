@@ -36,11 +36,11 @@ type Message struct {
 	Delivery Delivery
 	// Flag is a number for the application. Brokers store it and do not interpret it.
 	Flag int32
-	// NoWait asks the broker to respond before it has flushed the message to disk and replicated it (RocketMQ:
-	// property WAIT=false).
+	// NoWait asks the broker to respond before it has flushed the message to disk and replicated it. It sets RocketMQ's
+	// message property WAIT to false.
 	NoWait bool
-	// Resend marks a message that is sent again on purpose. A topic with a deduplication window stores such a
-	// message even if it already has a message with the same keys. [Received.Message] sets this field.
+	// Resend marks a message that is sent again on purpose, so that a topic with deduplication does not drop it as a
+	// duplicate of an earlier message with the same keys. [Received.Message] sets this field.
 	Resend bool
 	// Tombstone marks a message that deletes its Keys from a compacted topic. Such a message has no body.
 	//
@@ -65,7 +65,7 @@ func (m *Message) clone() *Message {
 	return &own
 }
 
-// Queue identifies one queue of a topic at one broker (RocketMQ: MessageQueue).
+// Queue identifies one queue of a topic at one broker. This type corresponds to RocketMQ's class MessageQueue.
 type Queue struct {
 	Topic  string // the name of the topic
 	Broker string // the name of the broker, not its address

@@ -33,8 +33,8 @@ func (s *session) setNameServers(addrs []string) error {
 	return nil
 }
 
-// followDNS stops using connections to hosts whose address has changed. It runs until the session is
-// closed.
+// followDNS periodically resolves the host names of connected servers again, so that requests use a new connection when
+// a server's IP address has changed. It runs until the client is closed.
 func (s *session) followDNS() {
 	tick := time.NewTicker(s.cfg.routeRefresh)
 	defer tick.Stop()

@@ -5,10 +5,10 @@ package client
 
 import "github.com/goddard-mq/goddard/internal/wire/protocol"
 
-// Namespace sets a namespace, which separates the topics and groups of several tenants or environments in one
-// cluster. For example, the topic "orders" in the namespace "test" is named "test%orders" at the brokers. The
-// client adds and removes this prefix, so the application uses names without it. System topics have no namespace.
-// By default, the client has no namespace (RocketMQ: namespace).
+// Namespace sets a namespace, which separates the topics and groups of several tenants or environments in one cluster.
+// For example, the topic "orders" in the namespace "test" is named "test%orders" at the brokers. The client adds and
+// removes this prefix, so the application uses names without it. System topics have no namespace. By default, the
+// client has no namespace. RocketMQ's Java client has a setting of the same name.
 func Namespace(name string) Option {
 	return clusterOption(func(c *clusterConfig) { c.namespace = name })
 }
@@ -51,7 +51,8 @@ func (c *clusterConfig) fullQueues(queues []Queue) []Queue {
 	return full
 }
 
-// shortQueues replaces the topics of queues by the names that the application uses.
+// shortQueues removes the client's namespace from the topic name of each queue. It changes the slice in place, and
+// returns it.
 func (c *clusterConfig) shortQueues(queues []Queue) []Queue {
 	if c.namespace != "" {
 		for i := range queues {

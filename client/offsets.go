@@ -12,7 +12,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// queryOffset requests one offset of a queue from its master.
+// queryOffset sends a request to the master of the queue q, and returns the offset in the response. The request code,
+// such as GET_MAX_OFFSET, determines which offset that is.
 func (s *session) queryOffset(ctx context.Context, op string, q Queue, code int32, request any) (int64, error) {
 	b, _ := s.broker(q)
 	addr := b.Addr(protocol.MasterID)
@@ -69,7 +70,7 @@ func (s *session) committed(ctx context.Context, group string, q Queue) (offset 
 	return offset, err == nil && offset >= 0, err
 }
 
-// commit stores the progress of a group and waits for the response.
+// commit stores a consumer group's offset for the queue q at the broker, and waits for the response.
 func (s *session) commit(ctx context.Context, group string, q Queue, offset int64) error {
 	b, _ := s.broker(q)
 	_, err := s.callWithTimeout(ctx, "commit in queue "+q.String(), b.Addr(protocol.MasterID), newBrokerRequest(protocol.UpdateConsumerOffset, q.Broker, &protocol.UpdateOffsetHeader{
@@ -84,7 +85,7 @@ type offsetRangeError struct {
 	offset, first, end int64
 }
 
-// Error returns the requested and the existing offsets.
+// Error returns a text that names the requested offset and the range of offsets that the queue has.
 func (e *offsetRangeError) Error() string {
 	if e.first == e.end {
 		return fmt.Sprintf("queue %s has no offset %d: it is empty, its next offset is %d", e.queue, e.offset, e.end)
@@ -92,7 +93,8 @@ func (e *offsetRangeError) Error() string {
 	return fmt.Sprintf("queue %s has no offset %d: its offsets are %d to %d", e.queue, e.offset, e.first, e.end-1)
 }
 
-// noQueueHasOffset returns the error for an offset that none of several queues has.
+// noQueueHasOffset returns the error for a start offset that is out of range in every queue to be read. It summarizes
+// errs, which holds one error for each queue.
 func noQueueHasOffset(errs []*offsetRangeError) error {
 	if len(errs) == 1 {
 		return errs[0]

@@ -85,7 +85,8 @@ func (o combined) applyAdmin(c *adminConfig) {
 	}
 }
 
-// NameServers sets the addresses of the name servers. Every client requires this option (RocketMQ: namesrvAddr).
+// NameServers sets the addresses of the name servers. Every client requires this option. RocketMQ calls this setting
+// namesrvAddr.
 //
 // An address is host:port, or only a host, which means port 9876. One string may contain several addresses,
 // separated by semicolons or commas. An address may also be the http or https URL of a service that returns such a
@@ -103,8 +104,8 @@ func Logger(logger *slog.Logger) Option {
 	return clusterOption(func(c *clusterConfig) { c.logger = logger })
 }
 
-// TLS makes the client encrypt its connections to name servers and brokers. By default, connections are not
-// encrypted (RocketMQ: useTLS).
+// TLS makes the client encrypt its connections to name servers and brokers. By default, connections are not encrypted.
+// RocketMQ calls this setting useTLS.
 func TLS(config *tls.Config) Option {
 	return clusterOption(func(c *clusterConfig) { c.tls = config })
 }
@@ -116,26 +117,27 @@ func Dialer(dial func(ctx context.Context, addr string) (net.Conn, error)) Optio
 	return clusterOption(func(c *clusterConfig) { c.dial = dial })
 }
 
-// ClientIP sets the first part of the client id, which has the form ip@instance@unit. Brokers identify a client by
-// its id, so the id must be unique in the cluster. The default is the first address of this host that is not a
-// loopback address (RocketMQ: clientIP).
+// ClientIP sets the first part of the client id, which has the form ip@instance@unit. Brokers identify a client by its
+// id, so the id must be unique in the cluster. The default is the first address of this host that is not a loopback
+// address. RocketMQ calls this setting clientIP.
 func ClientIP(ip string) Option {
 	return clusterOption(func(c *clusterConfig) { c.clientIP = ip })
 }
 
-// Instance sets the second part of the client id, ip@instance@unit. See [ClientIP]. The default is made of the
-// process id and a timestamp, so it is unique on this host (RocketMQ: instanceName).
+// Instance sets the second part of the client id, which has the form ip@instance@unit and must be unique in the
+// cluster. The default is made of the process id and a timestamp, so it is unique on this host. RocketMQ calls this
+// setting instanceName.
 func Instance(name string) Option {
 	return clusterOption(func(c *clusterConfig) { c.instance = name })
 }
 
-// Unit sets the third part of the client id, ip@instance@unit. See [ClientIP]. By default, the id has no third part
-// (RocketMQ: unitName).
+// Unit sets the third part of the client id, which has the form ip@instance@unit. By default, the id has no third part.
+// RocketMQ calls this setting unitName.
 func Unit(name string) Option {
 	return clusterOption(func(c *clusterConfig) { c.unit = name })
 }
 
-// MaxMessageBytes limits the size of a message body, in bytes (RocketMQ: maxMessageSize).
+// MaxMessageBytes limits the size of a message body, in bytes. RocketMQ calls this setting maxMessageSize.
 //
 // A [Producer] refuses to send a larger body. For sending, the default limit is 4 MiB. Brokers also have a limit of
 // their own.
@@ -151,27 +153,27 @@ func (o bodyLimit) applyReader(c *readerConfig)     { c.pull.maxBody = int(o) }
 func (o bodyLimit) applyConsumer(c *consumerConfig) { c.pull.maxBody = int(o) }
 func (o bodyLimit) applyAdmin(c *adminConfig)       { c.maxBody = int(o) }
 
-// RouteRefresh sets how often the client requests the routes of its topics from a name server. A route lists the
-// queues and brokers of a topic. The default is 30 seconds (RocketMQ: pollNameServerInterval).
+// RouteRefresh sets how often the client requests the routes of its topics from a name server. A route lists the queues
+// and brokers of a topic. The default is 30 seconds. RocketMQ calls this setting pollNameServerInterval.
 func RouteRefresh(every time.Duration) Option {
 	return clusterOption(func(c *clusterConfig) { c.routeRefresh = every })
 }
 
-// HeartbeatInterval sets how often the client sends heartbeats to brokers. The default is 30 seconds. Brokers
-// remove a client after 120 seconds without a heartbeat (RocketMQ: heartbeatBrokerInterval).
+// HeartbeatInterval sets how often the client sends heartbeats to brokers. The default is 30 seconds. Brokers remove a
+// client after 120 seconds without a heartbeat. RocketMQ calls this option heartbeatBrokerInterval.
 func HeartbeatInterval(every time.Duration) Option {
 	return clusterOption(func(c *clusterConfig) { c.heartbeat = every })
 }
 
 // CallTimeout sets the timeout of requests to name servers and brokers, except sends and pulls. The default is 3
-// seconds (RocketMQ: mqClientApiTimeout).
+// seconds. RocketMQ calls this setting mqClientApiTimeout.
 func CallTimeout(d time.Duration) Option {
 	return clusterOption(func(c *clusterConfig) { c.callTimeout = d })
 }
 
-// StartAt sets the position where reading starts (RocketMQ: consumeFromWhere). A [Reader] starts at this position
-// in every queue, and its default is [Beginning]. A [Consumer] starts at this position only in queues for which its
-// group has no stored progress, and its default is [Latest].
+// StartAt sets the position where reading starts. RocketMQ calls this setting consumeFromWhere. A [Reader] starts at
+// this position in every queue, and its default is [Beginning]. A [Consumer] starts at this position only in queues for
+// which its group has no stored progress, and its default is [Latest].
 //
 // A queue can appear while the client is running, because the queue is new or because its broker was down. The
 // client reads such a queue from its first message, or with [AtTime] from the given time. With Latest, it skips the
@@ -188,17 +190,17 @@ func StartAt(s Start) PullOption {
 	return pullOption(func(c *pullConfig) { c.start = s })
 }
 
-// PullBatch sets the maximum number of messages per pull request. The default is 32. Brokers also have a limit of
-// their own (RocketMQ: pullBatchSize).
+// PullBatch sets the maximum number of messages per pull request. The default is 32. RocketMQ calls this setting
+// pullBatchSize. Brokers also have a limit of their own.
 //
-// If neither this option nor [PullInterval] is set, pulls from a Goddard broker grow with the backlog, up to 1024
-// messages.
+// If neither this option nor [PullInterval] is set, the client asks a Goddard broker for more messages per pull while
+// the queue has a backlog, up to 1024.
 func PullBatch(n int) PullOption {
 	return pullOption(func(c *pullConfig) { c.batch, c.fixedBatch = n, true })
 }
 
 // PullHold sets how long a broker may wait for a new message before it answers a pull request (long polling). The
-// default is 15 seconds (RocketMQ: brokerSuspendMaxTimeMillis).
+// default is 15 seconds. RocketMQ calls this setting brokerSuspendMaxTimeMillis.
 func PullHold(d time.Duration) PullOption {
 	return pullOption(func(c *pullConfig) { c.hold = d })
 }

@@ -28,19 +28,19 @@ func Subscribe(topic string, f Filter, h Handler) ConsumerOption {
 }
 
 // SubscribeBatch is like [Subscribe], but passes several messages to each call of the handler. The argument "batch" is
-// the maximum number of messages in one call (RocketMQ: consumeMessageBatchMaxSize). The messages of one call come from
-// the same queue and are in order. The consumer does not wait until a batch is full.
+// the maximum number of messages in one call. RocketMQ calls this limit consumeMessageBatchMaxSize. The messages of one
+// call come from the same queue and are in order. The consumer does not wait until a batch is full.
 func SubscribeBatch(topic string, f Filter, batch int, h BatchHandler) ConsumerOption {
 	s := subscription{topic: topic, filter: f, batch: batch, handler: h}
 	return consumerOption(func(c *consumerConfig) { c.subscriptions = append(c.subscriptions, s) })
 }
 
 // Orderly makes the consumer handle the messages of each queue one after another, in order. Only one member of the
-// group handles a queue at a time. Messages with the same [Message.ShardingKey] are in the same queue (RocketMQ:
-// MessageListenerOrderly).
+// group handles a queue at a time. Messages with the same [Message.ShardingKey] are in the same queue. The option
+// corresponds to using a MessageListenerOrderly in RocketMQ.
 //
-// If a handler fails, its queue pauses for retryDelay, and then the message is handled again before any later
-// message. A retryDelay of 0 means one second (RocketMQ: suspendCurrentQueueTimeMillis). By default, the retries
+// If a handler fails, its queue pauses for retryDelay, and then the message is handled again before any later message.
+// A retryDelay of 0 means one second. RocketMQ calls this delay suspendCurrentQueueTimeMillis. By default, the retries
 // never end. Set [MaxAttempts] to move the message to the dead-letter queue after some attempts, so that the queue
 // continues.
 //
@@ -57,8 +57,8 @@ func Orderly(retryDelay time.Duration) ConsumerOption {
 	})
 }
 
-// Broadcast delivers each message to every consumer of the group, instead of to only one consumer (RocketMQ:
-// MessageModel.BROADCASTING).
+// Broadcast delivers each message to every consumer of the group, instead of to only one consumer. RocketMQ calls this
+// mode MessageModel.BROADCASTING.
 //
 // Each consumer stores its own progress in a local file, see [OffsetDir]. The path of the file contains the client
 // id. So that the consumer finds the file after a restart, [Instance] defaults to the fixed name DEFAULT. If
@@ -70,14 +70,14 @@ func Broadcast() ConsumerOption {
 }
 
 // OffsetDir sets the directory in which a [Broadcast] consumer stores its progress. The file is
-// CLIENT_ID/GROUP/offsets.json in that directory, and has the format of RocketMQ's Java client. The default
-// directory is .rocketmq_offsets in the user's home directory (RocketMQ: rocketmq.client.localOffsetStoreDir).
+// CLIENT_ID/GROUP/offsets.json in that directory, and has the format of RocketMQ's Java client. The default directory
+// is .rocketmq_offsets in the user's home directory. RocketMQ calls this setting rocketmq.client.localOffsetStoreDir.
 func OffsetDir(dir string) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.offsetDir = dir })
 }
 
-// Concurrency sets the maximum number of handlers that run at the same time. The default is 20 (RocketMQ:
-// consumeThreadMax).
+// Concurrency sets the maximum number of handlers that run at the same time. The default is 20. RocketMQ calls this
+// setting consumeThreadMax.
 //
 // Topics and queues that have waiting messages get equal shares of the n handlers. Up to a quarter of n is reserved
 // for queues without a running handler, so that slow messages in one queue do not block the other queues. So if a
@@ -103,36 +103,36 @@ func MaxAttempts(n int) ConsumerOption {
 }
 
 // CommitInterval sets how often the consumer stores the group's progress (its consumer offsets). The default is 5
-// seconds (RocketMQ: persistConsumerOffsetInterval).
+// seconds. RocketMQ calls this setting persistConsumerOffsetInterval.
 func CommitInterval(d time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.commitInterval = d })
 }
 
-// RebalanceInterval sets how often the consumer checks which queues are assigned to it. The consumer also checks
-// when a broker reports that members have joined or left, and when the route of a topic changes. The default is 20
-// seconds (RocketMQ: rocketmq.client.rebalance.waitInterval).
+// RebalanceInterval sets how often the consumer checks which queues are assigned to it. The consumer also checks when a
+// broker reports that members have joined or left, and when the route of a topic changes. The default is 20 seconds.
+// RocketMQ calls this setting rocketmq.client.rebalance.waitInterval.
 func RebalanceInterval(d time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.rebalance = d })
 }
 
-// CachedMessages limits the number of messages per queue that wait for a handler. Pulling pauses at the limit. The
-// last pull before the pause can exceed the limit by up to [PullBatch] messages. The default is 1000 (RocketMQ:
-// pullThresholdForQueue).
+// CachedMessages limits the number of messages per queue that wait for a handler. Pulling pauses at the limit. The last
+// pull before the pause can exceed the limit by up to [PullBatch] messages. The default is 1000. RocketMQ calls this
+// setting pullThresholdForQueue.
 func CachedMessages(n int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.cachedCount = n })
 }
 
-// CachedSpan limits how far the consumer pulls ahead of the oldest unfinished message of a queue, measured in
-// offsets. After a crash, all messages that follow an unfinished message are delivered again, so this option limits
-// the number of such duplicates. The default is 2000 (RocketMQ: consumeConcurrentlyMaxSpan).
+// CachedSpan limits how far the consumer pulls ahead of the oldest unfinished message of a queue, measured in offsets.
+// After a crash, all messages that follow an unfinished message are delivered again, so this option limits the number
+// of such duplicates. The default is 2000. RocketMQ calls this setting consumeConcurrentlyMaxSpan.
 func CachedSpan(n int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.maxSpan = n })
 }
 
 // CachedBytes limits the total body size, in bytes, of the messages that wait for a handler. The first argument is the
 // limit for one queue, and the second is the limit for all queues of the consumer together. Pulling pauses when a limit
-// is reached. Each limit must be at least 1 MiB. The defaults are 100 MiB and 512 MiB (RocketMQ:
-// pullThresholdSizeForQueue, pullThresholdSizeForTopic).
+// is reached. Each limit must be at least 1 MiB. The defaults are 100 MiB and 512 MiB. RocketMQ's closest settings are
+// pullThresholdSizeForQueue and pullThresholdSizeForTopic.
 //
 // A queue that has no waiting messages is pulled even if the limit for all queues is exceeded, so that other queues
 // cannot block it. Such a pull adds at most 256 KiB, or one larger message.
@@ -140,20 +140,21 @@ func CachedBytes(perQueue, total int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.cachedBytes, c.cachedTotal = perQueue, total })
 }
 
-// PullInterval sets a pause between two pulls from a queue, to limit the rate at which messages arrive. The default
-// is 0, so the next pull follows immediately (RocketMQ: pullInterval).
+// PullInterval sets a pause between two pulls from a queue, to limit the rate at which messages arrive. The default is
+// 0, so the next pull follows immediately. RocketMQ calls this setting pullInterval.
 func PullInterval(d time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.pullInterval = d })
 }
 
-// HandlerTimeout sets the time after which the context of a handler is canceled. The default is 15 minutes
-// (RocketMQ: consumeTimeout).
+// HandlerTimeout sets the time after which the context of a handler is canceled. The default is 15 minutes. RocketMQ
+// calls this setting consumeTimeout.
 func HandlerTimeout(d time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.handlerTimeout = d })
 }
 
 // DrainTimeout sets how long [Consumer.Close] waits for running handlers. Messages whose handlers take longer are
-// delivered again. The default is 30 seconds (RocketMQ: awaitTerminationMillisWhenShutdown, whose default is 0).
+// delivered again. The default is 30 seconds. RocketMQ calls this setting awaitTerminationMillisWhenShutdown, and does
+// not wait by default.
 func DrainTimeout(d time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.drain = d })
 }

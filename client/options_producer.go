@@ -10,20 +10,20 @@ import (
 )
 
 // ProducerGroup sets the name of the producer group. All producers of one application should use the same name. The
-// default is DEFAULT_PRODUCER (RocketMQ: producerGroup).
+// default is DEFAULT_PRODUCER. RocketMQ calls this setting producerGroup.
 func ProducerGroup(group string) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.group = group })
 }
 
 // SendTimeout sets the timeout of a send, including all its retries. If the context has an earlier deadline, that
-// deadline applies. The default is 3 seconds (RocketMQ: sendMsgTimeout).
+// deadline applies. The default is 3 seconds. RocketMQ calls this setting sendMsgTimeout.
 func SendTimeout(d time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.sendTimeout = d })
 }
 
 // TryTimeout sets the timeout of a single attempt to send, so that a broker that does not respond cannot use up the
-// whole [SendTimeout]. The default is 1 second, and 0 means no separate timeout (RocketMQ: sendMsgMaxTimeoutPerRequest,
-// whose default is 0).
+// whole [SendTimeout]. The default is 1 second, and 0 means no separate timeout. RocketMQ calls this setting
+// sendMsgMaxTimeoutPerRequest, and sets no such timeout by default.
 //
 // The timeout applies while the send can be retried at a broker that has not been tried yet. If the first broker stores
 // the message after the timeout, the message exists twice, with the same ID.
@@ -34,33 +34,34 @@ func TryTimeout(d time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.tryTimeout = d })
 }
 
-// SendRetries sets how many times a failed send is retried. A retry goes to another broker if the topic has one.
-// Sends are retried after a connection failure, a timeout, or a refusal that another broker might not repeat, such
-// as SYSTEM_BUSY. The default is 2 (RocketMQ: retryTimesWhenSendFailed, retryTimesWhenSendAsyncFailed).
+// SendRetries sets how many times a failed send is retried. A retry goes to another broker if the topic has one. Sends
+// are retried after a connection failure, a timeout, or a refusal that another broker might not repeat, such as
+// SYSTEM_BUSY. The default is 2. The option covers two settings of RocketMQ, retryTimesWhenSendFailed and
+// retryTimesWhenSendAsyncFailed.
 //
 // If no broker of the topic can be reached, a send keeps trying until [SendTimeout] has passed, unless n is 0.
 func SendRetries(n int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.retries = n })
 }
 
-// RetryNotDurable makes the producer retry at other brokers if a message was stored, but was not flushed to disk or
-// not replicated in time. See [ErrNotDurable]. The retries end when a second broker has stored the message, which
-// then exists twice. The option is off by default (RocketMQ: retryAnotherBrokerWhenNotStoreOK).
+// RetryNotDurable makes the producer retry at other brokers after [ErrNotDurable], which means that a message was
+// stored, but was not flushed to disk or not replicated in time. The retries end when a second broker has stored the
+// message, which then exists twice. The option is off by default. RocketMQ calls it retryAnotherBrokerWhenNotStoreOK.
 func RetryNotDurable() ProducerOption {
 	return producerOption(func(c *producerConfig) { c.retryNotDurable = true })
 }
 
-// SelectQueue sets a function that selects the queue for each message, from the writable queues of the message's topic
-// (RocketMQ: MessageQueueSelector). A failed send is never retried at another queue: the rules of [Producer.SendTo]
-// apply. If f returns the zero Queue, the producer selects a queue by round robin. Without this option,
-// [Message.ShardingKey] selects the queue.
+// SelectQueue sets a function that selects the queue for each message, from the writable queues of the message's topic.
+// RocketMQ calls such a function a MessageQueueSelector. A failed send is never retried at another queue: the rules of
+// [Producer.SendTo] apply. If f returns the zero Queue, the producer selects a queue by round robin. Without this
+// option, [Message.ShardingKey] selects the queue.
 func SelectQueue(f func(m *Message, queues []Queue) Queue) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.selectQueue = f })
 }
 
-// CompressOver makes the producer compress message bodies that have at least the given size, in bytes. A body that
-// does not become smaller is sent uncompressed. Batches are never compressed. The default is 4096 (RocketMQ:
-// compressMsgBodyOverHowmuch).
+// CompressOver makes the producer compress message bodies that have at least the given size, in bytes. A body that does
+// not become smaller is sent uncompressed. Batches are never compressed. The default is 4096. RocketMQ calls this
+// setting compressMsgBodyOverHowmuch.
 func CompressOver(bytes int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.compressOver = bytes })
 }
@@ -78,30 +79,31 @@ const (
 	Zstd Compression = Compression(message.CompressionZstd)
 )
 
-// CompressWith sets the format of compressed message bodies, see [CompressOver]. The default is [Zlib] (RocketMQ:
-// compressType).
+// CompressWith sets the format of compressed message bodies, see [CompressOver]. The default is [Zlib]. RocketMQ calls
+// this setting compressType.
 func CompressWith(c Compression) ProducerOption {
 	return producerOption(func(p *producerConfig) { p.compression = c })
 }
 
-// TopicTemplate sets the template for auto-created topics. When a message is sent to a topic that does not exist,
-// the broker creates the topic with the settings of the template topic. Brokers do this only with
-// autoCreateTopicEnable=true. An empty name disables auto-creation for this producer. The default is TBW102
-// (RocketMQ: createTopicKey).
+// TopicTemplate sets the template for auto-created topics. When a message is sent to a topic that does not exist, the
+// broker creates the topic with the settings of the template topic. Brokers do this only with
+// autoCreateTopicEnable=true. An empty name disables auto-creation for this producer. The default is TBW102. RocketMQ
+// calls this setting createTopicKey.
 func TopicTemplate(topic string) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.template = topic })
 }
 
-// NewTopicQueues sets the maximum number of queues per broker for a topic that is auto-created by a send. See
-// [TopicTemplate]. The default is 4 (RocketMQ: defaultTopicQueueNums).
+// NewTopicQueues sets the maximum number of queues per broker for a topic that a send auto-creates from the
+// [TopicTemplate]. The default is 4. RocketMQ calls this setting defaultTopicQueueNums.
 func NewTopicQueues(n int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.templateQueues = n })
 }
 
 // Linger enables automatic batching. Send and SendAsync wait up to d for other messages to the same topic, and send
-// them together in one request of at most maxBytes. Batching saves CPU time per message, but delays each message by
-// up to d. Delayed messages and transactional messages are never batched. The option is off by default. Good values
-// to start with are 5 ms and 256 KiB (RocketMQ: autoBatch, batchMaxDelayMs, batchMaxBytes).
+// them together in one request of at most maxBytes. Batching saves CPU time per message, but delays each message by up
+// to d. Delayed messages and transactional messages are never batched. The option is off by default. Good values to
+// start with are 5 ms and 256 KiB. The option corresponds to RocketMQ's settings autoBatch, batchMaxDelayMs and
+// batchMaxBytes.
 //
 // If a broker refuses a batch as illegal or too large, the producer sends its messages again in smaller batches, so
 // that only the bad message fails.
@@ -110,7 +112,7 @@ func Linger(d time.Duration, maxBytes int) ProducerOption {
 }
 
 // MaxInFlight limits the number of [Producer.SendAsync] calls that have no result yet. At the limit, further calls
-// block. The default is 1024 (RocketMQ: backPressureForAsyncSendNum).
+// block. The default is 1024. RocketMQ calls this setting backPressureForAsyncSendNum.
 func MaxInFlight(n int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.inFlight = n })
 }

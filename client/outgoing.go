@@ -30,9 +30,9 @@ type outgoing struct {
 	// to a pool, so that later batches can reuse them.
 	memory *batchMemory
 	async  bool // whether SendAsync sends the message
-	// first holds the queue and the outcome of the first attempt to send the message. It is set when SendAsync could
-	// not complete the send in one attempt, and passes the message to the code that Send uses. Producer.sendOnce
-	// continues from there, and clears the field.
+	// first holds the queue and the outcome of an attempt that SendAsync has begun but could not finish. The blocking
+	// code of Send takes over such a send: Producer.sendOnce continues that attempt instead of starting a new one, and
+	// sets this field to nil.
 	first *firstAttempt
 	half  bool // whether this is a half message: the uncommitted message of a transaction
 	// events holds one trace event for each message. The events are completed and recorded after the send.
@@ -47,8 +47,8 @@ type outgoing struct {
 	// group, because only the group that has stored a message can recognize its duplicate. If the name is empty, the
 	// producer computes the group from the message's keys or id.
 	home string
-	// places holds the position at which each message is stored. The broker sends these positions only if it has
-	// recognized some of the messages as duplicates. Otherwise the slice is empty.
+	// places holds the queue and the offset of each message of this request, taken from the broker's response. The
+	// broker reports them only if it has recognized some of the messages as duplicates. Otherwise the slice is empty.
 	places []protocol.SentPlace
 }
 

@@ -12,19 +12,18 @@ import (
 )
 
 // pool runs the handlers of a consumer on a fixed number of worker goroutines. All queues that are assigned to the
-// consumer share these workers.
+// consumer share these workers. Each pulled message is one task for a worker.
 //
 // Queues that have few workers are served first. A free worker first looks for a topic that no worker is serving, and
 // then for a queue that no worker is serving. Otherwise it chooses the topic with the fewest workers, and in that topic
 // the queue with the fewest workers.
 //
-// The pool also keeps some workers free for the topics and queues that have no messages at the moment (see
-// pool.reserved). Otherwise a queue with slow handlers would take every worker that becomes free, until it has them
-// all. A new message of another queue would then have to wait for a slow handler, because handlers cannot be
-// interrupted.
+// The pool also keeps some workers free for the topics and queues that have no messages at the moment. Otherwise a
+// queue with slow handlers would take every worker that becomes free, until it has them all. A new message of another
+// queue would then have to wait for a slow handler, because handlers cannot be interrupted.
 //
-// Sleeping workers are woken one at a time: each worker that takes a task wakes the next, see pool.wakeLocked. If the
-// handlers are fast, a few workers finish all pulled messages, and the other workers are never woken.
+// Sleeping workers are woken one at a time: each worker that takes a task wakes the next. If the handlers are fast, a
+// few workers finish all pulled messages, and the other workers are never woken.
 //
 // The pool does not limit the number of waiting tasks. Queues stop pulling when too many of their messages wait.
 type pool struct {
