@@ -2,7 +2,7 @@
 // Copyright The Goddard Authors
 
 // Package proxy is the gRPC endpoint for the clients of RocketMQ 5. It implements the service
-// apache.rocketmq.v2.MessagingService (RocketMQ: the module proxy, GrpcMessagingApplication).
+// apache.rocketmq.v2.MessagingService. It corresponds to the class GrpcMessagingApplication in RocketMQ's proxy module.
 //
 // The proxy stores nothing. It turns each call into requests to the master of a broker group. It calls a master in the
 // same process directly, and reaches other masters over the remoting protocol. The routes that the proxy returns

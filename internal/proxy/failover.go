@@ -46,7 +46,8 @@ type masterCalls struct {
 	// replaced. If the count has changed during a failed request, the proxy knows that it has interrupted that request
 	// itself.
 	abandoned atomic.Uint32
-	// wake is the channel that wakes the goroutine in followMasters. All masters share this channel.
+	// wake is signaled when this master gets a request after being idle. The goroutine in followMasters then starts to
+	// check whether the master hangs. All masters share this channel.
 	wake chan<- struct{}
 }
 
@@ -82,7 +83,8 @@ func (m *masterCalls) end(abandoned uint32) bool {
 
 // masters counts the requests in progress at each master that the proxy has found in a route.
 type masters struct {
-	// This channel wakes the goroutine that runs followMasters when a request is sent to a master that was idle.
+	// This channel wakes the goroutine that runs followMasters when a request is sent to a master that was idle. That
+	// goroutine then starts to check whether the master hangs.
 	wake chan struct{}
 
 	mu     sync.Mutex

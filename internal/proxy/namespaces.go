@@ -105,7 +105,8 @@ func checkFullLength(kind resourceKind, full string) error {
 	return nameRefusal(pb.Code_ILLEGAL_TOPIC, namespace.CheckTopicLength(full))
 }
 
-// nameRefusal converts an error of package namespace to a refusal with the given code. err may be nil.
+// nameRefusal attaches a RocketMQ status code for the client to an error about an invalid namespace, topic name or
+// group name. It returns nil if err is nil.
 func nameRefusal(code pb.Code, err error) error {
 	if e, ok := errors.AsType[*protocol.Error](err); ok {
 		return &refusal{code, validText(e.Remark)}

@@ -232,7 +232,8 @@ func (p *presence) announceTopics(ctx context.Context, old, a *announcement) err
 }
 
 // consumersPerRequest is the maximum number of clients that the proxy reports to a broker in one request. It is small,
-// so that the request fits into a frame even if each client has the largest allowed settings.
+// so that the request stays below the size limit of the remoting protocol, even if each client has the longest allowed
+// list of subscriptions.
 const consumersPerRequest = 8
 
 func announceClients(ctx context.Context, old, a *announcement, all bool) error {

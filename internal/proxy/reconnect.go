@@ -24,16 +24,17 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// handOverTime is the time limit for service.handOver, in which a stopping server renews the leases of its push
-// consumers one last time.
+// handOverTime is the timeout of service.handOver. A stopping server calls that method to extend, one last time, the
+// invisible time of the messages that its push consumers are processing.
 const handOverTime = 2 * time.Second
 
 // noteRenewing records that a client reads a topic as a push consumer. The server then keeps the client's
 // unacknowledged messages invisible. If the client has just moved here from another server, this server also keeps the
 // messages invisible that the client received through the other server.
 //
-// The client's telemetry settings also say that it is a push consumer, but they can arrive too late. Some clients take
-// minutes to send their settings to a new server, and their messages would become visible in the meantime.
+// The proxy calls noteRenewing when the client asks for messages or for its queue assignment. It does not wait for the
+// client's telemetry settings, which have the same information. Some clients take minutes to send their settings to a
+// new server, and their messages would become visible in the meantime.
 func (all *sessions) noteRenewing(id string, k groupKey) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -45,8 +46,9 @@ func (all *sessions) noteRenewing(id string, k groupKey) {
 // noteSubscription records a subscription that was named in a ReceiveMessage call, and reports whether it was added.
 //
 // A consumer normally lists its subscriptions in its telemetry settings, so noteSubscription adds one only if these
-// settings have not arrived yet. The proxy reports a consumer only to the brokers of its subscribed topics. Without a
-// known subscription, no broker would list the consumer as a member of its group.
+// settings have not arrived yet. The proxy needs the subscription even then, because it reports a consumer only to the
+// brokers that have one of the consumer's topics. Without a known topic, no broker would list the consumer as a member
+// of its group.
 func (all *sessions) noteSubscription(id, group string, subscription *protocol.SubscriptionData) bool {
 	old, _ := all.consumer(id)
 	if old == nil || !old.withoutSettings || old.group != group {

@@ -25,9 +25,9 @@ type remote struct {
 	bulk       *bulk
 	stopping   context.Context
 	name, addr string
-	// The next two fields let the proxy notice that this master has been replaced (failover.go). While requests to the
-	// master are in progress, the proxy regularly checks that the master is still in the route of remote.topic. Both
-	// fields are set only for a master that was found in a route.
+	// The code in failover.go uses the next two fields to notice that this master has been replaced. While requests to
+	// the master are in progress, the proxy regularly checks that the master is still in the route of remote.topic.
+	// Both fields are set only for a master that was found in a route.
 	topic string
 	calls *masterCalls
 }

@@ -23,14 +23,16 @@ type renewal struct {
 	broker    string
 	ordered   bool
 
-	// mu guards the fields below. It stays locked during a renewal request, because the broker may answer with a new
-	// receipt handle. A concurrent acknowledgement thus waits, and does not use the outdated handle.
+	// mu guards the fields below. It stays locked while the proxy asks the broker to extend the message's invisible
+	// time, because the broker may answer with a new receipt handle. An acknowledgement that arrives meanwhile must
+	// wait for the lock, and so uses the new handle.
 	mu       sync.Mutex
 	delivery delivery
-	// taken is true if the proxy has stopped renewing this message. The method handles.take sets it.
+	// taken is true if handles.take has told the proxy to stop extending this message's invisible time, for example
+	// because the client has acknowledged the message.
 	taken bool
-	// stored is true if the broker knows which client has this message. Every renewal stores the client id on the
-	// broker, so the first successful renewal sets this field.
+	// stored is true if the broker knows which client has this message. The proxy sends the client id whenever it
+	// extends the message's invisible time, so this field is set after the first successful extension.
 	stored bool
 }
 
@@ -71,9 +73,9 @@ func (h *handles) resume(text string, r *renewal) {
 // take makes the proxy stop extending the invisible time of a message. The string argument is the receipt handle that
 // the client knows.
 //
-// The broker may have issued a newer handle in the meantime. So the first result is a delivery with the newest handle.
-// The second result is the message's renewal state, which has been removed from h. If the proxy was not renewing the
-// message, the results are the caller's unchanged delivery and nil.
+// The first result identifies the message by its newest receipt handle, which may differ from the one that the client
+// knows. The second result is the entry that was removed from h. Passing that entry to h.resume undoes the call. If h
+// has no entry for the message, take returns the argument "given" and nil.
 func (h *handles) take(text string, given delivery) (delivery, *renewal) {
 	h.mu.Lock()
 	r := h.renewed[text]
@@ -96,7 +98,8 @@ type dueRenewal struct {
 	*renewal
 }
 
-// deliveredBefore returns the session's renewals whose messages were delivered at or before t.
+// deliveredBefore returns the messages that were delivered to this client at or before t, and whose invisible time the
+// proxy is still extending.
 func (s *session) deliveredBefore(t time.Time) (list []dueRenewal) {
 	s.handles.mu.Lock()
 	defer s.handles.mu.Unlock()
@@ -137,7 +140,8 @@ func (s *service) renewAll(ctx context.Context, now time.Time) {
 //   - The message was delivered no later than the time in the argument "before".
 //   - Its remaining invisible time is at most the duration in the argument "within".
 //
-// The first renewal of an ordered message needs only the first condition. The comment on service.renew explains why.
+// An ordered message that has never been renewed needs only the first condition. Its early renewal tells the broker
+// which client has the message, so that another server can keep the message invisible if this server crashes.
 func (s *service) renewDelivered(ctx context.Context, clients []*session, before time.Time, within time.Duration) {
 	// Each broker gets its own goroutines, so that a broker that hangs does not delay the renewals at the others.
 	byBroker := map[string][]dueRenewal{}
@@ -191,8 +195,8 @@ func (s *service) renew(ctx context.Context, from caller, r *renewal, within tim
 	return !isHandleError(asHandleError(err))
 }
 
-// renewalChange returns the request header that extends the invisible time of a message by one renewal period. The
-// fields that identify the message are not set.
+// renewalChange returns the request header that keeps a message invisible for another Timings.Renewal, by default 60 s.
+// The fields that identify the message are not set.
 func (s *service) renewalChange() protocol.ChangeInvisibleHeader {
 	return protocol.ChangeInvisibleHeader{InvisibleTime: s.cfg.Timings.Renewal.Milliseconds(), KeepHandle: true}
 }

@@ -3,8 +3,8 @@
 
 package proxy
 
-// This file has the steps that a request passes before its handler runs: authentication by the headers of the call,
-// reading the request within the memory budget, the check of rights, and quotas.
+// This file prepares each gRPC request for its handler. It authenticates the caller, reads the request within the
+// server's memory limit, and then checks the caller's rights and quotas.
 
 import (
 	"context"
@@ -72,8 +72,8 @@ func reserve(ctx context.Context, size int) error {
 	return intakeRefusal(ctx.Value(readerKey{}).(*intake.Reader).Reserve(ctx, size))
 }
 
-// intakeRefusal converts an error of package intake to a refusal with RocketMQ's status code, if there is such a code.
-// It returns other errors unchanged.
+// intakeRefusal converts an error from reading a request into an error with a RocketMQ status code for the client. It
+// does so if the server is short of memory, or if the request has too many entries. It returns other errors unchanged.
 func intakeRefusal(err error) error {
 	switch {
 	case errors.Is(err, intake.ErrBusy):
@@ -148,8 +148,9 @@ func decodeOnly(ctx context.Context, reader *intake.Reader, req any) error {
 	return reader.End()
 }
 
-// readingStream is a gRPC stream that reads its requests within the server's memory budget (package intake). It also
-// adds the client's namespace to the names in requests, and removes the namespace from responses.
+// readingStream is a gRPC stream that reads its requests through an intake.Reader, which limits the memory that
+// requests may use. It also adds the client's namespace to the names in requests, and removes the namespace from
+// responses.
 type readingStream struct {
 	grpc.ServerStream
 	reader    *intake.Reader

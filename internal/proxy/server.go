@@ -152,8 +152,8 @@ func (s *Server) Adopt(conn net.Conn) { s.adopted.add(conn) }
 // Evict closes the connections that were opened before the given time, so that their clients move to another server.
 func (s *Server) Evict(openedBefore time.Time) { s.conns.closeOpenedBefore(openedBefore) }
 
-// Run does the background work: it renews receipt handles, tells the brokers about clients, and serves the connections
-// that are passed to Server.Adopt. It returns after Shutdown.
+// Run does the background work: it extends the invisible time of the messages that push consumers are processing, tells
+// the brokers about clients, and serves the connections that are passed to Server.Adopt. It returns after Shutdown.
 func (s *Server) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer context.AfterFunc(s.service.tasks.ctx, cancel)()
@@ -170,7 +170,8 @@ func (s *Server) Run(ctx context.Context) error {
 	return s.serve(s.adopted)
 }
 
-// maintain periodically renews receipt handles and removes unused cache entries, until ctx ends.
+// maintain runs two periodic tasks until ctx ends. It extends the invisible time of the messages that push consumers
+// are processing, and it removes unused entries from the proxy's caches.
 func (s *service) maintain(ctx context.Context) {
 	for sleep.For(ctx, s.cfg.Timings.Renewal/12) {
 		now := time.Now()

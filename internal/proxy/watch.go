@@ -24,20 +24,21 @@ import (
 const (
 	maxWatches = 100_000
 	maxCredit  = 256
-	// watchUnused is how long the proxy keeps a watch (the state that the waiting calls of one subscription share). The
-	// time starts again whenever a ReceiveMessage call joins the watch. Every call ends within this time, so a watch is
-	// never removed while it is in use.
+	// watchUnused is how long the proxy keeps a watch after the last ReceiveMessage call began to use it. A watch holds
+	// the long polls that the calls of one subscription share. Every call ends within this time, so a watch is never
+	// removed while it is in use.
 	watchUnused = time.Minute
 )
 
 // watchKey identifies a set of receives (ReceiveMessage calls) that wait for the same messages.
 type watchKey struct {
 	group, topic string
-	// liteClient is the client id if the ReceiveMessage calls read lite topics, otherwise "".
+	// liteClient is the client id if the ReceiveMessage calls read lite topics, otherwise "". Each client subscribes to
+	// its own set of lite topics, so such clients cannot share their long polls.
 	liteClient string
 	// member is usually zero, so that all clients with the same subscription have the same key and share their long
 	// polls. In two cases, a client needs long polls of its own, and member identifies that client:
-	//   - The client is paused.
+	//   - Delivery to this client has been paused, while the other members of its group may still get messages.
 	//   - The client's consumer group delivers every message to all members (deliver.to=all).
 	//
 	// The field "since" is the time when the client first asked for messages of the topic. It is set only in a group
@@ -64,7 +65,8 @@ type watch struct {
 	// changed wakes one of the waiting ReceiveMessage calls, so that the call checks again whether a broker may have
 	// messages.
 	changed chan struct{}
-	// used is the last time that a ReceiveMessage call began to use this watch. watches.mu guards this field.
+	// used is the last time that a ReceiveMessage call began to use this watch. A watch that stays unused for a minute
+	// is removed. watches.mu guards this field.
 	used time.Time
 
 	mu      sync.Mutex
@@ -76,15 +78,17 @@ type watch struct {
 // notifier is a function that sends a notification request to a master, in the background. The master responds when it
 // has a message, and the notifier then calls w.notified.
 //
-// The argument "shortest" slows down retries. For example, if it is 8 ms and the master responds after 1 ms, the
-// notifier waits another 7 ms before it calls w.notified.
+// The argument "shortest" is the minimum time from the request to the call of w.notified, and serves to slow down
+// retries. For example, if it is 8 ms and the master responds after 1 ms, the notifier waits another 7 ms before it
+// calls w.notified.
 //
 // If the argument "wait" is false, the master answers at once, even if it has no message. Such a request has two uses.
 // It tests whether the master responds, and it makes the master set the start offsets of a new consumer group.
 type notifier func(w *watch, from *source, wait bool, shortest time.Duration)
 
-// source holds the state of the pop and notification requests that one subscription sends to one master. A watch has
-// one source for each master from which its topic can be read. watch.mu guards all fields except "master".
+// source tracks whether one master may have messages for one subscription, and which requests to that master are in
+// progress. A subscription has one source for each master from which its topic can be read. watch.mu guards all fields
+// except "master".
 type source struct {
 	master *remote
 	// credit is the number of pop requests that may be sent to this master now. Without this limit, one new message
@@ -172,11 +176,11 @@ func (w *watch) signal() {
 	}
 }
 
-// followLocked updates w.sources to the masters in the given route.
+// followLocked updates w.sources, the list of masters that are asked for messages, to match the given route.
 //
-// Normally, the proxy sends a pop request to a master only after the master has reported that it has messages. But the
-// first pop to a newly added master needs no such report. If the consumer group is new, that pop makes the master set
-// the offsets at which the group starts to read.
+// Normally, the proxy sends a pop request to a master only after the master has reported that it has messages. But
+// followLocked allows one pop to each newly added master without such a report, by setting its credit to 1. If the
+// consumer group is new, that pop makes the master set the offsets at which the group starts to read.
 func (w *watch) followLocked(route *topicRoute) {
 	if route == w.route {
 		return
@@ -296,8 +300,9 @@ func (w *watch) failure(since time.Time) error {
 
 // popped records the result of a request for messages (a pop) to the master s, and wakes a waiting ReceiveMessage call.
 //
-// If the pop has found messages, the master may have a backlog. So two more pops are allowed, which lets the number of
-// parallel pops grow. If the pop has found nothing, the calls wait until that master reports a new message.
+// The proxy limits how many pops it may send to each master, in s.credit. If this pop has found messages, the master
+// may have a backlog. So the limit rises by two, and two pops can take the place of this one. If the pop has found
+// nothing, the calls wait until that master reports a new message.
 func (w *watch) popped(s *source, found bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

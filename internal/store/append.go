@@ -234,9 +234,9 @@ func (a *appender) checkMessage(m *Message) error {
 
 // draft copies the fields of a message into the record d. The commit log adds the offsets and the store time later.
 func (a *appender) draft(d *commitlog.Draft, q *queue, m *Message, body, properties []byte, flag int32) {
-	// Make sure that the properties do not end with a zero byte, by appending the separator 0x02 if necessary. The
-	// properties are the end of the record, and recovery treats a record whose last byte is zero as incomplete
-	// (message.Record.EndMissing).
+	// If the properties end with a zero byte, append the property separator 0x02. The properties are the last part of a
+	// record, and unwritten parts of a log file are zeros. So recovery would mistake a record that ends with a zero
+	// byte for one that a crash has cut short.
 	if n := len(properties); n > 0 && properties[n-1] == 0 {
 		properties = append(properties[:n:n], 0x02)
 	}
@@ -261,15 +261,16 @@ func (a *appender) draft(d *commitlog.Draft, q *queue, m *Message, body, propert
 type draftList struct {
 	list       []commitlog.Draft
 	properties []byte
-	// ordered is scratch space in which lmqProperties puts the properties of one message into the order of Java's
-	// HashMap. It is kept here to avoid allocating a map for each message.
+	// ordered is scratch space in which lmqProperties arranges the properties of one message as a Java broker would
+	// write them, that is, in the iteration order of a Java HashMap. It is kept here to avoid allocating a map for each
+	// message.
 	ordered message.PropertyMap
 }
 
 var drafts = sync.Pool{New: func() any { return new(draftList) }}
 
-// maxPooledProperties is the size in bytes of the largest properties buffer that a draftList keeps while it is in the
-// pool.
+// maxPooledProperties is the size in bytes of the largest buffer for message properties that is reused for later
+// appends. A larger buffer is dropped, so that it does not keep occupying memory in the sync.Pool "drafts".
 const maxPooledProperties = 1 << 20
 
 // AwaitRoom blocks until the log's write buffer has enough free memory for a message of the given size in bytes. That

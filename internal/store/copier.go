@@ -61,7 +61,8 @@ func (c *Copier) Cut(offset int64) error {
 	return c.log.Cut(offset)
 }
 
-// replayBytes is the initial number of bytes that appendAgain reads at once. The number grows if a record is larger.
+// replayBytes is how many bytes Copier.appendAgain reads at once when it re-reads the newest records of the log after a
+// restart. It reads more if a single record is larger.
 const replayBytes = 1 << 20
 
 // appendAgain is called when a replicated store restarts. It reads the records at the physical offsets [from, end) from
@@ -123,8 +124,9 @@ func (c *Copier) appendAgain(from, end int64, damaged []int64) error {
 // the piece may start at the beginning of a later log file. This lets a new follower copy from a master that has
 // already removed its oldest files.
 //
-// AppendReplicated returns when the records are written. With SYNC_FLUSH, it also waits until they are synced. Readers
-// may see the records only later, because the log can hide records until they are confirmed (see commitlog.Release).
+// AppendReplicated returns when the records are written. With SYNC_FLUSH, it also waits until they are synced.
+// Consumers may see the records only later: if commitlog.Release.Wait is set, the log hides them until it is told that
+// enough replicas have them.
 //
 // If an error occurs, the returned size is the number of bytes that were appended before the error.
 //
@@ -180,8 +182,9 @@ func (c *Copier) beginAt(offset int64) error {
 // parseCopies validates the complete records in a piece of the master's log. It describes each record in
 // Copier.entries, and returns the total size of these records.
 //
-// parseCopies may stop early: at an invalid record, or at a record that may be the first of a re-created queue (see
-// Copier.startsAgain). The caller appends the records before that point, and then calls parseCopies again for the rest.
+// parseCopies may stop early: at an invalid record, or at a record that may be the first message of a queue that the
+// master has deleted and created again. The caller appends the records before that point, and then calls parseCopies
+// again for the rest.
 func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 	c.entries = c.entries[:0]
 	fileSize := c.cfg.Load().LogFileBytes
@@ -249,9 +252,10 @@ func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size i
 // startsAgain reports whether a record from the master may be the first message of a re-created queue. That is the case
 // if the record has queue offset 0, and its queue already exists at this follower.
 //
-// If the result is true, the caller must append all earlier records before it handles rec. The reason is that
-// restartedQueue replaces the old queue only if that queue has had messages. The old queue's only messages may be among
-// the earlier records, and they count only after they are appended.
+// If the result is true, the caller must append all earlier records before it handles rec. For example, one piece of
+// the master's log may hold both the only message of an old queue and the first message of its replacement. Until the
+// old message is appended, the old queue looks unused, and Copier.restartedQueue would keep that queue instead of
+// replacing it.
 func (c *Copier) startsAgain(rec *message.Record) bool {
 	if c.cfg.Load().dispatchesLMQs() {
 		names, offsets := storedLMQs(rec)
@@ -360,8 +364,8 @@ func (c *Copier) copiedLMQs(rec *message.Record) (*commitlog.LMQs, error) {
 // new topic with the same name.
 //
 // Call RemoveOldQueues even if the master has created the topic again. Without the call, a follower replaces an old
-// queue only when the first message of the new queue arrives (see restartedQueue). A queue that never gets a new
-// message would keep the messages of the deleted topic.
+// queue only when the first message of the new queue arrives. A queue that never gets a new message would keep the
+// messages of the deleted topic.
 func (c *Copier) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	for topics := range slices.Chunk(slices.Collect(maps.Keys(physicalOffsets)), c.deleter.removedTogether()) {
 		if err := c.removeOldQueuesOf(topics, physicalOffsets); err != nil {
@@ -385,8 +389,8 @@ func (c *Copier) removeOldQueuesOf(topics []string, physicalOffsets map[string]i
 		}
 		return old
 	}
-	// Check without the lock first whether any queue has to be removed. Usually none has, and a starting slave may make
-	// this check for thousands of old topic deletions in its log.
+	// Return without locking c.mu if there is no queue to remove, because that lock pauses the copying from the master.
+	// Usually there is none, and a starting slave may make this check for thousands of old topic deletions in its log.
 	if len(find()) == 0 {
 		return nil
 	}

@@ -36,8 +36,8 @@ type dispatched struct {
 // A queue collects its new entries in memory, and they are written to its file together. These constants bound how many
 // bytes the queue collects before that write is due.
 //
-// Normally a queue collects maxSaveBytes. With many queues, that would take too much memory in total (see
-// maxUnsavedBytes). Each queue then collects less, but at least minSaveBytes.
+// Normally a queue collects maxSaveBytes. With many queues, the total would exceed the memory limit maxUnsavedBytes.
+// Each queue then collects less, but at least minSaveBytes.
 const (
 	maxSaveBytes = 8 << 10
 	minSaveBytes = 24 * consumequeue.UnitSize
@@ -167,8 +167,8 @@ func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	case consumequeue.Appended:
 		d.dispatched.addUnsavedLocked(q, pending)
 	case consumequeue.Duplicate:
-		// A new record cannot be a real duplicate. Here, this result means that the queue was removed after the record
-		// was appended to the log. So ignore the record.
+		// Ignore the record, because its queue was removed after the record was appended to the log. A removed queue
+		// reports every record as a duplicate. A new record cannot be a real duplicate.
 	default:
 		d.logger.Error("message does not follow the last one of its queue and cannot be read there; 'goddard verify "+
 			"--rebuild' of the stopped store adds it",

@@ -5,7 +5,8 @@
 // consume queues that hold the log positions of the messages of each queue, and an index of messages by key.
 //
 // The log is the only source of truth. The queues and the index are derived from the log and can be rebuilt. The files
-// are compatible with those of RocketMQ (DefaultMessageStore, CommitLog, ConsumeQueue, IndexService).
+// are compatible with those of RocketMQ, whose corresponding classes are DefaultMessageStore, CommitLog, ConsumeQueue
+// and IndexService.
 //
 // # Terms
 //
@@ -21,7 +22,7 @@
 // # Parts
 //
 // The type Store opens and closes the files and runs the background work. All other work is divided among the structs
-// listed below, which are called parts and are created in assemble.go. Each part has only the dependencies that it
+// listed below, which are called parts. The file assemble.go connects them. Each part has only the dependencies that it
 // uses, and no part refers to the Store.
 //
 //	appender       append.go        checks and appends new messages
@@ -29,14 +30,14 @@
 //	queueTable     queue_table.go   finds and creates queues
 //	tieredReader   tier.go          reads a queue from the log and from tiered storage
 //	Local          local.go         reads a queue from the log only; see also read.go
-//	entryReader    entries.go       reads the units of a queue
+//	entryReader    entries.go       reads the entries of a consume queue
 //	recordReader   lookup.go        reads records by physical offset
 //	keySearch      query.go         finds messages by key
 //	Copier         copier.go        appends the records of a master at a follower
 //	Repairer       repair.go        replaces damaged records
-//	LogChecker     log_checker.go   verifies the files of the log, for scrubbing
-//	DerivedChecker derived_checker.go  verifies the queues and the key index, for scrubbing
-//	unitRepairer   repair_queue.go  rebuilds damaged units
+//	LogChecker     log_checker.go   checks the log files for damage (scrubbing)
+//	DerivedChecker derived_checker.go  checks the queues and the key index for damage
+//	unitRepairer   repair_queue.go  rebuilds damaged consume queue entries
 //	Deleter        delete.go        removes the queues of topics
 //	Disk           disk_health.go   reports the health of the disks
 //	recovery       recovery.go      makes queues and index match the log at the start
@@ -52,34 +53,38 @@
 // Open always calls recovery.run. After a clean stop, recovery has almost nothing to do. These are its steps:
 //
 //   - checkFiles refuses to start if log files are missing.
-//   - loadQueues finds the end of each queue. It removes a queue whose type differs from the type of its topic.
+//   - loadQueues finds the end of each queue. It removes a queue whose type (simple or batch) is not the one that its
+//     topic is configured for.
 //   - scanFrom chooses where to start reading the log.
-//   - scan reads the log, adds missing units to the queues, and finds the end of the log.
+//   - scan reads the log, adds missing entries to the consume queues, and finds the end of the log.
 //   - truncate removes everything after the end of the log. It also writes the newest records to disk again, because
 //     their sync may have failed before the crash.
-//   - fillGaps adds the older units that are still missing from queues.
+//   - fillGaps adds missing queue entries for records that lie before the start of that scan.
 //   - restoreIndex returns the key index to its last consistent state.
 //   - finish sets the next offset of each queue, and writes a checkpoint if the old checkpoint is no longer valid.
 //
-// The checkpoint file contains a physical offset. All records below that offset have their units in the queue files.
-// After a crash, the units of later records may be incomplete, so they are discarded and added again from the log.
+// The checkpoint file contains a position in the log. For all records before that position, the consume queue entries
+// are safely on disk. The entries of later records may be incomplete after a crash, so recovery discards them and
+// rebuilds them from the log.
 //
-// The checkpoint also contains the number of queues and the number of units. If recovery counts different numbers in
-// the queue files, it cannot trust these files, and rebuilds all queues from the whole log.
+// The checkpoint file also records how many consume queues exist, and how many entries they have in total. If recovery
+// counts different numbers in the queue files, it cannot trust these files, and rebuilds all queues from the whole log.
 //
-// The checksum inside a record covers only its body. So the store computes a second checksum over the other fields, the
-// field checksum, and keeps it in a table beside the log (log_checksums.go). Every read from the files verifies both
-// checksums.
+// The checksum inside a record covers only its body. So the store computes a second checksum over the other fields,
+// which is called the field checksum. The code in log_checksums.go keeps these checksums in files beside the log. Every
+// read from the log files verifies both checksums.
 //
-// The store writes a field checksum as soon as the record is stored, so recovery can verify the newest records too.
+// The checksum of a record's fields is written right after the record itself, without waiting for a checkpoint. So
+// after a crash, recovery can check even the newest records for damage outside their bodies.
 //
 // A crash can leave the last write incomplete, so recovery normally takes the first invalid record as the end of the
 // log. But if the record is known to have been complete once, it was damaged later, and the scan continues after it.
 // Recovery knows this in two cases (recovery.wasStored):
 //
 //   - The log was synced beyond the record.
-//   - The record has a field checksum. After a reboot, this counts only with SYNC_FLUSH. With ASYNC_FLUSH, a power cut
-//     may have kept the checksum and lost the record.
+//   - The checksum files beside the log have an entry for the record. Such an entry is added only after the record has
+//     been written. But with ASYNC_FLUSH, a power cut can keep the entry and lose the record. So in that mode, the
+//     entry is no proof if the machine has rebooted.
 //
 // # Rules for callers
 //
@@ -99,17 +104,17 @@
 // The newest part of the log is kept in chunks of memory, which the log reuses. A chunk cannot be reused while a
 // commitlog.Scanner is reading it. So call the Scanner's Reset or Close when you have finished reading.
 //
-// Any data that must survive a crash must be in the log, not only in a queue. The newest units of a queue can be lost
-// in a crash, because the store writes them to the queue's file without a sync. So recovery rebuilds all units after
-// the checkpoint, using only the log.
+// Any data that must survive a crash must be in the log, not only in a queue. The store writes new consume queue
+// entries without a sync, so a crash can lose them. Recovery therefore discards all entries that are newer than the
+// last checkpoint, and rebuilds them from the log alone.
 //
-// The checkpoint stores the total number of units in all queue files. Code that deletes units from these files must
-// also lower that total, as checkpointer.removeExpired does. Otherwise the next start finds too few units, assumes
-// damage, and rebuilds all queues.
+// Code that deletes entries from consume queue files must also lower the total number of entries that the checkpoint
+// file records, as checkpointer.removeExpired does. Otherwise the next start finds too few entries, assumes damage, and
+// rebuilds all queues.
 //
-// A read error is either permanent or temporary. After a permanent error (vfs.DataLost), the message is skipped. After
-// a temporary error, the read fails and is repeated. Treating a temporary error as permanent loses messages. Treating a
-// permanent error as temporary stops a consumer forever.
+// Code that reads messages must tell permanent read errors from temporary ones, with vfs.DataLost. After a permanent
+// error, skip the message. After a temporary error, fail the read, so that it is tried again later. Treating a
+// temporary error as permanent loses messages. Treating a permanent error as temporary stops a consumer forever.
 //
 // Remove a topic from the broker's topic settings before you call Deleter.DeleteTopic. The topic's records stay in the
 // log, and recovery would rebuild their queues if the settings still listed the topic.
@@ -131,7 +136,8 @@
 //
 // # Lock order
 //
-// a > b means that b may be locked while a is held.
+// In the list below, "a > b" means that a goroutine may take lock b while it holds lock a, but never the other way
+// round. "a, b > c" is short for "a > c" and "b > c".
 //
 //	checkpointer.mu > Log.writing > indexer.adding > Log.syncing > Log.mu
 //	Log.writing > Log.syncing > Log.reserving > Log.mu
@@ -148,48 +154,50 @@
 //
 // # Decisions
 //
-// The files of the queues and of the key index are synced in steps of 256 KiB (vfs.File.DatasyncInParts). One large
-// sync would keep the disk busy, and would delay the next sync of the log.
+// The store syncs the files of the queues and of the key index 256 KiB at a time, with vfs.File.DatasyncInParts. One
+// large sync would keep the disk busy, and would delay the next sync of the commit log.
 //
-// Each step of a sync costs a system call, and the key index is synced often. To save calls, these frequent syncs use
-// steps only for the part of the file that has new index entries (keyindex.Index.SyncEntries).
+// Syncing a file in parts of 256 KiB takes a system call for each part, even for a part that has not changed. The key
+// index is synced often, so most of its syncs use keyindex.Index.SyncEntries. That method saves calls by going only
+// through the parts that have new index entries.
 //
-// A separate goroutine syncs the key index (indexer.checkpoint), so that indexing can continue during the sync. If
-// indexing stopped, the index could fall so far behind the log that senders would have to wait for it.
+// One goroutine adds keys to the key index, and another syncs the index to disk, so that indexing continues during a
+// sync. This matters because the store slows down senders when the index falls far behind the log.
 //
-// The sync of the key index pauses after each step of 256 KiB, so that it does not keep the disk busy.
+// The key index is synced to disk 256 KiB at a time, with a pause after each part. The pauses leave the disk free for
+// the syncs of the commit log.
 //
-// If many queues have to be synced, the whole file system is synced (checkpointer.syncFileSystems). That takes one
-// system call instead of thousands.
+// Before the store writes a checkpoint, it must sync the queue files that have changed. If there are many,
+// checkpointer.syncFileSystems syncs their whole file system instead. That takes one system call instead of thousands.
 //
-// The checkpoint file has two sections (checkpoint_file.go). The first is RocketMQ's checkpoint of 48 bytes. The second
-// is Goddard's own data, which lets recovery read only the end of the log. The second section also repeats the 48
-// bytes. A Java broker updates only the first section. So if the first section differs from its copy in the second
-// section, a Java broker has used the store since Goddard last ran.
+// The checkpoint file has two sections. The first is RocketMQ's checkpoint of 48 bytes. The second is Goddard's own
+// data, which lets recovery read only the end of the log. The second section also repeats the 48 bytes. A Java broker
+// updates only the first section. So if the first section differs from its copy in the second section, a Java broker
+// has used the store since Goddard last ran.
 //
-// Recovery continues after a damaged record (recovery.afterBadRecord), because one wrong bit must not remove all later
-// messages.
+// If recovery finds a damaged record in the middle of the log, it skips that record and reads on. It does not truncate
+// the log there, because one wrong bit would then remove all later messages.
 //
-// A background goroutine adds the keys of new records to the key index, so appends do not wait for the index
-// (indexer.go). It reads the records from the tail, the newest part of the log, which is kept in memory.
+// A background goroutine in indexer.go adds the keys of new records to the key index, so appends normally do not wait
+// for the index. That goroutine rarely reads from disk, because the newest part of the log is kept in memory.
 //
-// The hash slots of the current key index file are kept in memory, and are written after the index entries to which
-// they refer. So a slot on disk never refers to a missing entry (keyindex/file.go).
+// A key index file is a hash table whose slots point to index entries. For the newest file, package keyindex keeps the
+// slots in memory, and writes them to disk only after the entries. So a slot on disk never points to a missing entry.
 //
-// The key index is built in the background, so it may lack the newest records. A query by key first adds these records
-// (indexer.catchUp), so that a message can be found immediately after it was sent. If the index is more than 64 MiB
-// behind the log, the query skips this step.
+// The key index is built in the background, so it may lack the newest records. A query by key first calls
+// indexer.catchUp to index these records, so that a message can be found immediately after it was sent. If the index is
+// more than 64 MiB behind the log, the query skips this step.
 //
-// The broker does not start if log files are missing, or if the log is empty although queues exist
-// (recovery.checkFiles). The likely cause is a disk that is not mounted, and the broker would otherwise run without the
-// messages on that disk.
+// recovery.checkFiles keeps the broker from starting if log files are missing, or if the log is empty although queues
+// exist. The likely cause is a disk that is not mounted, and the broker would otherwise run without the messages on
+// that disk.
 //
 // After a crash, recovery adds all records after the last checkpoint to their queues again. If records of a deleted
 // topic were among them, they could get into a new topic with the same name. To prevent that, Deleter.DeleteTopic waits
 // until the topic's pending messages are written, and then writes a checkpoint.
 //
-// After a replicated store restarts, its newest records must stay unreadable until the followers confirm them. These
-// are the records after the last known confirm offset. The log already makes every newly appended record wait for the
-// followers. So the store simply appends these records again, with the same bytes at the same offsets
-// (Copier.appendAgain), and needs no separate code for them.
+// After a replicated store restarts, it does not know whether the followers have its newest records. So it must hide
+// these records from consumers until the followers confirm them. The log already does that for every newly appended
+// record. To reuse this mechanism, Copier.appendAgain appends the unconfirmed records a second time, with the same
+// bytes at the same offsets.
 package store

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package intake reads the requests of gRPC calls within the memory budget of the server.
+// Package intake reads the requests of gRPC calls without exceeding the server's memory budget. That budget limits the
+// total size of the requests and responses in progress, and is implemented by package budget.
 //
-// Package grpc would buffer and decode a whole request before the server could refuse it. Decoding can turn two bytes
-// of protobuf into a struct of hundreds of bytes. So clients could make the server use far more memory than the budget
-// allows.
+// This package is needed because package grpc, left to itself, buffers and decodes a whole request before the server
+// can refuse it. Decoding can turn two bytes of protobuf into a struct of hundreds of bytes. So clients could make the
+// server use far more memory than its limit allows.
 //
 // A Reader enforces the memory budget in two steps. Before it reads a request, it reserves the request's size in the
-// budget. Before it decodes the request, it counts the values and nested messages, to limit the memory that decoding
-// needs. The second step is skipped for a small SendMessage request with one message. These requests have a special
-// decoder, which limits their memory itself (send.go).
+// budget. Before it decodes the request, it counts the request's values and nested messages, and estimates from these
+// counts how much memory decoding will need.
+//
+// A small SendMessage request with one message skips the second step. It goes to the decoder in send.go, which accepts
+// only a few keys and properties, and so needs little memory.
 //
 // If the memory budget has too few free bytes for a request, the Reader waits before it reads the request. During that
 // wait, the client can still send as many bytes as the HTTP/2 flow control window allows. Package grpc buffers these

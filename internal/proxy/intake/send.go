@@ -5,8 +5,8 @@ package intake
 
 // This file has a fast decoder for the "usual send", which is a small SendMessage request with one message. The decoder
 // that protobuf generates is slower for three reasons. It needs an extra pass over the request to estimate how much
-// memory decoding will take (census.go), it fills maps by reflection, and it allocates each string and each nested
-// message separately.
+// memory decoding will take, it fills maps by reflection, and it allocates each string and each nested message
+// separately.
 //
 // The numbers in the switch statements are the field numbers of apache/rocketmq/v2/definition.proto.
 
@@ -22,14 +22,16 @@ import (
 )
 
 const (
-	// maxUsualBytes is the size of the largest request that the fast decoder accepts. A larger request would gain
-	// little, because most of its decoding time is spent on the message body.
+	// maxUsualBytes is the size of the largest SendMessage request that decodeUsualSend accepts. Larger requests go to
+	// protobuf's generated decoder. It is hardly slower for them, because most of the time is spent on the message
+	// body.
 	maxUsualBytes = 32 << 10
-	// maxUsualEntries is the maximum number of keys that the fast decoder accepts in a message, and also the maximum
+	// maxUsualEntries is the maximum number of keys that decodeUsualSend accepts in a message, and also the maximum
 	// number of user properties.
 	//
-	// Normally, the proxy scans a request before decoding it, to find out how much memory to reserve. The fast decoder
-	// can skip that scan, because so few keys and properties fit into the extra 4 KiB that every request reserves.
+	// Normally, the proxy scans a request before decoding it, to find out how much memory to reserve. This limit lets
+	// decodeUsualSend skip that scan. The proxy reserves 4 KiB for every request in addition to the request's size, and
+	// that is enough for this number of keys and properties.
 	maxUsualEntries = 24
 )
 
@@ -208,7 +210,8 @@ type fields struct {
 // more reports whether another field can be read.
 func (f *fields) more() bool { return len(f.rest) > 0 && !f.unusual }
 
-// require makes the fast decoder give up if ok is false. Protobuf's generated decoder then handles the request.
+// require marks the input as unsupported if ok is false. decodeUsualSend then gives up, and the request is decoded by
+// the slower code that protobuf generates.
 func (f *fields) require(ok bool) { f.unusual = f.unusual || !ok }
 
 // skip advances past the n bytes that a function of package protowire has parsed. These functions return a negative n

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package outlet writes the gRPC responses that contain messages, and gives their bytes back to the server's memory
-// budget when the responses have been written to the connection.
+// Package outlet writes the gRPC responses that contain messages. Such a response counts against the server's memory
+// limit (the memory budget), and this package releases its share of the budget when the response has been written to
+// the connection.
 //
 // In package grpc, a send only queues the response. If the client does not read, the response stays in memory even
 // after its call has ended. So the response must count against the memory budget until package grpc has written or
 // discarded it.
 //
-// Package grpc has no callback that reports when a response was written or discarded. However, it then returns each
-// buffer of the response by calling Put on the buffer's pool. The Codec uses that call as the missing callback. It
-// gives the last buffer of a response a special pool, whose Put method returns the response's bytes to the memory
-// budget.
+// To learn when a response has been written or discarded, this package uses gRPC's buffer pools, because package grpc
+// has no callback for that event. When package grpc has finished with a buffer, it calls Put on the buffer's pool. So
+// Codec gives the last buffer of each response a special pool, whose Put method releases the memory that was reserved
+// for the response.
 package outlet

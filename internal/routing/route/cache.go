@@ -129,15 +129,16 @@ func (c *Cache) fetchOrTemplate(ctx context.Context, topic, template string, que
 	}
 	data, templateErr := Fetch(ctx, c.servers, template)
 	if protocol.CodeOf(templateErr) == protocol.TopicNotExist {
-		// Without the template topic, no broker can auto-create the requested topic. So return err, which says that the
-		// requested topic does not exist.
+		// Brokers auto-create a topic from a template topic (normally TBW102), but the template does not exist either.
+		// Return the first error, because it names the topic that the caller has asked for.
 		return nil, err
 	}
 	if templateErr != nil {
 		return nil, templateErr
 	}
 	// The topic did not exist at the first request above, but a broker that has it may have registered since then. So
-	// ask for the topic once more before using the template, whose number of queues may be wrong for the topic.
+	// ask for the topic once more before falling back to the route of the template topic (normally TBW102), which may
+	// have a different number of queues.
 	if r, err := c.fetch(ctx, topic); protocol.CodeOf(err) != protocol.TopicNotExist {
 		return r, err
 	}

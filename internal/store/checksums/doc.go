@@ -8,8 +8,9 @@
 // so the record at offset N uses slot N/88. Every record is longer than 88 bytes, so two records never share a slot.
 // The slots are grouped in pages, and each page has its own checksum.
 //
-// The checksum of a record is unknown if its slot is empty, its page is damaged, or its file cannot be read. The caller
-// then treats the record as correct. So damage to the checksum files never makes a good message unreadable.
+// A record's checksum may be unavailable: it was never stored, or the checksum file is damaged or unreadable at that
+// place. The caller then skips this check of the record. So damage to the checksum files never makes a good message
+// unreadable.
 //
 // When records are removed from the end of the log, their checksums must be removed too. Otherwise a new record at the
 // same offset could be compared with the old checksum, and would look damaged. The caller removes checksums with
@@ -20,6 +21,6 @@
 // A frame is a buffer that holds one page of checksums in memory, and each frame has its own lock. The lock order is:
 // Table.saving, frame.mu, Table.mu. Only Table.Cut locks several frames at once, in ascending order.
 //
-// While a page is read from disk, only its frame is locked. So a reader that waits for the disk rarely delays the
-// goroutine that adds the checksums of new records.
+// While a page of checksums is read from disk, only the buffer for that page is locked, not the whole table. So a
+// reader that waits for the disk rarely delays the goroutine that adds the checksums of new records.
 package checksums

@@ -13,7 +13,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// ErrQueueRemoved is returned by Append if the queue was removed. The caller looks the queue up again and retries.
+// ErrQueueRemoved is returned by Append if a record's queue was deleted after the caller had looked it up. The caller
+// should look the queue up again and retry.
 var ErrQueueRemoved = errors.New("the queue was removed")
 
 // ErrDigits is returned by Append if a record's queue offset has more or fewer digits than the caller expected. Some
@@ -31,22 +32,23 @@ func Digits(offset int64) int {
 	return n
 }
 
-// NextOffset returns the queue offset of the queue's next message.
+// NextOffset returns the value of the counter c: the queue offset that the next message of c's queue will get.
 func (l *Log) NextOffset(c *Counter) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return c.next
 }
 
-// SetNextOffset sets the queue offset of the queue's next message. It is called at startup.
+// SetNextOffset sets the counter c, which holds the queue offset that the next message of one queue will get. For
+// example, recovery calls it for each queue at startup.
 func (l *Log) SetNextOffset(c *Counter, next int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	c.next = next
 }
 
-// RemoveQueues marks the queues of the given counters as removed. Every later Append to one of these queues returns
-// ErrQueueRemoved.
+// RemoveQueues marks queues as removed. Each queue is identified by its Counter, which holds its next queue offset.
+// Every later Append to one of these queues returns ErrQueueRemoved.
 func (l *Log) RemoveQueues(counters []*Counter) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -158,8 +160,9 @@ func checkOffsetsLocked(d *Draft, c *Counter) error {
 	return nil
 }
 
-// assignLocked assigns a record the next offset in each of its light message queues. It also writes each offset, as
-// decimal text, into the space that is reserved for it in the record's properties.
+// assignLocked takes the next queue offset from each queue in l, which lists the light message queues (LMQs) of one new
+// record. It also writes each offset, as decimal text, into the space that is reserved for it in the record's
+// properties.
 func (l *LMQs) assignLocked() {
 	for i := range *l {
 		light := &(*l)[i]

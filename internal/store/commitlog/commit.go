@@ -47,8 +47,8 @@ func (l *Log) Commit() {
 	}
 }
 
-// writeAndSettle writes a batch of records to the log files. The records then become readable, either at once or after
-// the followers have confirmed them (see Log.settled).
+// writeAndSettle writes a batch of records to the log files. It then calls Log.settled, which makes the records
+// readable, either at once or after the followers have confirmed them.
 //
 // If the write fails, writeAndSettle notifies the senders of the records and returns the error. The caller holds
 // Log.writing.
@@ -65,15 +65,15 @@ func (l *Log) writeAndSettle(g *group) error {
 	return nil
 }
 
-// stored tells the store that a batch of records is written, and with sync flush also synced. The store uses this
-// callback (Config.Stored) to record the checksums of the records. The caller holds Log.writing.
+// stored passes a batch of records to the callback Config.Stored, in which package store saves their checksums. It is
+// called after the batch has been written, and with sync flush also synced. The caller holds Log.writing.
 func (l *Log) stored(g *group) {
 	if l.cfg.Stored != nil {
 		l.cfg.Stored(g.entries)
 	}
 }
 
-// deliver makes a batch of records visible to readers, and notifies the waiters of these records.
+// deliver makes a batch of records visible to readers, and reports the given status to their senders.
 func (l *Log) deliver(g *group, status Status) {
 	l.confirmed.Store(g.end)
 	l.cfg.Dispatch(g.entries, g.end)
@@ -121,8 +121,10 @@ func (l *Log) write(g *group) error {
 	return nil
 }
 
-// writeFailed notifies the waiters of a batch of records that could not be written. After a temporary error, it also
-// removes the batch and all later records from the log in memory. That is safe, because none of these records was
+// writeFailed reports a write error to the senders of a batch of records, and makes the log refuse new records.
+//
+// If the error is temporary, such as a full disk, the log can resume later. So writeFailed also removes the batch and
+// all later records from memory, as if they had never been appended. That is safe, because none of these records was
 // acknowledged or visible to readers.
 func (l *Log) writeFailed(g *group, err error) {
 	if !temporary(err) {
@@ -186,8 +188,8 @@ func (l *Log) logSuspended(err error) {
 	l.suspended.Failed(l.cfg.Logger, slog.LevelError, ErrSuspended.Error(), "err", err, "remedy", remedy(err))
 }
 
-// prepareError is returned if the file or the disk space for the next records cannot be provided. No byte of the
-// records was written.
+// prepareError means that a write to the log could not begin, because creating a log file or reserving disk space has
+// failed. No byte of the records was written.
 type prepareError struct{ error }
 
 func (e prepareError) Unwrap() error { return e.error }
@@ -204,7 +206,8 @@ func noSpace(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// remedy returns what an operator can do about a temporary error.
+// remedy returns advice for the operator on how to fix a failed write to the commit log, such as "raise the disk
+// quota".
 func remedy(err error) string {
 	switch {
 	case errors.Is(err, syscall.EMFILE):

@@ -15,30 +15,31 @@
 //   - If messages must wait for followers, the background goroutine writes them, even with async flush. When there are
 //     many senders, it pauses between writes to collect more records (see package linger).
 //
-// The last step for a group is called its release. The log makes the records readable by calling Config.Dispatch. It
-// then gives each sender the result, through a callback that is called a waiter.
+// The last step for a batch of written records is called its release. The log first makes the records readable by
+// calling Config.Dispatch. It then gives each sender the result, through a callback that is called a waiter.
 //
-// With async flush, a log without followers releases a group as soon as the group is written. With sync flush, the
-// group must also be synced first. A second goroutine can then release one group while the next group is being synced.
+// In a log without followers, a batch of records becomes readable as soon as it is written, or with sync flush as soon
+// as it is synced. Notifying the senders of a large batch takes a while. So with sync flush, a separate goroutine may
+// do that work while the next batch is being synced.
 //
 // So each record goes through these steps:
 //
-//  1. Log.Append adds the record to the pending group.
-//  2. The log writes the group to the file.
+//  1. Log.Append adds the record to the batch that waits in memory.
+//  2. The log writes the batch to a log file.
 //  3. With sync flush, the log syncs the file (fdatasync).
-//  4. With followers, the group waits until they have confirmed it (Log.Confirm).
+//  4. With followers, the batch waits until a call of Log.Confirm reports that they have copied it.
 //  5. Config.Dispatch makes the records readable.
-//  6. The log calls the waiters.
+//  6. The log reports the result to each sender.
 //
-// If the log is replicated, records become readable only after the followers have confirmed them (see the type
-// Release). The log does not stop for that, and writes the next records meanwhile. A follower adds the records of its
-// master with AppendCopies, at the same offsets.
+// If the log is replicated, records become readable only after the followers have confirmed them. The type Release
+// configures this wait. While some records wait, the log continues to write newer ones. A follower adds the records of
+// its master with AppendCopies, at the same offsets.
 //
 // The physical offset at which the readable records end is called the confirmed position, even in a log without
 // followers. Readers see nothing beyond this offset, and it never decreases.
 //
-// The newest bytes of the log stay in memory, in chunks. This memory is called the tail. Groups are written from the
-// tail, and consumers without lag read from the tail.
+// The newest bytes of the log stay in memory, in chunks. This memory is called the tail. It is both the write buffer
+// for new records, and a cache for consumers that read the newest messages.
 //
 // The corresponding classes of RocketMQ are CommitLog, its flush services and MappedFileQueue.
 //
@@ -52,42 +53,45 @@
 //   - Log.reserving is held while files are created.
 //   - Log.syncing is held during a sync.
 //
-// The lock order is: writing, releasing, syncing, reserving, mu.
+// A goroutine that needs several locks must take them in this order: Log.writing, releaser.releasing, Log.syncing,
+// Log.reserving, Log.mu.
 //
 // # Failures
 //
-// A failed write or sync is normally final: the log accepts no more records until restart, and all waiters get an
-// error. Trying again would not be safe: the kernel may discard the data of a failed sync, so a later sync can
+// A failed write or sync is normally final: the log accepts no more records until restart, and all waiting senders get
+// an error. Trying again would not be safe: the kernel may discard the data of a failed sync, so a later sync can
 // succeed although that data is not on disk.
 //
-// A full disk is a temporary failure. Any failure before the first byte is written is also temporary, for example if
-// the next file cannot be created for lack of file descriptors, memory or permission. After a temporary failure, the
-// group is undone as if it had never been appended. The log accepts records again when Retry succeeds.
+// The log can recover from some write failures without a restart. One is a full disk. Another is any failure before the
+// first byte is written, for example if the next file cannot be created for lack of file descriptors, memory or
+// permission. The log then discards the unwritten records, and their senders get an error. It accepts new records again
+// once a call of Log.Retry has succeeded.
 //
 // # Waiters
 //
-// Log.notifyWaiters first calls Appended on all waiters of a group of records, and each waiter queues its response. It
-// then calls Flush on all of them, which sends the responses. So if a group has several messages from one connection,
-// all their responses are sent with one write.
+// Each sender passes a Waiter to Append, through which it later gets the result. The log reports the results of a batch
+// of records in two passes. First it calls Appended on each Waiter, which queues a response. Then it calls Flush on
+// each, which sends the queued responses. So if a batch has several messages from one connection, all their responses
+// are sent with one write.
 //
 // # Decisions
 //
-// Disk space is reserved and files are created in advance (reserve.go). So a write that a client waits for normally
-// does not have to allocate space, and does not fail because the disk is full.
+// The code in reserve.go creates log files and reserves their disk space before they are needed. So a write that a
+// client waits for normally does not have to allocate space, and does not fail because the disk is full.
 //
-// The first sync of a reserved disk block takes twice as long as later syncs, because the file system must also record
-// that the block is now in use. So with sync flush, the log fills the 256 KiB after its last record with zeros
-// (reserve.go). One slow sync then marks all these blocks as used, and the syncs of the records that overwrite the
-// zeros are fast. The log does this only while its recent writes are small.
+// With sync flush, the log speeds up its syncs by writing zeros to the 256 KiB after its last record. The first sync of
+// a preallocated disk block takes twice as long as later ones, because the file system must also record that the block
+// is now in use. With the zeros, one slow sync covers all these blocks, and the syncs of the records that later
+// overwrite them are fast. Log.writeZeros does this only while the recent writes are small.
 //
 // With replication, each write is expensive: the master sends a network frame to each slave, and each slave writes the
-// records and reports back. So the log pauses briefly between writes, to collect more records for each write
-// (Log.writeLoop, package linger). A short pause is enough, because senders usually send their next message as soon as
-// they have a response.
+// records and reports back. So Log.writeLoop pauses between writes, to collect more records for each write. Package
+// linger chooses the length of the pause. Even a short pause collects many records, because senders usually send their
+// next message as soon as they have a response.
 //
-// A slave removes its log from the page cache, except for the newest part (Log.evictCopies). Usually nobody reads a
-// slave's log, and masters on the same machine need the memory.
+// On a slave, Log.evictCopies tells the kernel to drop the log from the page cache, except for the newest part. Usually
+// nobody reads a slave's log, and masters on the same machine need the memory.
 //
-// Everything after the end of the log is overwritten with zeros (Log.Truncate), so that a later scan does not find old
-// records there.
+// When Log.Truncate shortens the log, it fills the rest of the last file with zeros. Otherwise a later recovery could
+// find the removed records there, and take them for part of the log.
 package commitlog

@@ -21,9 +21,9 @@ type Release struct {
 	//
 	// If a message has the option NoWait, its sender is notified without waiting for followers.
 	Wait bool
-	// Timeout is the longest time that records wait for the followers to confirm them (Log.Confirm). After that time,
-	// their senders get FlushSlaveTimeout. The records then also become readable, unless the field "Keep" is set. A
-	// timeout of zero means no limit.
+	// Timeout is the longest time that records wait for the followers to confirm that they have copied them. After that
+	// time, their senders get FlushSlaveTimeout. The records then also become readable, unless the field "Keep" is set.
+	// A timeout of zero means no limit.
 	Timeout time.Duration
 	// Few is true if there are fewer followers than required. Messages are still stored, but their senders get
 	// SlaveNotAvailable instead of OK.
@@ -95,8 +95,8 @@ func (l *Log) SetRelease(policy Release) {
 	if policy != (Release{}) {
 		r.direct.Store(false)
 	}
-	// The timer was set for the timeout of the old policy. Fire it now, so that the waiting records are checked against
-	// the new policy.
+	// The timer r.alarm limits how long records wait for followers, and is still set for the old policy's timeout. Fire
+	// it now, so that the waiting records are checked against the new timeout.
 	if r.alarmSet {
 		r.alarm.Reset(0)
 	}
@@ -131,9 +131,10 @@ func (l *Log) ReleaseTo(offset int64) {
 	l.releaseLocked()
 }
 
-// ConfirmWith is like Confirm, but takes a function that returns the confirmed offset. Use it if that offset can
-// decrease, for example when the master loses its lease (its time-limited right to act as master). The log calls the
-// function just before it makes messages readable, so it never uses an outdated offset.
+// ConfirmWith tells the log up to which physical offset messages count as replicated, and so may become readable.
+// Unlike Confirm, it takes a function that returns the offset. Use it if the offset can decrease, for example when the
+// master loses its lease (its time-limited right to act as master). The log calls the function just before it makes
+// messages readable, so it never uses an outdated offset.
 //
 // The function passed to ConfirmWith must not call methods of the log. The log does not poll that function, so call
 // ConfirmWith again whenever the confirmed offset has increased.

@@ -33,8 +33,8 @@ func (l *Log) writeLoop() {
 		for {
 			groups.Wait(l.pendingRequests, l.wakeWriter)
 			// Let other goroutines run, so that they can append their records before the next write. More records then
-			// share one sync, which costs as much CPU time as a dozen messages. On an idle machine, Gosched returns at
-			// once.
+			// share one sync. That is worthwhile, because a sync takes as much CPU time as handling a dozen messages.
+			// On an idle machine, Gosched returns at once.
 			runtime.Gosched()
 			if l.waiting.Load() == 0 {
 				break

@@ -7,15 +7,16 @@
 // A queue is a sequence of entries of 20 bytes, which are called units. Unit n belongs to the message with queue offset
 // n. A unit can be read as soon as Put returns.
 //
-// Units are collected in memory, and saved to the queue's files from time to time. So a queue that gets one message a
-// minute does not need to keep a file open, or to write for each message. After a crash, the units that were not synced
-// are added again from the log.
+// A queue collects its new entries in memory, and saves them to its files from time to time. So it does not need to
+// keep a file open, or to write once for each message. After a crash, the entries that were not synced are rebuilt from
+// the commit log.
 //
-// Units that are read from a file are verified. Each block of 256 units has one checksum, which is kept outside the
-// queue's files (checksums.go). If a block is damaged, this package asks the store to rebuild the block from the log
-// (block.go). Recently verified blocks stay in memory (block_cache.go).
+// Entries that are read from a queue's file are checked for damage. Each block of 256 entries has one checksum, which
+// is kept in a separate file. If a block is damaged, this package asks package store to rebuild the block from the
+// commit log. Recently checked blocks are cached in memory.
 //
-// A Set holds the resources that the queues of one store share.
+// The type Set holds what the queues in one directory share, such as open files, memory buffers and the cache of
+// recently read entries.
 //
 // The corresponding classes of RocketMQ are ConsumeQueue, BatchConsumeQueue, ConsumeQueueExt and ConsumeQueueStore.
 package consumequeue
