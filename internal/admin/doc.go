@@ -2,7 +2,8 @@
 // Copyright The Goddard Authors
 
 // Package admin connects administration tools to a cluster. A Conn finds the servers and sends requests to them. A
-// Target selects a whole cluster or one broker (RocketMQ: DefaultMQAdminExt, on which mqadmin is built).
+// Target selects a whole cluster or one broker. The package corresponds to RocketMQ's class DefaultMQAdminExt, on which
+// mqadmin is built.
 //
 // The operations are functions that take a Conn. They are in one subpackage for each subject, in this order:
 // topicadmin, groupadmin, messageadmin, userrequest, safety, clusteradmin, accessadmin. Each of these packages imports

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package backup copies a running cluster to an archive, and restores a data directory from such a copy. See
-// docs/operate/backup.md and docs/internals/formats/archive.md.
+// Package backup copies a running cluster to an archive, which is a directory or an object store. It also restores a
+// data directory from such a copy. See docs/operate/backup.md and docs/internals/formats/archive.md.
 //
 // The package uses these terms:
 //   - A manifest lists the objects that belong to one backup. It is written last, so a backup exists only once its

@@ -63,7 +63,8 @@ var storedAccesses = map[int32]storedAccess{
 	}},
 }
 
-// withRights adds access control to the routes, by setting the rights that each request needs.
+// withRights adds access control to the broker's table of request handlers. In each entry (a router.Route), it sets the
+// rights that the request needs.
 //
 // Some requests refer to a stored message by its offset. withRights wraps their handlers with a check that the caller
 // may access the topic and the namespace of that message.

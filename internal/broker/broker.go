@@ -91,8 +91,9 @@ type Deps struct {
 	Slaves net.Listener
 	// Server is the id of the server that runs this broker. The broker reports it to the controllers when it registers.
 	Server string
-	// Groups is the number of broker groups that this server is configured to run. The broker only reports the number
-	// when it registers. The controllers then ask each server of the cluster to run at least that many broker groups.
+	// Groups is the number of broker groups that this server is configured to run. The broker does not use the number
+	// itself, but reports it when it registers with the controllers. The controllers then ask each server of the
+	// cluster to run at least that many broker groups.
 	Groups int
 	// ClockOffset, if set, returns how far the clock of this machine is ahead of the clocks of most other servers. The
 	// broker reports a large offset to the controllers.
@@ -102,10 +103,12 @@ type Deps struct {
 	Copying func() (moving bool, rate int64)
 	// Key is the cluster key, with which servers authenticate each other. It is nil if the cluster has no key.
 	Key *clusterkey.Key
-	// Memory is the memory budget that all roles of the process share. If it is nil, each port gets its own budget.
+	// Memory limits the memory for requests and responses. The broker shares this limit with the other roles of the
+	// process, such as the name server. If Memory is nil, each port gets its own limit.
 	Memory *budget.Budget
 
-	// Metadata is this server's copy of the cluster metadata. If it is nil, the broker uses an empty store in memory.
+	// Metadata is this server's copy of the cluster's metadata, such as the definitions of topics and consumer groups.
+	// If it is nil, the broker starts with empty metadata that it keeps only in memory.
 	Metadata *metadata.Store
 	// Pinned holds the names of the settings that were given as flags or environment variables. Cluster-wide values
 	// do not override these settings.
@@ -119,17 +122,20 @@ type Deps struct {
 	Gate router.Gate
 	// Quotas provides the rate limits of consumer groups.
 	Quotas *quota.Limiter
-	// Users holds the users of the cluster. It is required if Gate.Guard is set.
+	// Users holds the user accounts of the cluster. It is required if access control is on, that is, if Gate.Guard is
+	// set.
 	Users *auth.Directory
 	// Archive stores the messages of tiered topics. If it is nil, the broker opens the archive at tieredStoreURL.
 	Archive *archive.Archive
 	// Mirror holds the state of mirroring, in which this cluster copies another cluster. It is nil if the broker group
 	// was never mirrored. Mirroring requires controllers.
 	Mirror *mirror.Site
-	// Routes holds additional request handlers of the process, which the broker serves on its ports.
+	// Routes holds request handlers that belong to other parts of this process. The broker serves them on its ports,
+	// together with its own handlers.
 	Routes []router.Route
 
-	// KeyValues returns the key-value settings of the name server in this process, so that mirrors can copy them.
+	// KeyValues returns the key-value settings of the name server in this process, so that a cluster that mirrors this
+	// one can copy them.
 	KeyValues func() map[string]map[string]string
 
 	// Version is the version of the binary, which the broker reports in its runtime information.
@@ -422,7 +428,8 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 }
 
 // createParts creates the parts of the broker that can be built only after the store and the tables (topics, offsets
-// and so on) are open, such as the sender and the checker of consumer groups.
+// and so on) are open. Examples are b.sender, which stores the messages of producers, and b.checker, which finds stuck
+// consumer groups.
 func (b *Broker) createParts(_ context.Context, d *Deps) error {
 	b.view = &groupview.View{
 		Topics:      b.topics,
@@ -502,7 +509,7 @@ func (b *Broker) storeTotals() stats.Totals {
 	return stats.Totals{Put: i.Appended, Found: i.GetsFound, Miss: i.GetsMiss, Transferred: i.Transferred}
 }
 
-// createServers creates the request handlers, the routes that lead to them, and a server for each port.
+// createServers creates the request handlers, the tables that map request codes to them, and a server for each port.
 func (b *Broker) createServers(_ context.Context, d *Deps) error {
 	b.lanes = newLanes(&b.cfg.Load().Lanes)
 	if err := b.metrics.registerGauges(b); err != nil {
@@ -543,8 +550,8 @@ const (
 	// handles their ready requests as one batch. More loops would spread the same requests over smaller batches, which
 	// is less efficient.
 	maxEventLoops = 16
-	// eventLoopsFrom is the minimum number of connections for using event loops. With fewer connections, event loops
-	// are not faster than a goroutine for each connection.
+	// eventLoopsFrom is the number of connections at which the broker starts to use event loops, in which one goroutine
+	// serves many connections. With fewer connections, that is no faster than a goroutine for each connection.
 	eventLoopsFrom = 16
 )
 

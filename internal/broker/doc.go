@@ -18,7 +18,7 @@
 //   - A held pull is a pull request that waits for new messages (long polling).
 //   - A send-back is the request of a consumer to deliver a message again later.
 //
-// RocketMQ: BrokerController and the classes in org.apache.rocketmq.broker.processor.
+// The package corresponds to RocketMQ's class BrokerController and the classes in org.apache.rocketmq.broker.processor.
 //
 // # Rules for handlers
 //
@@ -35,10 +35,11 @@
 // It may run while the handler is still working, and would then miss the data.
 //
 // To decide whether a send waits for the disk, use only store.Message.NoWait. Do not use the message property WAIT:
-// send-backs and delayed messages have WAIT=false, but must wait.
+// delayed messages, and messages that consumers send back for a retry, have WAIT=false but must wait for the disk.
 //
-// Settings can change while the broker runs, so read them with Live.Load at each use. Live.Configured returns the
-// settings including those changes that take effect only at the next start.
+// Settings can change while the broker runs, so get them from Broker.cfg, a config.Live, each time they are needed. Its
+// method Load returns the values in effect. Its method Configured also includes the changes that take effect only at
+// the next start.
 //
 // The broker's second port, the fast port, is always the main port minus 2, because clients compute it that way. It
 // accepts no pulls.
@@ -72,7 +73,7 @@
 //	Log.writing > Applier.mu                            (Deps.State)
 //	group.notifying > the locks of a connection, pending.mu (waiters)
 //
-// Log.mu is held only while a record is copied.
+// An append holds Log.mu, the lock of the commit log, only while it copies the record into the log's write buffer.
 //
 // The locks topic.Table.mu, Log.mu and dispatched.mu are never held while one of these callbacks runs:
 //   - Hooks.Changed, which reports changed topics,
@@ -81,28 +82,29 @@
 //
 // # Decisions
 //
-// The names of topics and consumer groups are kept in a table that is split into 1024 copy-on-write parts
-// (nametable/table.go). So a lookup takes no lock and allocates nothing.
+// Topics and consumer groups are looked up in copy-on-write maps, so a lookup takes no lock and allocates nothing.
+// Package nametable spreads the names over 1024 such maps, so that a change has little to copy.
 //
 // The members of consumer groups, the settings and the topics are immutable snapshots (group.Consumers, config.Live,
 // topic.Config). So a request sees the same state from beginning to end.
 //
-// A pull that auto-creates a consumer group does not wait until the group is on disk (group.Table.Find). A crash that
+// When a pull auto-creates a consumer group, group.Table.FindFor does not wait until the group is on disk. A crash that
 // loses the group does no harm. The next pull creates it again with the same default settings, and its offsets are
 // stored separately.
 //
-// State files are opened only after the data directory is locked (storage.go). The broker renames a state file that it
-// finds damaged. Without the lock, it could rename a file that another running broker uses.
+// The broker locks its data directory before it opens any state file, such as the file with the topics (see
+// storage.go). The reason is that the broker renames a state file that it finds damaged. Without the lock, it could
+// rename a file that another running broker uses.
 //
 // Consumers can commit offsets at a slave, which passes them on to the master later. By then, an offset may be
-// outdated. To detect that, offsets have a generation (offset/generation.go). A new generation begins when the topic is
-// created again, the offsets are reset, or the consumer group is deleted. The master ignores offsets from older
-// generations.
+// outdated. To detect that, offset/generation.go gives offsets a version number, their generation. A new generation
+// begins when the topic is created again, the offsets are reset, or the consumer group is deleted. The master ignores
+// offsets from older generations.
 //
-// Each generation of consumer offsets has a number, which is the end of the log at the time when the generation began.
-// The log keeps growing across elections, so a later generation has a higher number, and no separate counter is needed.
-// When a topic is created again, the topic's settings record where the log ends at that moment. That position serves as
-// the number of the new generation.
+// When a new generation of consumer offsets begins, for example at an offset reset, the current end offset of the log
+// becomes the generation's number. The log keeps growing across elections, so a later generation has a higher number,
+// and no separate counter is needed. When a topic is created again, the topic's settings record where the log ends at
+// that moment. That position serves as the number of the new generation.
 //
 // The broker registers with each name server on a separate goroutine (package registration), so that a slow name server
 // does not delay the others. Changes that happen during a registration are sent together in the next one. After a

@@ -50,9 +50,10 @@ func (s *Server) Drain() {
 // HasSlowClients reports whether this master has clients that would be slow to find a new master. Drain waits for such
 // clients.
 //
-// The slow clients are RocketMQ's classic clients that connect directly to the broker. They refresh their routes only
-// every 30 s, even after an error. Goddard's SDK, and clients behind a listener or a gRPC endpoint, reach the new
-// master at once. Connections without heartbeats belong to tools, and are ignored.
+// The slow clients are RocketMQ's clients that connect directly to the broker with the remoting protocol. They refresh
+// their routes only every 30 s, even after an error. Goddard's SDK reaches the new master at once. So do clients whose
+// requests a server forwards for them, from its gRPC endpoint or from an additional client port (a listener).
+// Connections without heartbeats belong to tools, and are ignored.
 func (s *Server) HasSlowClients() (found bool) {
 	b := s.Broker()
 	if b.cfg.Load().Stop.Wait == 0 || !b.role.IsMaster() {

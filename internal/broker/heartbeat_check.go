@@ -3,8 +3,9 @@
 
 package broker
 
-// The broker passes the contents of heartbeats on to other members of a consumer group and to admin tools, which fail
-// on unknown values. So the broker limits the size of a heartbeat, and replaces invalid values before it stores them.
+// This file limits the size of heartbeats, and replaces invalid values in them before they are stored. The broker
+// passes the contents of heartbeats on to other members of a consumer group and to admin tools. An unknown value or an
+// oversized response could make those clients fail.
 
 import (
 	"cmp"
@@ -89,8 +90,8 @@ func clientOf(x *remoting.Exchange, id string) group.Client {
 	return group.Client{Conn: connPeer{x.Conn}, ID: id, Language: language.String(), Version: max(x.Request.Version, 0)}
 }
 
-// membershipOf returns the client's membership in one consumer group. Missing and unknown values are replaced by
-// RocketMQ's defaults.
+// membershipOf returns what the heartbeat hb says about the consumer group c, such as the client's message model and
+// subscriptions. Missing and unknown values are replaced by RocketMQ's defaults.
 func membershipOf(hb *protocol.HeartbeatData, c *protocol.ConsumerData) group.Membership {
 	m := group.Membership{
 		Group:         c.GroupName,

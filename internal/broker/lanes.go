@@ -13,16 +13,16 @@ import (
 // may block. Requests that do not block, such as most sends and pulls, need no lane: they run on the goroutine that
 // reads the connection.
 type lanes struct {
-	// send is the lane for send requests that create a topic. It also runs send-backs, with which consumers return
-	// failed messages.
+	// send is the worker pool for send requests that create a topic. It also runs send-backs, with which consumers
+	// return failed messages.
 	send        *router.Lane
 	pull        *router.Lane // runs pulls that read from disk
 	transaction *router.Lane // runs commits and rollbacks whose half message is not in memory
 	reply       *router.Lane
 	query       *router.Lane // runs queries by message key and by message id
 	admin       *router.Lane
-	// stats runs admin requests that read many queues. It is separate from the admin lane, so that these requests do
-	// not delay the admin requests that change something.
+	// stats is the worker pool for admin requests that read many queues. They have their own pool so that they do not
+	// delay the admin requests that change something.
 	stats     *router.Lane
 	heartbeat *router.Lane // runs heartbeats that create a consumer group
 	offset    *router.Lane // runs searches for offsets by time

@@ -13,8 +13,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
-// laterReply sends the response to a send or a pull to the client. The packages broker/produce and broker/consume call
-// it when the result is ready, which may be after the request's handler has returned.
+// laterReply answers a pull, a request to end a transaction, or a consumer's request to retry a message. Its methods
+// are called when the result is ready, which may be after the request's handler has returned.
 //
 // To avoid an allocation for each request, laterReply values come from a pool. The methods Flush and Answer return the
 // value to the pool. If a request fails so early that neither is called, the handler must call laterReply.release.

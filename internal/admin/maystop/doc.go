@@ -14,6 +14,6 @@
 // mark is called a reservation. Only then does the caller check the other servers, and it counts every reserved server
 // as stopped. So at least one of the two callers sees the other's reservation.
 //
-// A server keeps its own reservation in memory. The controllers do not store it. So a reservation needs no raft entry,
-// and survives a change of the raft leader.
+// A server keeps its reservation, the mark that it is about to stop, in its own memory. The controllers do not store
+// it. So a reservation needs no raft entry, and survives a change of the raft leader.
 package maystop

@@ -4,12 +4,13 @@
 // Package schedule makes backups of a cluster at a fixed interval, and deletes old backups. See
 // docs/operate/backup.md.
 //
-// Every server with the setting backupURL has a Scheduler. A Scheduler stores nothing, because the archive shows when
-// the last backup was made. To agree on which server makes the next backup, the schedulers ask each other directly. No
-// controller is involved.
+// Every server with the setting backupURL has a Scheduler. A Scheduler stores nothing, because it can see from the
+// backups at backupURL when the last one was made. To agree on which server makes the next backup, the schedulers ask
+// each other directly. No controller is involved.
 //
-// When a backup is due and none is running, one of the responding servers is chosen to make it. Servers whose last
-// attempt has not failed are preferred. Among those, the server with the lowest address is chosen.
+// When a backup is due and none is running, the servers that can reach each other choose one among themselves to make
+// it. Servers whose last attempt has not failed are preferred. Among those, the server with the lowest address is
+// chosen.
 //
 // During a network partition, two servers may not see each other, and may both make a backup. That does no harm.
 //

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package canary manages consumer lanes, with which a new version of a service gets some of the messages of a consumer
-// group. See docs/develop/canary.md. Consumer lanes have nothing to do with the request lanes of package router.
+// Package canary supports canary releases, in which a new version of a service gets some of the messages of a consumer
+// group. The new version consumes them through a consumer group of its own, which is called a consumer lane. See
+// docs/develop/canary.md. (The lanes of package router are unrelated: they are worker pools.)
 //
 // # Terms
 //
@@ -20,33 +21,36 @@
 //
 // # The states of a lane
 //
-// A lane passes through these states:
-//   - Defined: the user has created the lane, but its rule does not apply yet. A cut-over makes the lane active.
-//   - Active: the lane takes the messages that match its rule. If the lane falls back or is deleted, another cut-over
-//     ends the rule.
-//   - Returning: the rule has ended, and the lane's unfinished messages are being copied to its base.
-//   - Fallen back or deleted: the lane takes no messages. If a consumer joins the lane again, or the deleted lane is
-//     created again, a cut-over makes the lane active again.
+// A consumer lane passes through these states:
+//   - Defined: the user has created the lane, but it takes no messages yet.
+//   - Active: from a certain point in the log (a cut-over), the lane takes the messages that match its rule. Another
+//     cut-over ends the rule if the lane is deleted, or if it falls back because it has no consumers.
+//   - Returning: the rule has ended, and the lane's unfinished messages are being copied to its base group.
+//   - Fallen back or deleted: the lane takes no messages. It becomes active again if a consumer joins the lane that has
+//     fallen back, or if the deleted lane is created again.
 //   - Retired: the lane is deleted and has returned all messages. Its offsets and retry topics are deleted too.
 //
-// Each master stores the actual state of its lanes in a subgroup.Table. It compares that state with what the user has
-// configured, and moves each lane to its next state (reconcile.go). One goroutine makes all changes, with one
-// exception: the request that deletes a base group with its offsets also drops the rules of the group's deleted lanes
-// (Service.RemoveGroup). All progress is stored in the subgroup.Table and in the consumer offsets, so a new master
-// continues where the previous master has stopped.
+// Each master stores the actual state of its consumer lanes in a subgroup.Table. The code in reconcile.go compares that
+// state with what the user has configured, and moves each lane to its next state. All progress is stored in that table
+// and in the consumer offsets, so a new master continues where the previous master has stopped.
 //
-// While a rule is being changed, the base group and its lanes get no messages until the new rule is committed
-// (cutover.go). Without this pause, a message could be lost. Suppose that the base group skips a message because the
-// new rule gives it to a lane, and a failover then loses the rule but keeps the message. The message belongs to the
-// base group again, but that group has already moved past it.
+// One goroutine makes all changes to the state of the lanes. The only exception is Service.RemoveGroup, which runs in
+// the request that deletes a base group together with its offsets. It drops the rules of the group's deleted lanes.
 //
-// If the base group or one of its lanes consumes in order, a lane cannot pass its unfinished messages to the base
-// group's retry topic, because retries arrive out of order. So the lane must have read all its messages before it can
-// fall back or be deleted.
+// When the rule that selects a lane's messages changes, cutover.go stops delivery to the base group and all its lanes
+// until the new rule is committed. Without this pause, a message could be lost. Suppose that the base group skips a
+// message because the new rule gives it to a lane, and a failover then loses the rule but keeps the message. The
+// message belongs to the base group again, but that group has already moved past it.
+//
+// When a lane ends, its unfinished messages are normally copied to the retry topic of its base group. But retries
+// arrive out of order. So if the base group or one of its lanes consumes in order, nothing is copied. Instead, a lane
+// can end (fall back or be deleted) only after it has read all its messages.
 //
 // When a lane is added, or its filter or percentage changes, the later messages of a key may go to a different group
-// than the earlier ones. Groups that consume in order must still process the earlier messages first. So delivery stops
-// in each queue until the base group and all its lanes have finished the messages from before the change (order.go).
+// than the earlier ones. Groups that consume in order must still process the earlier messages first. So for such
+// groups, order.go holds back the later messages in each queue until the base group and all its lanes have finished the
+// messages from before the change.
 //
-// Package split applies the rules to the reads of consumers. RocketMQ has no counterpart of either package.
+// Package canary manages the rules that say which messages a lane takes. Package split applies them when consumers
+// read. RocketMQ has no counterpart of either package.
 package canary

@@ -16,8 +16,9 @@
 //     because it cannot copy the part of the log that the master has already deleted.
 //   - In a fetch, a replica reads a queue from the master, to fill a gap or to replace a damaged segment (fetch.go).
 //
-// The drawing shows which offsets of a queue are in the segments, and which are in the log. Below the offset Clean,
-// each key has at most one message. Below the offset Next, the queue no longer needs the log.
+// The drawing shows which offsets of a queue are in its segment files, and which are in the log. The messages below the
+// offset Clean have been compacted, so that each key has at most one message there. The messages below the offset Next
+// have been copied to segments, so the log no longer has to keep them.
 //
 //	queue offsets   0            Clean       Next
 //	segments        |= = =  =  = =|===========|
@@ -33,6 +34,7 @@
 //
 // The lock order is: Compactor.working, catalog.saving, catalog.mu.
 //
-// The corresponding classes of RocketMQ are CompactionStore and CompactionLog. Those classes copy each
-// message to their own files as soon as it arrives. This package copies messages to its segments later.
+// The corresponding classes of RocketMQ are CompactionStore and CompactionLog. Those classes copy each message to their
+// own files as soon as it arrives. This package copies messages to its own files later, but before retention removes
+// them from the log.
 package compact

@@ -9,8 +9,8 @@
 // A pull is served in one or more attempts. If the first attempt finds no message, the pull is held: it waits in
 // longpoll.PendingPulls. The next attempt starts when a message arrives or the timeout ends.
 //
-// A pull with an expensive SQL92 expression is handed to longpoll.PendingPulls before it reads anything. There it runs
-// on a separate goroutine, so that it does not delay other pulls.
+// A pull with an expensive SQL92 expression runs on a separate pool of goroutines, so that it does not delay other
+// pulls. That pool belongs to longpoll.PendingPulls, so the pull is handed to PendingPulls before it reads anything.
 //
 // These features of RocketMQ are not supported: flow control for reads of old messages ("cold data"), static topics,
 // and filter servers.
@@ -24,14 +24,14 @@
 // makes this choice.
 //
 // Store.Read reads the entries of the consume queue, and skips those whose tag hash does not match the filter. For the
-// other entries, it copies the records unchanged from the log. Records that lie close together on disk are read with
-// one system call (store/read_cold.go).
+// other entries, it copies the records unchanged from the log. If records lie close together on disk,
+// store/read_cold.go reads them with one system call.
 //
 // With transferMsgByHeap=false, large records are not copied into memory. They are sent straight from the log file to
-// the socket with sendfile (store.InPlace).
+// the socket with sendfile. A store.InPlace records which parts of the files to send.
 //
 // Reads from disk can slow down the syncs of the log, and producers wait for those syncs. So while syncs are slow,
-// a reader pauses after each read that had to wait for the disk (store/commitlog/priority.go).
+// store/commitlog/priority.go makes a reader pause after each read that had to wait for the disk.
 //
 // # Held pulls
 //
@@ -42,9 +42,9 @@
 // expression matches. The resumed pull evaluates the expression itself, and is held again if no message matches. This
 // keeps the evaluation off the goroutine that writes the log. Expensive expressions run on a few separate goroutines.
 //
-// A message may arrive after a read has found nothing, but before the pull is held. That message would not wake the
-// pull. So after holding a pull, the code must check the queue again, and call PendingPulls.Wake if there is a new
-// message.
+// A pull that finds no message is held, which means that it waits until a new message wakes it. But a message that
+// arrives after the read, and before the pull is held, would not wake the pull. So Reader.addPending checks the queue
+// again after holding a pull, and calls PendingPulls.Wake if there is a new message.
 //
 // After passing a longpoll.Pull to PendingPulls.Hold, do not read or change it until its Resume method is called.
 // Another goroutine may resume the pull at any moment.

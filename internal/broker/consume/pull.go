@@ -64,11 +64,12 @@ type Reply interface {
 // caller should clear that field, and repeat the pull on a goroutine that may block.
 var ErrWouldBlock = errors.New("the pull would block")
 
-// pulling is the state of one attempt to serve a pull. The values are pooled.
+// pulling holds the state of one attempt to serve a pull. A pull that waits for messages makes a new attempt each time
+// it wakes up. Values of this type are reused through a pool.
 type pulling struct {
-	// req is the pull request, with the queue offset at which this attempt reads. Its byte slices, such as the topic
-	// name, are not copies. In the first attempt they point into the buffer of the received request. In later attempts
-	// they point into the buffer pulling.names.
+	// req is the pull request, with the queue offset at which to read now. Its byte slices, such as the topic name, are
+	// not copies. When the pull first runs, they point into the buffer of the received request. When it runs again
+	// after waiting for messages, they point into the buffer pulling.names.
 	req   Request
 	reply Reply
 	// held is the waiting pull that this attempt resumes. It is nil in the first attempt to serve a pull.
@@ -80,7 +81,7 @@ type pulling struct {
 	// puller identifies the consumer, so that the broker can track its offset in broadcasting mode. In other modes,
 	// puller.Client is empty.
 	puller offset.Puller
-	// cold is true if the statistics count this attempt as a read from disk.
+	// cold is true if the messages of this pull count as read from disk in the broker's statistics.
 	cold    bool
 	read    store.ReadRequest
 	limited bool          // true if the consumer group has a rate limit
@@ -293,8 +294,8 @@ func (h *Reader) setPulled(p *pulling) {
 	h.d.Offsets.SetPulled(p.req.Topic, p.req.Group, p.req.QueueID, h.pullAt(p, p.result.Next))
 }
 
-// pullAt returns a description of the pull p for the table of consumer offsets. The second argument is the queue offset
-// at which the consumer's following pull will start.
+// pullAt returns what the table of consumer offsets records about the pull p: the current time, the pull's connection,
+// and the queue offset "next", at which the consumer's following pull will start.
 func (h *Reader) pullAt(p *pulling, next int64) offset.Pull {
 	return offset.Pull{Next: next, At: h.d.Store.TimeOfDay(), By: p.req.Peer.ID()}
 }

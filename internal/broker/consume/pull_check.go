@@ -75,8 +75,8 @@ func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
 	}
 	h.admitSide(p)
 	if p.topic.IsRetry() && retry.IsRecorded(p.topic) {
-		// Several consumer groups can share a retry topic, and each of them must see only its own retried messages.
-		// Other readers, such as tools, see all messages.
+		// Several consumer groups can share a retry topic. If this group is one of them, add a filter so that it sees
+		// only its own retried messages. Other readers, such as tools, see all messages.
 		if _, fits := protocol.RetryOwnerFor(p.topic.TopicName, p.group.GroupName); fits {
 			p.read.Filter = &retry.Filter{Topic: p.topic.TopicName, Group: p.group.GroupName, Next: p.read.Filter}
 		}

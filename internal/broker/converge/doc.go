@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package converge keeps the topics, consumer groups and settings of a broker equal to those in the metadata of its
-// cluster.
+// Package converge keeps the topics, consumer groups and settings of a broker equal to their cluster-wide definitions.
+// The controllers store these definitions, which are part of the cluster's metadata.
 //
-// A broker's tables and the cluster's metadata can come to differ in two ways. The controllers can change the metadata,
-// even while a broker group has no master. And a master can change its own tables: it auto-creates topics and consumer
-// groups, and it accepts admin requests that are meant for this master alone.
+// Topics and consumer groups are recorded both in a broker's own tables and in the cluster's metadata. The two can come
+// to differ in two ways. The controllers can change the metadata, even while a broker group has no master. And a master
+// can change its own tables: it auto-creates topics and consumer groups, and it accepts admin requests that are meant
+// for this master alone.
 //
 // When the master's table differs from a definition (an entry in the metadata), the master must find out which of the
 // two has changed. So it compares both with the agreement, a saved copy of their state when they were last equal:
@@ -38,8 +39,9 @@
 //     previous topic of that name was deleted.
 //   - In a broker group, a topic is identified by the log position at which it began.
 //
-// The agreement that a broker saves for a topic holds both the topic's identity in the metadata and its starting
-// position in the log. So the broker can tell whether its topic is the one that the metadata describes.
+// A broker saves the last state of a topic on which it agreed with the cluster's metadata (the agreement). That state
+// includes the topic's identity in the metadata and its starting position in the log. So the broker can tell whether
+// its topic is the one that the metadata describes, or another topic of the same name.
 //
 // A master deletes a topic only if the cluster's metadata explicitly records the deletion. A topic that is merely
 // missing from the metadata is kept. If a topic was deleted and then created again, the recorded deletion of the old

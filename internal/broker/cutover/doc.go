@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package cutover implements the broker's part of a cut-over, which moves clients from one site to its mirror. Package
-// admin/clusteradmin has the steps of a cut-over.
+// Package cutover implements the broker's part of a cut-over. A cut-over moves clients from one cluster to its mirror,
+// a second cluster that has been copying the first. Package admin/clusteradmin runs the steps of a cut-over.
 //
 // # Terms
 //

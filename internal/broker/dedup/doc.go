@@ -1,23 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package dedup stores a message only once, even if the message is sent several times within the deduplication window
-// of its topic. RocketMQ has no such feature.
+// Package dedup stores a message only once, even if the message is sent several times within a certain time. That time
+// is set for each topic, and is called the deduplication window. RocketMQ has no such feature.
 //
-// Two messages are duplicates if they have the same identity. The identity is either the message id together with the
-// content, or the message keys (identity.go).
+// Two messages are duplicates if they have the same identity. Depending on the topic's settings, identity.go computes
+// the identity either from the message id and the content, or from the message keys.
 //
 // Each topic with deduplication has a hash table in memory, which the code calls a window (table.go). The table's key
 // is the hash of a message's identity: its id and content, or its message keys. The value is the physical offset of the
 // first message with that identity.
 //
-// A match in the deduplication table is only a hint, so the broker reads the record that the match points to
-// (verify.go). The new message is a duplicate only if that record is committed, is within the deduplication window, and
-// has the same identity. So neither a hash collision nor a truncated log can make the broker discard a new message. The
-// response to a duplicate is built from the earlier record.
+// If the deduplication table already has the hash of a new message, verify.go reads the earlier record with that hash
+// from the log. The new message is a duplicate only if that record is committed, is within the deduplication window,
+// and has the same identity (id and content, or message keys). So neither a hash collision nor a truncated log can make
+// the broker discard a new message. The response to a duplicate is built from the earlier record.
 //
-// The deduplication tables are never written to disk. They are rebuilt by reading the log (backfill.go, load.go). A
-// slave updates its tables while it copies the log, so that it has little to read when it becomes the master.
+// The deduplication tables are never written to disk. The code in backfill.go and load.go rebuilds them by reading the
+// log. A slave updates its tables while it copies the log, so that it has little to read when it becomes the master.
 //
-// Windows.mu is held while a message is appended. So Windows.mu is locked before the locks of the store.
+// The lock of the deduplication tables, Windows.mu, is held while a message is appended to the log. So code that needs
+// both Windows.mu and a lock of the store must take Windows.mu first.
 package dedup

@@ -41,13 +41,15 @@ type Membership struct {
 	Size   int // the memory that the subscriptions need, in bytes
 }
 
-// MembersOptions holds the settings of Members. The functions are called at each use, so their results may change.
+// MembersOptions holds the settings of Members. Some settings are functions. Members calls them each time it needs the
+// value, so these settings can change while the broker runs.
 type MembersOptions struct {
 	Logger *slog.Logger
-	// Expiry returns the time after which a client without heartbeats is removed (channelExpiredTimeout).
+	// Expiry returns the setting channelExpiredTimeout. A client that sends no heartbeat for this long is removed.
 	Expiry func() time.Duration
-	// RealTime reports whether members are notified of changes at once, instead of every 15 s
-	// (realTimeNotifyConsumerChange).
+	// RealTime returns the setting realTimeNotifyConsumerChange. If it is true, the members of a consumer group are
+	// notified at once when the group's members or subscribed topics change. Otherwise the notifications are sent every
+	// 15 s.
 	RealTime func() bool
 	// MaxSize returns the memory limit, in bytes, for the groups and subscriptions of all clients. See Members.Full.
 	MaxSize func() int
@@ -237,7 +239,8 @@ func (m *Members) Full(conn Peer, size int) bool {
 	return size > smallClient && m.size > m.o.MaxSize()
 }
 
-// resize records how much memory a membership needs. The caller holds the lock of the member's group.
+// resize records that the group member c now needs size bytes of memory. It updates the totals for c's connection and
+// for all clients. The caller holds the lock of the member's group.
 func (m *Members) resize(c *member, size int) {
 	if size == c.size {
 		return

@@ -38,18 +38,19 @@ type Options struct {
 	FS     vfs.FS // the file system; nil means vfs.OS
 	Path   string // the path of subscriptionGroup.json, whose directory must exist
 	Logger *slog.Logger
-	// AutoCreate reports whether a missing group is created at its first use (autoCreateSubscriptionGroup).
+	// AutoCreate returns the setting autoCreateSubscriptionGroup. If it is true, a missing consumer group is created at
+	// its first use.
 	AutoCreate func() bool
-	// Limit returns the number of consumer groups at which the broker stops auto-creating groups
-	// (autoCreateSubscriptionGroupLimit). Administrators can still create groups beyond it. If Limit is nil, there is
-	// no limit.
+	// Limit returns the setting autoCreateSubscriptionGroupLimit. Once the broker has this many consumer groups, it
+	// auto-creates no more, but administrators can still create groups. If Limit is nil, there is no limit.
 	Limit func() int
 	// Reserved, if set, reports whether a name must not be used for an auto-created group. It must not block.
 	Reserved func(name string) bool
-	// CreateSystem reports whether system groups are auto-created even if AutoCreate is off (enableCreateSysGroup).
+	// CreateSystem returns the setting enableCreateSysGroup. If it is true, system consumer groups are auto-created
+	// even if AutoCreate returns false.
 	CreateSystem func() bool
-	// LMQ enables light message queues (enableLmq). Every consumer group whose name starts with %LMQ% then counts as
-	// existing, although it was never created.
+	// LMQ is the setting enableLmq, which enables light message queues. Every consumer group whose name starts with
+	// %LMQ% then counts as existing, although it was never created.
 	LMQ bool
 	// Now returns the current time. If it is nil, the table uses time.Now.
 	Now func() time.Time
@@ -137,7 +138,7 @@ func (t *Table) Get(name string) *Config {
 // Exists reports whether a consumer group exists.
 func (t *Table) Exists(name string) bool { return t.Get(name) != nil }
 
-// GetBytes is like Get, without allocating a string.
+// GetBytes is like Get, but takes the group's name as a byte slice, so that the caller need not allocate a string.
 func (t *Table) GetBytes(name []byte) *Config {
 	if t.o.LMQ && bytes.HasPrefix(name, []byte(protocol.LMQPrefix)) {
 		return t.Get(string(name))
@@ -146,14 +147,16 @@ func (t *Table) GetBytes(name []byte) *Config {
 }
 
 // isLMQ reports whether a name belongs to a consumer group for light message queues (LMQ). These groups have the
-// default settings, are not listed, and cannot be changed (RocketMQ: LmqSubscriptionGroupManager).
+// default settings, are not listed, and cannot be changed. RocketMQ implements these rules in
+// LmqSubscriptionGroupManager.
 func (t *Table) isLMQ(name string) bool {
 	return t.o.LMQ && protocol.IsLMQ(name) && nametable.ValidGroup(name)
 }
 
 // Find returns the settings of a consumer group. If the group is missing and auto-creation is allowed, Find creates it
 // with default settings. If the group is missing and cannot be auto-created, Find returns nil. Find does not wait until
-// a new group is on disk; Flush does that (RocketMQ: findSubscriptionGroupConfig).
+// a new group is on disk. To wait for that, call Flush. Find corresponds to RocketMQ's method
+// findSubscriptionGroupConfig.
 func (t *Table) Find(name string) *Config {
 	if c := t.Get(name); c != nil {
 		return c
@@ -266,7 +269,8 @@ func (t *Table) Update(list ...*Config) error {
 	return t.settle(last, "settings")
 }
 
-// checkSize returns an error for settings that exceed a limit.
+// checkSize returns an error if the settings of a consumer group ask for too many retry queues, or take more than
+// maxConfigBytes as JSON.
 func checkSize(c *Config) error {
 	if c.RetryQueueNums > protocol.MaxQueues {
 		return protocol.Errorf(protocol.InvalidParameter,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package lite delivers the messages of lite topics (RocketMQ: LiteSubscriptionRegistry, LiteEventDispatcher,
-// PopLiteMessageProcessor).
+// Package lite delivers the messages of lite topics. It corresponds to RocketMQ's classes LiteSubscriptionRegistry,
+// LiteEventDispatcher and PopLiteMessageProcessor.
 //
 // A lite topic is an ordered part of a parent topic, such as the messages of one chat. A lite topic is created when its
 // first message arrives, and is stored as a light message queue (LMQ). A consumer group is bound to one parent topic,

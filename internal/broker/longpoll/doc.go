@@ -16,5 +16,5 @@
 // so that goroutine is not delayed. Pulls with slow filters have their own goroutines, so that they do not delay other
 // pulls.
 //
-// RocketMQ: PullRequestHoldService, NotifyMessageArrivingListener.
+// The package corresponds to RocketMQ's classes PullRequestHoldService and NotifyMessageArrivingListener.
 package longpoll

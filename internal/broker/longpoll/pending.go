@@ -41,9 +41,10 @@ type Config struct {
 	MissDelay   time.Duration // replaces DefaultMissDelay, unless it is 0
 }
 
-// PendingPulls is the set of held pulls. Its methods may be called from any goroutine.
+// PendingPulls is the set of held pulls: the pull requests that are waiting for new messages. Its methods may be called
+// from any goroutine.
 //
-// Lock order: shard.mu, then runner.mu. Neither is held while a pull is resumed.
+// Lock order: shard.mu, then runner.mu. Neither is locked while a pull is resumed.
 type PendingPulls struct {
 	cfg    Config
 	seed   maphash.Seed

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package mirror copies a broker group of another cluster. See docs/operate/mirror.md.
+// Package mirror continuously copies the messages and state of a broker group from another cluster to this one, so that
+// this cluster can take over if the other fails. See docs/operate/mirror.md.
 //
 // # Terms
 //
