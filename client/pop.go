@@ -19,7 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// master returns the address of the master of a broker group, or "".
+// master returns the address of the master of the named broker group, or "" if the cached routes list no such master.
 func (c *SimpleConsumer) master(broker string) string {
 	b, _ := c.s.broker(Queue{Topic: c.topic, Broker: broker})
 	return b.Master()
@@ -45,8 +45,11 @@ func (c *SimpleConsumer) member() protocol.MemberFields {
 	return protocol.NewMemberFields(c.s.id, c.firstReceive(), time.Now())
 }
 
-// awaitMessages blocks until a broker may have messages, or until PullHold has passed. It reports whether the broker
-// has responded. A refusal counts as a response, so that the next pop is sent and finds the reason for the refusal.
+// awaitMessages sends a NOTIFICATION request to a broker. It blocks until the broker may have messages, or until the
+// time set by the option PullHold has passed.
+//
+// It returns true if the broker has responded, and the consumer then sends a POP request there. It also returns true
+// for an error response, so that the POP request runs into the error and Receive can report it.
 func (c *SimpleConsumer) awaitMessages(ctx context.Context, broker, attempt string) bool {
 	resp, err := c.call(ctx, "wait for messages of topic "+c.topic, broker, protocol.Notification, header.Of(&protocol.NotificationHeader{
 		ConsumerGroup: c.group, Topic: c.topic, QueueID: protocol.AnyQueue, PollTime: c.cfg.pull.hold.Milliseconds(),
@@ -69,7 +72,8 @@ func (c *SimpleConsumer) awaitMessages(ctx context.Context, broker, attempt stri
 	return true
 }
 
-// pop takes up to n messages from a broker, without waiting there.
+// pop fetches up to n messages from a broker with a POP request. It does not use long polling, so a broker without
+// messages responds at once.
 func (c *SimpleConsumer) pop(ctx context.Context, op string, from *popTurn, n int, invisible time.Duration) ([]*Received, error) {
 	h := protocol.PopHeader{
 		ConsumerGroup: c.group, Topic: c.topic, QueueID: protocol.AnyQueue, MaxMessages: int32(n), InvisibleTime: invisible.Milliseconds(),
@@ -99,7 +103,8 @@ func (c *SimpleConsumer) pop(ctx context.Context, op string, from *popTurn, n in
 	return c.deliverable(ctx, messages), nil
 }
 
-// readPopped returns the messages of a response with their leases.
+// readPopped decodes the messages of a POP response. It attaches to each message what is needed to acknowledge it
+// later: the receipt handle, and visibleAt, the end of the message's invisible time.
 func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visibleAt time.Time) ([]*Received, error) {
 	var head protocol.PopResponse
 	if err := header.Decode(resp.Fields, &head); err != nil {
@@ -112,8 +117,9 @@ func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visib
 	for _, m := range messages {
 		lists, stored := head, m.Property(message.PropPopCK)
 		_, mark := protocol.SplitPopRetryTopic(c.group, m.Topic)
-		// A broker normally gives a retried message its original topic, and puts the receipt handle into a property. If
-		// the properties have no room for the handle, the message arrives unchanged, with the retry topic.
+		// Detect a retried message that still has the name of the retry topic, and build its receipt handle here. A
+		// broker normally restores the original topic, and puts the handle into a message property. It does neither if
+		// the properties have no room for the handle.
 		unchanged := m.Topic != c.topic && mark != protocol.NotRetried
 		if unchanged {
 			lists.StartOffsetInfo, lists.OrderCountInfo, stored = "", "", ""

@@ -21,7 +21,8 @@ import (
 // A broker that does not respond also gets a watcher instead of pops, so it does not delay the other brokers' messages.
 type popSources struct {
 	// await blocks until a broker may have messages, and then returns true. It returns false if the broker does not
-	// respond. For the last argument, see popTurn.attempt.
+	// respond. The last argument is the attempt id of a failed POP request for ordered messages that the consumer will
+	// repeat, or "".
 	await    func(ctx context.Context, broker, attempt string) bool
 	filtered bool // the subscription does not match all messages
 	watchers sync.WaitGroup
@@ -32,10 +33,10 @@ type popSources struct {
 	turn    int
 }
 
-// popSource is the state of one broker.
+// popSource records the outcome of a SimpleConsumer's recent POP requests to one broker.
 type popSource struct {
 	idle    bool   // its last pop found nothing or failed
-	watched bool   // a watcher runs
+	watched bool   // a goroutine is waiting for new messages at this broker
 	misses  int    // pops in a row that found nothing or failed
 	unheard string // the attempt id of an ordered pop without a response
 }
@@ -43,8 +44,9 @@ type popSource struct {
 // popTurn names the broker to which the next pop is sent.
 type popTurn struct {
 	broker string
-	// attempt is the id of an earlier ordered pop without a response, or "". A pop that repeats the id gets the same messages, which
-	// would otherwise block their queues for the invisible time.
+	// attempt is the attempt id of an earlier POP request for ordered messages that has failed, or "" if there is none.
+	// The broker may have handed out messages in a response that was lost. The next request repeats the id to get those
+	// messages again. Otherwise they would block their queues until their invisible time ends.
 	attempt string
 }
 
@@ -52,8 +54,11 @@ func newPopSources(await func(ctx context.Context, broker, attempt string) bool,
 	return &popSources{await: await, filtered: filtered, brokers: map[string]*popSource{}, changed: make(chan struct{})}
 }
 
-// next returns a broker that may have messages, each of them in turn. If there is none it returns nil, and a channel that is closed
-// when that may have changed. It starts watchers, which run until ctx ends.
+// next chooses the broker for the next POP request, in turn among the brokers that may have messages. If there is no
+// such broker, it returns nil and a channel. When that channel is closed, the caller should call next again.
+//
+// For each broker without messages, next makes sure that a goroutine waits for new messages there. Canceling ctx stops
+// these goroutines.
 func (s *popSources) next(ctx context.Context, r *route.Route) (*popTurn, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -87,7 +92,8 @@ func (s *popSources) next(ctx context.Context, r *route.Route) (*popTurn, <-chan
 	return t, nil
 }
 
-// watch waits until a broker may have messages.
+// watch waits until the given broker may have messages, and then lets Receive send POP requests to it again. The
+// argument "misses" is the number of consecutive POP requests to that broker that were empty or failed.
 func (s *popSources) watch(ctx context.Context, broker string, misses int, attempt string) {
 	began := time.Now()
 	found := s.await(ctx, broker, attempt)
@@ -103,11 +109,12 @@ func (s *popSources) watch(ctx context.Context, broker string, misses int, attem
 	s.signalLocked()
 }
 
-// maxFilteredMisses is the highest count of empty pops for a consumer with a filter. It limits the pause in
-// popSources.watch to 8 ms.
+// maxFilteredMisses caps the count of consecutive empty POP responses for a consumer with a filter. The pause before
+// the next POP request grows with that count, and this cap keeps the pause at 8 ms or less.
 const maxFilteredMisses = 6
 
-// popped records the result of a pop at a broker. If an ordered pop has failed, unheard is its attempt id.
+// popped records the result of a POP request to a broker. The argument "found" is true if it has returned messages. If
+// a request for ordered messages has failed, "unheard" is its attempt id, which the next request repeats.
 func (s *popSources) popped(broker string, found bool, err error, unheard string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -118,8 +125,9 @@ func (s *popSources) popped(broker string, found bool, err error, unheard string
 	switch {
 	case found:
 		b.misses = 0
-	// With a filter, empty pops are normal, because notifications also report messages that do not match. Keep the
-	// pause short, so that a matching message is not delayed.
+	// Cap the count of empty responses, because the pause before the next POP request grows with it. With a filter,
+	// empty responses are normal: the broker also notifies the consumer of messages that do not match. A long pause
+	// would delay the next matching message.
 	case s.filtered && err == nil:
 		b.idle, b.misses = true, min(b.misses+1, maxFilteredMisses)
 	default:
@@ -138,14 +146,17 @@ func (s *popSources) signalLocked() {
 	s.changed = make(chan struct{})
 }
 
-// close waits for the watchers. Their context must have ended.
+// close blocks until the goroutines that wait for messages at the brokers have returned. The caller must first cancel
+// the context that it has passed to popSources.next.
 func (s *popSources) close() {
-	// Take the lock once, to wait for a call of next that may be starting a watcher right now.
+	// Wait for a concurrent call of popSources.next, which holds s.mu and may be adding a goroutine to s.watchers.
+	// routeChanged is called only because it locks and unlocks s.mu.
 	s.routeChanged(nil)
 	s.watchers.Wait()
 }
 
-// unlessClosed calls f if the context of the watchers has not ended. close waits for f, which must not block.
+// unlessClosed calls f unless the consumer is being closed. ctx must be the context that SimpleConsumer.Close cancels.
+// f runs while s.mu is held, so it must not block, and closing the consumer waits for it.
 func (s *popSources) unlessClosed(ctx context.Context, f func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -17,7 +17,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
-// Producer sends messages. Its methods may be called concurrently (RocketMQ: DefaultMQProducer).
+// Producer sends messages. Its methods may be called concurrently. It corresponds to RocketMQ's class
+// DefaultMQProducer.
 type Producer struct {
 	cfg      producerConfig
 	s        *session
@@ -338,11 +339,12 @@ func (p *Producer) sendByRoute(
 	return res, failed
 }
 
-// sendToQueue sends o to q. While the broker cannot be reached or is shutting down, sendToQueue tries again until
-// the deadline. These retries cannot change the order of messages, because the failed attempts have stored nothing.
+// sendToQueue sends the encoded message o to the queue q. While the broker cannot be reached or is shutting down,
+// sendToQueue tries again until the deadline. These retries cannot change the order of messages, because the failed
+// attempts have stored nothing.
 //
-// sendToQueue does not retry if the broker has been missing from the name servers' routes for more than a short time.
-// Such a broker is not expected to come back.
+// sendToQueue does not retry if the broker has been missing from the name servers' routes for more than one route
+// refresh interval. Such a broker is not expected to come back.
 func (p *Producer) sendToQueue(
 	ctx context.Context, deadline time.Time, o *outgoing, r *route.Route, q Queue,
 ) (SendResult, *Error) {
@@ -457,8 +459,9 @@ func hasOther(r *route.Route, tried []string, broker string) bool {
 // also the maximum age of a cached route.
 const masterPoll = 50 * time.Millisecond
 
-// waitForMaster sleeps for masterPoll and returns true. It returns false if the sleep would pass the deadline, or
-// if ctx is canceled.
+// waitForMaster pauses between two attempts to send, to give a broker time to restart or to become master. It returns
+// true after sleeping for the duration masterPoll. It returns false if that would pass the deadline, or if ctx is
+// canceled.
 func waitForMaster(ctx context.Context, deadline time.Time) bool {
 	return time.Now().Add(masterPoll).Before(deadline) && sleep.For(ctx, masterPoll)
 }

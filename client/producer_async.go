@@ -39,8 +39,8 @@ func (p *Producer) SendAsync(ctx context.Context, m *Message, done func(SendResu
 // beginAsync begins to send m for the SendAsync call c. If it returns nil, the result of the send is passed to
 // Producer.complete later.
 //
-// The send stays in p.sends only until beginAsync returns. Close still waits for its result, because SendAsync has also
-// added the call to the WaitGroup c.generation.calls.
+// Close waits for the send through two WaitGroups. p.sends covers the time until beginAsync returns, and
+// c.generation.calls covers the time until the application's callback has returned.
 func (p *Producer) beginAsync(c *asyncCall, m *Message) *Error {
 	if !p.register() {
 		return p.closedError(m)
@@ -67,7 +67,7 @@ func (p *Producer) Flush(ctx context.Context) error {
 
 // inFlight counts the SendAsync calls without a result.
 type inFlight struct {
-	slots chan struct{} // one element per call, see MaxInFlight
+	slots chan struct{} // holds one element per call; its capacity is MaxInFlight
 
 	mu      sync.Mutex
 	current *generation
@@ -86,7 +86,9 @@ func newInFlight(limit int) *inFlight {
 	return &inFlight{slots: make(chan struct{}, limit), current: &generation{before: none}}
 }
 
-// begin waits until fewer than MaxInFlight calls have no result. The caller must call end.
+// begin counts one more call of SendAsync as in flight. If the limit MaxInFlight is reached, it first waits until
+// another send has its result. Unless begin returns an error, the caller must call inFlight.end when its send has
+// ended.
 func (f *inFlight) begin(ctx context.Context) error {
 	select {
 	case f.slots <- struct{}{}:
@@ -112,7 +114,8 @@ func (f *inFlight) add() *generation {
 	return f.current
 }
 
-// flushed returns a channel that is closed when all calls so far have ended.
+// flushed returns a channel that is closed when all earlier calls of SendAsync have a result and their callbacks have
+// returned.
 func (f *inFlight) flushed() <-chan struct{} {
 	done := make(chan struct{})
 	f.mu.Lock()

@@ -18,9 +18,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// progressStore stores the progress of a consumer: the offset of the next message in each queue (RocketMQ: OffsetStore).
+// progressStore stores the progress of a consumer: the offset of the next message in each queue. It corresponds to
+// RocketMQ's interface OffsetStore.
 type progressStore interface {
-	// load returns the progress in a queue. found is false if there is none.
+	// load returns the stored consumer offset for q. The result "found" is false if no offset is stored.
 	load(ctx context.Context, q Queue) (offset int64, found bool, err error)
 	store(ctx context.Context, q Queue, offset int64) error
 	// flush writes the offsets that the method store has only recorded in memory.
@@ -33,7 +34,8 @@ var (
 	_ progressStore = (*progressFile)(nil)
 )
 
-// brokerProgress stores the progress of a group at the brokers (RocketMQ: RemoteBrokerOffsetStore).
+// brokerProgress stores the consumer offsets of a group at the brokers. It corresponds to RocketMQ's class
+// RemoteBrokerOffsetStore.
 type brokerProgress struct {
 	s     *session
 	group string
@@ -46,8 +48,8 @@ func (p brokerProgress) load(ctx context.Context, q Queue) (int64, bool, error) 
 func (p brokerProgress) store(ctx context.Context, q Queue, offset int64) error {
 	err := p.s.commit(ctx, p.group, q, offset)
 	if errors.Is(err, CodeGroupNotExist) {
-		// A heartbeat creates the consumer group at the broker. A new master may lack the group if the old master
-		// failed before its slaves had copied the group.
+		// Send a heartbeat, which makes the broker create the missing consumer group. A new master may lack the group
+		// if the old master failed before its slaves had copied the group.
 		p.s.requestHeartbeat()
 	}
 	return err
@@ -60,7 +62,8 @@ func (brokerProgress) close() error { return nil }
 // path of the progress file, so it must stay the same after a restart.
 const broadcastInstance = "DEFAULT"
 
-// progressFile stores the progress of one broadcasting consumer in a file of its machine (RocketMQ: LocalFileOffsetStore):
+// progressFile stores the progress of one broadcasting consumer on the local disk, like RocketMQ's class
+// LocalFileOffsetStore. It uses these files:
 //
 //	<dir>/<client id>/<group>/offsets.json      {"offsetTable":{{"brokerName":"a","queueId":0,"topic":"T"}:12}}
 //	<dir>/<client id>/<group>/offsets.json.bak  its previous content, read if the file is missing or damaged
@@ -78,12 +81,14 @@ type progressFile struct {
 // errLocked is returned by lockFile if the file is in use.
 var errLocked = errors.New("the file is locked")
 
-// progressData is the content of a progressFile (RocketMQ: OffsetSerializeWrapper).
+// progressData is the JSON content of a broadcasting consumer's offsets file. It corresponds to RocketMQ's class
+// OffsetSerializeWrapper.
 type progressData struct {
 	OffsetTable map[protocol.MessageQueue]int64 `json:"offsetTable"`
 }
 
-// openProgressFile reads the progress of a consumer. dir is the directory set by OffsetDir, or "".
+// openProgressFile locks and reads the file with the offsets of a broadcasting consumer. dir is the directory set by
+// the option OffsetDir. If it is "", .rocketmq_offsets in the user's home directory is used.
 func openProgressFile(dir, clientID, group string) (*progressFile, error) {
 	if dir == "" {
 		home, err := os.UserHomeDir()
@@ -111,7 +116,8 @@ func openProgressFile(dir, clientID, group string) (*progressFile, error) {
 	return p, nil
 }
 
-// readProgress returns the content of the first file that can be read. If none exists, there is no progress.
+// readProgress returns the consumer offsets from the first of the named files that is readable and valid. It returns an
+// empty map if none of the files exists, and an error if all existing files are unusable.
 func readProgress(names ...string) (map[protocol.MessageQueue]int64, error) {
 	var damaged error
 	for _, name := range names {

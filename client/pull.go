@@ -30,10 +30,10 @@ const (
 	firstPullDelay = 500 * time.Millisecond
 )
 
-// maxPullBytes limits the size of a pull response (RocketMQ: pullBatchSizeInBytes).
+// maxPullBytes limits the size of a pull response. RocketMQ calls this limit pullBatchSizeInBytes.
 const maxPullBytes = 256 << 10
 
-// pullStatus is the result of a pull request (RocketMQ: PullStatus).
+// pullStatus is the result of a pull request. It corresponds to RocketMQ's enum PullStatus.
 type pullStatus uint8
 
 const (
@@ -67,8 +67,8 @@ type pullRequest struct {
 	// large is the number of messages to ask for if this pull should fetch more than the usual batch size. Such a pull
 	// is called a large pull. A value up to the usual batch size, pullConfig.batch, has no effect.
 	//
-	// The value grows with the backlog of the queue, so that a consumer with a lag needs fewer round trips (see
-	// pull_size.go).
+	// The method grow raises the value with the backlog of the queue, so that a consumer with a lag needs fewer round
+	// trips.
 	large int
 	// brokerID selects the master or the slave to pull from. Each pull response suggests the broker for the next
 	// pull.
@@ -86,8 +86,8 @@ type pullResult struct {
 	suggested      int64 // id of the broker to pull from next
 }
 
-// pull sends one pull request. It blocks until the broker responds, which may take as long as
-// PullHold.
+// pull sends one pull request and blocks until the broker responds. If there are no new messages, the broker waits for
+// some, at most for the time set by the option PullHold.
 func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*pullResult, *Error) {
 	op := "pull from queue " + r.queue.String()
 	addr, slave, failed := s.readAddr(op, r.queue, r.brokerID)

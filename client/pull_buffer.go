@@ -17,9 +17,9 @@ type pullBuffer struct{ body []byte }
 
 var pullBuffers = sync.Pool{New: func() any { return new(pullBuffer) }}
 
-// pullInto sends a pull request, waits for the response, and copies its body into a pullBuffer. The caller must pass
-// the returned trip to finishTrip, and release the buffer. If there is no open connection, pullInto leaves the sending
-// to finishTrip.
+// pullInto sends a pull request, waits for the response, and copies its body into a pullBuffer. The result t holds the
+// response or the error. The caller must pass t to finishTrip, which repeats the request if necessary, and must release
+// the buffer after decoding the response. If there is no open connection, pullInto leaves the sending to finishTrip.
 //
 // The buffer is taken only when the response arrives, so a pull that waits at the broker occupies none. Without a
 // response, the buffer is nil.

@@ -7,7 +7,7 @@ package client
 // up with producers. Such a "large pull" puts the higher number into an additional header field. Brokers that do not
 // know the field return the usual number of messages. The size limit maxPullBytes applies to large pulls too.
 
-// maxLargePull is the most messages that a large pull asks for.
+// maxLargePull is the maximum number of messages that a consumer with a backlog asks for in one pull.
 const maxLargePull = 1024
 
 // grow sets the size of the next pull to twice the backlog that this pull has found. The factor leaves room for
@@ -16,8 +16,9 @@ func (r *pullRequest) grow(a *pullResult) {
 	r.large = int(min(2*max(a.max-r.offset, 0), maxLargePull))
 }
 
-// pullRoom returns how many messages a large pull may fetch without exceeding the consumer's limits for this queue: the
-// number of pending messages, and the range of their offsets.
+// pullRoom returns how many more messages the consumer may fetch from this queue. Two limits apply to the messages that
+// are pulled but not yet handled: one to their number, and one to the range of their offsets. The result only restricts
+// pulls that ask for more than the usual batch size.
 func (q *groupQueue) pullRoom() int {
 	cfg := &q.c.cfg
 	if cfg.pullInterval > 0 { // the application limits its rate by the number of pulls

@@ -15,14 +15,14 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// An orderly consumer locks its queues at their brokers, so that no other member handles their messages (RocketMQ:
-// RebalanceImpl.lock, ConsumeMessageOrderlyService). A broker releases a lock that was not renewed for 60 s. To be
-// safe, the consumer treats the lock as lost well before that:
+// An orderly consumer locks its queues at their brokers, so that no other member handles their messages. RocketMQ does
+// this in RebalanceImpl.lock and ConsumeMessageOrderlyService. A broker releases a lock that was not renewed for 60 s.
+// To be safe, the consumer treats the lock as lost well before that:
 //
 //	renewal 20 s  <  lockExpiry 30 s  <  expiry at the broker 60 s
 const (
 	lockRenewal = 20 * time.Second
-	lockRetry   = time.Second // until the next renewal if a broker did not answer
+	lockRetry   = time.Second // the pause before the next renewal if a broker did not answer
 	lockExpiry  = 30 * time.Second
 )
 
@@ -33,7 +33,8 @@ func (c *Consumer) locksQueues() bool { return c.cfg.orderly && !c.cfg.broadcast
 // lockQueuesLocked asks the brokers to lock the given queues for this member. It returns the queues that are now
 // locked, and the queues whose state is unknown because the request failed. The caller must hold c.locking.
 //
-// Close does not cancel the request, because the broker may have executed it.
+// Consumer.Close does not cancel the request. The broker may already have granted the locks, and the consumer needs the
+// response to know which queues it must unlock.
 func (c *Consumer) lockQueuesLocked(queues []Queue) (locked, unknown map[Queue]bool) {
 	ctx := c.s.ctx
 	locked, unknown = map[Queue]bool{}, map[Queue]bool{}
@@ -74,7 +75,8 @@ func (c *Consumer) unlockQueuesLocked(queues []Queue) {
 	})
 }
 
-// eachBroker calls f for each broker with its queues, for several brokers at a time.
+// eachBroker groups the given queues by broker, and calls f once for each broker. The calls run in parallel, and
+// eachBroker waits for all of them.
 func (c *Consumer) eachBroker(queues []Queue, f func(broker string, of []protocol.MessageQueue)) {
 	byBroker := map[string][]protocol.MessageQueue{}
 	var brokers []string
@@ -95,7 +97,8 @@ func (c *Consumer) requestLocks(ctx context.Context, code int32, broker string, 
 	return c.s.callWithTimeout(ctx, "lock or unlock queues", b.Addr(protocol.MasterID), req)
 }
 
-// lockLoop renews the locks of all queues, also while Close waits for handlers.
+// lockLoop periodically renews the locks that an orderly consumer holds on its queues at the brokers. It keeps running
+// while Close waits for the handlers, so that no other member takes over a queue whose message is still being handled.
 func (c *Consumer) lockLoop() {
 	for wait := c.cfg.lockRenewal; sleep.For(c.handlerCtx, wait); {
 		wait = c.cfg.lockRenewal
@@ -128,7 +131,8 @@ func (c *Consumer) renewLocks(ctx context.Context) bool {
 	return len(unknown) == 0
 }
 
-// lockLost drops a queue that another member may have now. The next rebalance tries to lock it again.
+// lockLost stops consuming a queue whose lock at the broker could not be renewed, because another member of the group
+// may own the queue by now. It then requests a rebalance, which tries to lock the queue again.
 func (c *Consumer) lockLost(q *groupQueue) {
 	c.s.cfg.logger.Warn("lock of a queue lost, its latest messages may be delivered again", "topic", q.queue.Topic,
 		"broker", q.queue.Broker, "queue", q.queue.ID, "group", c.cfg.group)

@@ -5,9 +5,9 @@ package client
 
 import "github.com/goddard-mq/goddard/internal/wire/multisend"
 
-// queueShares lets a burst of messages for one topic stay at one queue, and keeps the load of the queues even. A run of
-// messages in one queue needs fewer requests, appends and pulls than the same messages in several queues. The zero
-// value is ready to use.
+// queueShares directs messages that are sent to a topic at the same time to a single queue. That takes fewer send
+// requests, appends and pulls than spreading them over several queues. Later bursts go to other queues, so that all
+// queues get an equal share over time. The zero value is ready to use.
 type queueShares struct {
 	// owed holds for each queue the number of messages that the round robin has given to the queue, minus the number of
 	// messages that were really sent there.
@@ -21,12 +21,14 @@ type queueOfTopic struct {
 	id     int
 }
 
-// gather changes the queues of the sends that may go to any queue. It moves as many of them to one queue as fit into a
-// request.
+// gather assigns the given sends to as few queues as possible, so that they can share requests. It splits them into
+// groups that fit into one request, and gives each group one queue. Sends that need a particular queue or broker, or a
+// request of their own, are left unchanged.
 func (s *queueShares) gather(sends []*asyncSend) {
 	size := 0
 	for _, a := range sends {
-		// With a deduplication window, the id or the keys of a message determine its broker group.
+		// Skip a message if its queue was chosen explicitly, or if it needs a request of its own. Also skip it if its
+		// topic deduplicates messages: it must then go to the broker group that its id or keys determine.
 		if a.selected != (Queue{}) || a.route.Dedup || a.alone {
 			continue
 		}
@@ -41,9 +43,11 @@ func (s *queueShares) gather(sends []*asyncSend) {
 	s.moveRun()
 }
 
-// moveRun moves the sends in s.run to one queue, and empties s.run. It chooses among the queues that the round robin
-// has given to these sends, because their brokers are known to be connected and not avoided. It takes the queue that is
-// furthest behind its share.
+// moveRun assigns all sends in s.run to the same queue, and empties s.run.
+//
+// Each send already has a queue, chosen by round robin. moveRun considers only those queues, because the producer has
+// already found their brokers to be connected and usable. To keep the load even, it takes the queue that has so far
+// received the fewest messages compared with what round robin would have given it.
 func (s *queueShares) moveRun() {
 	defer func() { s.run = emptied(s.run) }()
 	if len(s.run) < 2 {

@@ -14,7 +14,7 @@ import (
 // minute to admin tools.
 type rates struct {
 	mu    sync.Mutex
-	slots [rateSlots]rateSlot // by time
+	slots [rateSlots]rateSlot // a ring with the counters of the last six 10-second periods
 }
 
 const (
@@ -22,16 +22,16 @@ const (
 	slotTime  = 10 * time.Second
 )
 
-// rateSlot has the sums of one period of slotTime.
+// rateSlot holds the counts and total durations of a consumer's pulls and handler calls during one 10-second period.
 type rateSlot struct {
-	number           int64 // of the period
+	number           int64 // identifies the period: its Unix time divided by slotTime
 	pulled           int64
 	handled, failed  int64
 	pulls, calls     int64
 	pulling, calling time.Duration
 }
 
-// at returns the slot for a time. It must be called with mu held.
+// at returns the counters of the 10-second period that contains the given time. The caller must hold r.mu.
 func (r *rates) at(now time.Time) *rateSlot {
 	number := now.UnixNano() / int64(slotTime)
 	s := &r.slots[number%rateSlots]
@@ -49,7 +49,8 @@ func (r *rates) addPull(now time.Time, messages int, took time.Duration) {
 	s.pulled, s.pulls, s.pulling = s.pulled+int64(messages), s.pulls+1, s.pulling+took
 }
 
-// addCall counts a call of the handler and its result, see batchResult.
+// addCall records one call of the application's handler: its duration, and how many of its messages have succeeded and
+// failed. err is the handler's result. Any error other than a BatchError counts all messages as failed.
 func (r *rates) addCall(now time.Time, messages int, err error, took time.Duration) {
 	failed := 0
 	if each, ok := err.(BatchError); ok {
@@ -64,7 +65,8 @@ func (r *rates) addCall(now time.Time, messages int, err error, took time.Durati
 	s.failed, s.handled = s.failed+int64(failed), s.handled+int64(messages-failed)
 }
 
-// lastMinute returns the rates per second and the mean times in ms.
+// lastMinute returns the consumer's statistics for the last minute: the pulled, handled and failed messages per second,
+// and the mean duration of a pull and of a handler call in milliseconds.
 func (r *rates) lastMinute(now time.Time) protocol.ConsumeStatus {
 	r.mu.Lock()
 	defer r.mu.Unlock()

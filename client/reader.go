@@ -22,9 +22,9 @@ import (
 )
 
 // Reader reads the queues of one topic, starting at any position. It returns the messages of each queue in order. A
-// Reader does not join a consumer group, so every Reader of a queue receives all messages of that queue. Its
-// methods may be called concurrently. Concurrent calls of Poll receive different messages (RocketMQ:
-// DefaultLitePullConsumer with assign and seek).
+// Reader does not join a consumer group, so every Reader of a queue receives all messages of that queue. Its methods
+// may be called concurrently. Concurrent calls of Poll receive different messages. A Reader corresponds to RocketMQ's
+// DefaultLitePullConsumer, used with its methods assign and seek.
 type Reader struct {
 	cfg          readerConfig
 	topic        string
@@ -196,7 +196,8 @@ func noQueue(q Queue, queues []Queue) error {
 	return fmt.Errorf("there is no queue %s: broker %s has %d of the topic, 0 to %d", q, q.Broker, n, n-1)
 }
 
-// startReading starts the goroutines of the queues.
+// startReading marks the reader as started. It starts one goroutine for each given queue to pull its messages, and one
+// that watches the topic's route for new queues.
 func (r *Reader) startReading(placed []*readQueue) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -216,7 +217,9 @@ func (r *Reader) isStarted() bool {
 	return r.started
 }
 
-// newReadQueues requests the start position of each queue, and with UntilEnd the end position.
+// newReadQueues returns a readQueue for each given queue, but does not start to read. It asks the brokers for the
+// offset at which each queue starts. With the option UntilEnd, it also asks for the queue's current end, where reading
+// will stop.
 func (r *Reader) newReadQueues(ctx context.Context, queues []Queue, start Start) ([]*readQueue, error) {
 	placed := make([]*readQueue, len(queues))
 	errs := make([]error, len(queues))
@@ -322,9 +325,9 @@ func (r *Reader) Poll(ctx context.Context) ([]*Received, error) {
 //		fmt.Println(string(m.Body))
 //	}
 //
-// The loop ends when ctx ends, after an error (see [Reader.Poll]), and with [UntilEnd] after the last message. A
-// later loop continues with the next message. Inside the loop, [Reader.Position] and [Reader.Commit] count the
-// message of the current iteration as read.
+// The loop ends when ctx ends or after an error. [Reader.Poll] describes the possible errors. With the option
+// [UntilEnd], the loop also ends after the last message. A later loop continues with the next message. Inside the loop,
+// [Reader.Position] and [Reader.Commit] count the message of the current iteration as read.
 func (r *Reader) Messages(ctx context.Context) iter.Seq2[*Received, error] {
 	return func(yield func(*Received, error) bool) {
 		for ctx.Err() == nil {

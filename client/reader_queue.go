@@ -30,7 +30,8 @@ type readQueue struct {
 	stop     context.CancelFunc // cancels the goroutine
 }
 
-// stopLocked stops the goroutine and discards its messages.
+// stopLocked stops the goroutine that pulls from this queue. Messages that it has pulled, but that Poll has not
+// returned yet, are discarded.
 func (q *readQueue) stopLocked() {
 	if q.stop != nil {
 		q.stop()
@@ -38,8 +39,8 @@ func (q *readQueue) stopLocked() {
 	q.epoch++
 }
 
-// restartLocked replaces the goroutine by one that reads from offset, unless the queue is paused. The reader must not be
-// closed.
+// restartLocked moves the read position of the queue to the given offset. It stops the goroutine that pulls from the
+// queue, and starts a new one unless the queue is paused. It must not be called after Reader.Close.
 func (q *readQueue) restartLocked(offset int64) {
 	q.stopLocked()
 	q.position, q.ended, q.failure = offset, false, nil
@@ -55,8 +56,11 @@ func (q *readQueue) restartLocked(offset int64) {
 	})
 }
 
-// accept updates the state of the queue for a delivery. It returns false if the delivery is from an earlier
-// epoch and must be discarded. The position of a delivery with messages is set later, by moveTo.
+// accept is called when Poll receives d from the goroutine that pulls from this queue. It returns false if Seek, Pause
+// or Assign has stopped that goroutine in the meantime, and Poll must then discard d.
+//
+// Otherwise accept records whether the queue has reached its end. It advances the read position only if d has no
+// messages. For messages, moveTo does that when they are passed to the application.
 func (q *readQueue) accept(d delivery) bool {
 	q.r.mu.Lock()
 	defer q.r.mu.Unlock()
@@ -70,7 +74,9 @@ func (q *readQueue) accept(d delivery) bool {
 	return true
 }
 
-// moveTo sets the read position. If the given epoch is outdated, it changes nothing and returns false.
+// moveTo sets the read position after messages were passed to the application. The argument "epoch" is the value that
+// q.epoch had when they were pulled. If Seek, Pause or Assign has changed q.epoch since then, the messages are
+// outdated, and moveTo changes nothing and returns false.
 func (q *readQueue) moveTo(epoch int, offset int64) bool {
 	q.r.mu.Lock()
 	defer q.r.mu.Unlock()
@@ -91,7 +97,8 @@ func (q *readQueue) deliver(ctx context.Context, d delivery) bool {
 	}
 }
 
-// run reads the queue from offset until ctx is canceled or the end is reached.
+// run pulls the queue's messages, starting at the given offset, and passes them to Poll. It returns when ctx is
+// canceled. With the option UntilEnd, it also returns when it reaches the offset q.end.
 func (q *readQueue) run(ctx context.Context, epoch int, offset int64) {
 	req := &pullRequest{
 		queue: q.queue, group: q.r.cfg.group, offset: offset, commit: -1,
@@ -169,8 +176,9 @@ func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	limit, bytes := q.r.cfg.pull.maxBody, 0
 	pulled, most := d.msgs, q.r.cfg.pull.batch
 	if q.r.cfg.pull.fixedBatch {
-		// Do not split by number. A batch that is stored as one record may have more messages than the pull asked for,
-		// and is delivered as a whole.
+		// The application has set the number of messages per pull, so do not split the response by message count. It
+		// can exceed that number only if it contains a batch that is stored as one record, which is delivered as a
+		// whole.
 		most = len(pulled)
 	}
 	part := delivery{q: d.q, epoch: d.epoch}
@@ -198,7 +206,8 @@ func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	return q.deliver(ctx, part)
 }
 
-// setFailure stores the error of the last pull, for a Poll that receives no messages.
+// setFailure stores the error of the queue's last pull, or clears it if err is nil. Poll returns this error if its
+// context ends before any message arrives.
 func (q *readQueue) setFailure(epoch int, err error) {
 	q.r.mu.Lock()
 	defer q.r.mu.Unlock()
@@ -223,7 +232,8 @@ func upToEnd(msgs []*Received, end int64) []*Received {
 // retryLater pauses after a failed pull. Before the pause, it passes the error to Poll if the error is permanent, or if
 // the previous pull has failed too. It returns false if ctx is canceled.
 func (q *readQueue) retryLater(ctx context.Context, epoch int, err *Error, failures int) bool {
-	// This code may mean that the queue was just removed, and the name server does not know that yet.
+	// Do not treat the response code INVALID_PARAMETER as a permanent error. It may only mean that the queue was just
+	// removed at the broker, while the name server still lists it.
 	removed := err.Code == Code(protocol.InvalidParameter)
 	if err.isPermanent() && !removed || failures > 1 {
 		if !q.deliver(ctx, delivery{q: q, epoch: epoch, next: -1, err: err}) {

@@ -21,7 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// rebalanceRetryDelay is the delay after a rebalance that could not be completed.
+// rebalanceRetryDelay is how long a consumer waits before it repeats a rebalance that could not be completed.
 const rebalanceRetryDelay = time.Second
 
 // registrationTime is the time that a group's members are given to register again with a restarted broker. During this
@@ -76,8 +76,9 @@ func (c *Consumer) rebalance(ctx context.Context) bool {
 	return !incomplete.Load()
 }
 
-// rebalanceTopic updates the queues of one topic. If the route or the members are unknown, the
-// queues stay as they are.
+// rebalanceTopic determines which queues of a topic belong to this member, and starts or stops consuming queues
+// accordingly. If it cannot get the topic's route or the list of the group's members, the member keeps its queues. The
+// result "complete" is false if the rebalance must be repeated.
 func (c *Consumer) rebalanceTopic(ctx context.Context, topic string) (complete, changed bool) {
 	log := c.s.cfg.logger.With("topic", topic, "group", c.cfg.group)
 	r, err := c.s.routes.Get(ctx, topic)
@@ -188,10 +189,12 @@ func (c *Consumer) groupMembers(ctx context.Context, r *route.Route) ([]string, 
 	return nil, errors.Join(errs...)
 }
 
-// acceptMembers stores the list of members that a broker has returned, and returns true.
+// acceptMembers reports whether a broker's list of the group's members can be used for a rebalance, and stores the list
+// if so.
 //
-// It rejects the list if members have disappeared from it and the connection to the broker is new. The broker may have
-// restarted, while the missing members still consume. Taking over their queues would deliver messages twice.
+// It returns false if members have disappeared from the list and the consumer has just reconnected to the broker. The
+// broker may have restarted, and then it does not know the other members until their next heartbeats. They still
+// consume their queues, so taking those queues over would deliver messages twice.
 func (c *Consumer) acceptMembers(members []string, conn *remoting.Conn) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -247,7 +250,8 @@ func (c *Consumer) assignQueues(ctx context.Context, topic string, share []Queue
 	return added == len(missing), len(removed)+added > 0
 }
 
-// addQueues starts to consume queues. An orderly consumer locks them first. It returns the number of queues that were added.
+// addQueues starts to consume the given queues, and returns for how many of them that has succeeded. An orderly
+// consumer first locks the queues at their brokers, and skips those that it cannot lock.
 func (c *Consumer) addQueues(ctx context.Context, queues []Queue, subscription *protocol.SubscriptionData, shared bool) int {
 	if len(queues) == 0 {
 		return 0
@@ -277,7 +281,9 @@ func (c *Consumer) addQueues(ctx context.Context, queues []Queue, subscription *
 	return len(queues) - len(failed)
 }
 
-// release stores the progress of a dropped queue for the next owner, unlocks it and forgets it. Close does not cancel this.
+// release hands over a queue that this member has stopped consuming. It stores the consumer offset for the queue's next
+// owner, releases the lock at the broker if it holds one, and removes the queue from c.queues. Consumer.Close does not
+// cancel these requests.
 func (c *Consumer) release(q *groupQueue) {
 	if err := q.commit(c.s.ctx, true); err != nil {
 		c.s.cfg.logger.Warn("cannot store progress, messages will be delivered again", "topic", q.queue.Topic,
@@ -297,8 +303,11 @@ func (c *Consumer) release(q *groupQueue) {
 	}
 }
 
-// addQueue starts to consume a queue at the group's progress. lockedAt is the time of its lock, if the consumer needs one. It
-// returns false if the progress cannot be requested.
+// addQueue starts to consume q from the offset that groupStart returns. It returns false if it has not added the queue,
+// for example because that offset could not be fetched or stored.
+//
+// The argument "shared" is true if another member of the group may still be consuming q. For an orderly consumer,
+// lockedAt is the time when it asked the broker to lock q.
 func (c *Consumer) addQueue(ctx context.Context, q Queue, subscription *protocol.SubscriptionData, shared bool, lockedAt time.Time) bool {
 	offset, found, err := c.groupStart(ctx, q)
 	if ctx.Err() != nil {
@@ -310,7 +319,8 @@ func (c *Consumer) addQueue(ctx context.Context, q Queue, subscription *protocol
 		return false
 	}
 	if !found {
-		// The next owner continues here, even if this member stops before it has stored any progress.
+		// The group has no consumer offset for this queue yet, so store the start offset now. If this member stops
+		// before its first commit, the queue's next owner then starts at the same offset, and skips no message.
 		if err := c.progress.store(ctx, q, offset); ctx.Err() != nil {
 			return false
 		} else if err != nil {

@@ -55,7 +55,7 @@ func (p *Producer) recallOnce(ctx context.Context, op, handle string, h *protoco
 		header.Of(&protocol.RecallMessageHeader{ProducerGroup: p.cfg.group, Topic: h.Topic, RecallHandle: handle})))
 }
 
-// recalled records that a message was cancelled.
+// recalled records the trace event for a delayed message that Producer.Recall has canceled.
 func (t *tracer) recalled(h *protocol.RecallHandle, resp *remoting.Command) {
 	if t == nil {
 		return

@@ -17,8 +17,8 @@ import (
 
 // Received is a message that was read from a broker.
 //
-// To get the message's keys, its properties or its offset id (RocketMQ: offsetMsgId), use the methods of Received. They
-// decode the value again on each call.
+// To get the message's keys, its properties or its offset id, which RocketMQ calls offsetMsgId, use the methods of
+// Received. They decode the value again on each call.
 type Received struct {
 	// Topic is the topic of the message. When a [Consumer] receives a retried message, this is the topic to which the
 	// message was first sent, not the retry topic.
@@ -27,16 +27,17 @@ type Received struct {
 	Body []byte
 	// Tag is the tag of the message, or "" if it has none.
 	Tag string
-	// ID is the unique id that the sending client has generated (RocketMQ: msgId, property UNIQ_KEY).
+	// ID is the unique id that the sending client has generated. RocketMQ calls it msgId, and stores it in the property
+	// UNIQ_KEY.
 	ID string
 	// Queue is the queue from which the message was read.
 	Queue Queue
-	// Offset is the position of the message in that queue.
+	// Offset is the position of the message in the queue from which it was read.
 	Offset int64
 	// Flag is the number that the sender has set in [Message.Flag].
 	Flag int32
 	// Attempt is 1 when the consumer group receives the message for the first time, and increases by one after each
-	// failure (RocketMQ: reconsumeTimes + 1).
+	// failure. It equals RocketMQ's reconsumeTimes plus 1.
 	Attempt int
 	// BornAt is the time when the message was sent, by the sender's clock.
 	BornAt time.Time
@@ -143,8 +144,8 @@ func (r *Received) Keys() []string { return message.SplitKeys(r.Property(message
 // ShardingKey returns the key that selected the queue of the message, or "" if the message has no sharding key.
 func (r *Received) ShardingKey() string { return r.Property(message.PropShardingKey) }
 
-// OffsetID returns an id that encodes the address of the broker and the position of the message in the broker's
-// commit log (RocketMQ: offsetMsgId).
+// OffsetID returns an id that encodes the address of the broker and the position of the message in the broker's commit
+// log. RocketMQ calls it offsetMsgId.
 func (r *Received) OffsetID() string { return message.OffsetID(r.StoreHost, r.physicalOffset) }
 
 // FailureReason returns the error text of the consumer group's last failed attempt to handle the message. It

@@ -13,14 +13,14 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// recentQueues holds the queues of topics, including those of brokers that were lost a short time ago and are probably restarting.
+// recentQueues holds the queues of each topic. When a broker disappears from a topic's route, recentQueues keeps its
+// queues for one route refresh interval, because the broker is probably just restarting.
 //
-// Name servers remove a broker from the routes as soon as its connection breaks. If a producer then selected among the other
-// queues, messages with the same sharding key would get into two queues, and lose their order. And a consumer that gave up the
-// queues of the broker would not notice its return before the next refresh of the routes.
+// Name servers remove a broker from the routes as soon as its connection breaks. If a producer then selected among the
+// other queues, messages with the same sharding key would get into two queues, and lose their order. And a consumer
+// that gave up the broker's queues would not notice its return before the next route refresh.
 //
-// RocketMQ's clients also keep the queues of a lost broker for about this long, because they refresh routes only at
-// fixed intervals.
+// RocketMQ's clients behave similarly, because they notice a missing broker only at their next periodic refresh.
 type recentQueues struct {
 	keep time.Duration // how long a lost broker keeps its queues
 
@@ -30,7 +30,7 @@ type recentQueues struct {
 }
 
 type topicQueues struct {
-	route *route.Route // the latest
+	route *route.Route // the topic's most recent route
 	all   []protocol.MessageQueue
 	lost  map[string]time.Time // brokers whose queues are in all, but not in route, and since when
 }
@@ -39,8 +39,8 @@ func newRecentQueues(keep time.Duration) *recentQueues {
 	return &recentQueues{keep: keep, topics: map[string]*topicQueues{}}
 }
 
-// add records the given queues, which come from the route r. It returns them together with the queues of recently lost
-// brokers, sorted. The caller must not change the result.
+// add records the given queues, which come from the route r. It returns them together with the queues of brokers that
+// have recently disappeared from the topic's route, in sorted order. The caller must not change the result.
 func (c *recentQueues) add(r *route.Route, queues []protocol.MessageQueue, now time.Time) []protocol.MessageQueue {
 	expired := func(lostAt time.Time) bool { return now.Sub(lostAt) >= c.keep }
 	c.mu.Lock()
@@ -51,8 +51,9 @@ func (c *recentQueues) add(r *route.Route, queues []protocol.MessageQueue, now t
 	}
 	t := &topicQueues{route: r, all: queues, lost: map[string]time.Time{}}
 	c.topics[r.Topic] = t
-	// Before a topic is auto-created, its route is that of the template topic. The topic may be created on only some of
-	// those brokers, so the others do not count as lost.
+	// Keep no queues from the previous route if it belonged to the template topic (TBW102 by default). A producer uses
+	// that route until its topic is auto-created. The topic may be created on only some of the template's brokers, so
+	// the absence of the others does not mean that they are restarting.
 	if old == nil || old.route.Template {
 		return t.all
 	}

@@ -141,7 +141,8 @@ func (r *replies) forget(id string) {
 	delete(r.waiting, id)
 }
 
-// received passes a reply to the request that waits for it, if it still does.
+// received decodes the reply message in x, and passes it to the call of Producer.Request that waits for it. If that
+// call has already returned, the reply is dropped.
 func (r *replies) received(x *remoting.Exchange) error {
 	m, err := readReply(&x.Request)
 	if err != nil {

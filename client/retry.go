@@ -18,15 +18,16 @@ var ErrUnfinished = errors.New("message not finished")
 // RetryAfter returns an error that a [Handler] can return to have the message delivered again after d. err is the
 // reason for the failure, and may be nil.
 //
-// Brokers support only 18 fixed delays (see [Level]), so d is rounded up to the next of these, and to at most 2
-// hours. In an [Orderly] consumer, the queue pauses for exactly d.
+// Brokers support only the 18 fixed delays of [Level], so d is rounded up to the next of these. A delay of more than 2
+// hours is shortened to 2 hours. In an [Orderly] consumer, the queue pauses for exactly d.
 func RetryAfter(d time.Duration, err error) error { return &retryError{delay: max(d, 1), err: err} }
 
 // DeadLetter returns an error that a [Handler] can return to move the message to the dead-letter queue immediately.
 // Use it if another attempt would fail too. err is the reason for the failure, and may be nil.
 func DeadLetter(err error) error { return &retryError{delay: -1, err: err} }
 
-// retryError sets the delay until the next attempt. A negative delay makes the message a dead letter.
+// retryError is the error that RetryAfter and DeadLetter return. It holds the delay after which the handler wants the
+// message again. A negative delay moves the message to the dead-letter queue.
 type retryError struct {
 	delay time.Duration
 	level int // the broker's delay level, from the deprecated RetryError; used only if delay is 0
@@ -96,15 +97,17 @@ func errorOf(err error, i int) error {
 	return err
 }
 
-// delays are the broker's delay levels, starting with level 1 (RocketMQ: messageDelayLevel).
+// delays holds the duration of each delay level, starting with level 1. These are the default values of the broker
+// setting messageDelayLevel.
 var delays = [...]time.Duration{
 	time.Second, 5 * time.Second, 10 * time.Second, 30 * time.Second,
 	time.Minute, 2 * time.Minute, 3 * time.Minute, 4 * time.Minute, 5 * time.Minute, 6 * time.Minute, 7 * time.Minute,
 	8 * time.Minute, 9 * time.Minute, 10 * time.Minute, 20 * time.Minute, 30 * time.Minute, time.Hour, 2 * time.Hour,
 }
 
-// retryLevel returns the delay level for an error of a handler: 0 if the broker chooses it by the number of attempts, and -1
-// for a dead letter.
+// retryLevel returns the delay level with which to retry a message whose handler has returned err. Two results are
+// special: 0 lets the broker choose the level from the number of attempts, and -1 moves the message to the dead-letter
+// queue.
 func retryLevel(err error) int {
 	var retry *retryError
 	switch {

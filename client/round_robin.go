@@ -19,11 +19,11 @@ type roundRobin struct {
 
 func newRoundRobin() *roundRobin { return &roundRobin{counts: map[string]uint32{}} }
 
-// next returns the next queue of a topic in turn. The tests say which brokers to prefer: next chooses among the queues
-// whose broker passes the first test. If no broker passes, it tries the second test, and so on. If all tests fail, it
-// chooses among all queues.
+// next chooses one of the given queues by round robin. The list must not be empty.
 //
-// The turns of skipped queues are spread over the remaining queues. The list of queues must not be empty.
+// The functions in "tests" select the preferred brokers. next chooses among the queues whose broker passes the first
+// function. If there is no such queue, it tries the second function, and so on, and finally accepts any queue. The
+// messages that a skipped queue would have received are spread over the accepted queues.
 func (r *roundRobin) next(topic string, queues []protocol.MessageQueue, tests ...func(broker string) bool) protocol.MessageQueue {
 	n := r.count(topic)
 	q := queues[n%uint32(len(queues))]

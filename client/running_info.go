@@ -15,10 +15,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// maxStackBytes limits the size of the stack traces of all goroutines (RocketMQ: jstack).
+// maxStackBytes limits the size of the goroutine dump that a consumer returns to an admin tool. The dump takes the
+// place of a Java client's thread dump, in the response field "jstack".
 const maxStackBytes = 1 << 20
 
-// runningInfo returns the state of the consumer.
+// runningInfo answers GET_CONSUMER_RUNNING_INFO, with which admin tools inspect a consumer. The response contains the
+// consumer's settings, subscriptions, queues and statistics.
 func (r brokerRequests) runningInfo(x *remoting.Exchange) (*remoting.Command, error) {
 	var h struct {
 		ConsumerGroup string `header:"consumerGroup,required"`

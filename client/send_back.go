@@ -18,13 +18,13 @@ import (
 
 const (
 	sendBackTimeout = 5 * time.Second
-	// firstRetryLevel is the delay level of the first retry if the client has to choose it. Each
-	// further retry uses the next level.
+	// firstRetryLevel is the delay level of a message's first retry. Each further retry uses the next level. The
+	// consumer needs it only when it sends a failed message to the retry topic itself. Normally the broker does that.
 	firstRetryLevel = 3
 )
 
-// maxRetries returns the maximum number of retries (RocketMQ: maxReconsumeTimes), which does not
-// include the first attempt. nil means that the group's setting at the broker applies.
+// maxRetries returns how often a failed message is retried, not counting the first attempt. RocketMQ calls this
+// maxReconsumeTimes. A nil result means that the group's setting at the broker applies.
 func (c *Consumer) maxRetries() *int32 {
 	if c.cfg.maxAttempts == 0 {
 		return nil
@@ -33,8 +33,9 @@ func (c *Consumer) maxRetries() *int32 {
 	return &n
 }
 
-// sendBack requests the redelivery of a failed message from its broker. If the broker refuses, it
-// sends a copy to the group's retry topic. Messages of a broadcasting consumer are only logged.
+// sendBack asks the broker to deliver a failed message again later. If that request fails, the consumer itself sends a
+// copy of the message to the group's retry topic. Broadcast mode has no retries, so there sendBack only logs the
+// failure.
 func (c *Consumer) sendBack(m *Received, cause error) error {
 	if c.cfg.broadcast {
 		c.s.cfg.logger.Error("message failed, broadcast messages are not delivered again", "topic", m.Topic, "queue", m.Queue.ID,
@@ -93,8 +94,8 @@ func (c *Consumer) findRetryQueue(broker string) {
 	}
 }
 
-// reasonOf returns the text to store with a failed message. It is empty if the handler only set a
-// delay.
+// reasonOf converts a handler's error into the failure reason that is stored with the message. It returns "" if the
+// handler has used RetryAfter or DeadLetter without giving an error.
 func reasonOf(cause error) string {
 	if retry := (*retryError)(nil); errors.As(cause, &retry) && retry.err == nil {
 		return ""
@@ -102,7 +103,8 @@ func reasonOf(cause error) string {
 	return message.CleanFailureReason(cause.Error())
 }
 
-// resend sends a copy of m to the group's retry topic, as the broker would have stored it.
+// resend sends a copy of the failed message m to the group's retry topic. Normally the broker makes this copy, so
+// resend is used only if the request CONSUMER_SEND_MSG_BACK has failed.
 func (c *Consumer) resend(m *Received, level int, reason string) error {
 	ctx, cancel := context.WithTimeout(c.s.ctx, sendBackTimeout)
 	defer cancel()
@@ -142,8 +144,9 @@ func (c *Consumer) retryCopy(m *Received, level int, reason string) *outgoing {
 	properties := m.allProperties()
 	delete(properties, message.PropTransaction)
 	if properties[message.PropWait] != "" {
-		// Brokers store retries with WAIT=false. This copy must wait for the disk and the slaves, because the consumer
-		// commits the original as soon as the copy is acknowledged.
+		// Set WAIT=true, so that the broker responds only after it has flushed and replicated the copy as its settings
+		// require. After that response, the consumer moves its offset past the original message, so the copy must not
+		// get lost. The original has WAIT=false if it is itself a retry that a broker has stored.
 		properties[message.PropWait] = "true"
 	}
 	properties[message.PropRetryTopic] = m.Topic

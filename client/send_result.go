@@ -13,10 +13,10 @@ import (
 // SendResult describes where a message is stored. The zero value means that no broker has confirmed
 // the message.
 type SendResult struct {
-	// ID is the unique id of the message, which this client has generated (RocketMQ: msgId).
+	// ID is the unique id of the message, which this client has generated. RocketMQ calls it msgId.
 	ID string
-	// OffsetID encodes the address of the broker and the position of the message in the broker's commit log
-	// (RocketMQ: offsetMsgId).
+	// OffsetID encodes the address of the broker and the position of the message in the broker's commit log. RocketMQ
+	// calls it offsetMsgId.
 	OffsetID string
 	// Queue is the queue in which the message is stored.
 	Queue Queue
@@ -27,7 +27,7 @@ type SendResult struct {
 	TransactionID string
 	// RecallHandle is the value to pass to [Producer.Recall]. It is empty if the message cannot be recalled.
 	RecallHandle string
-	// Region is the region of the broker (RocketMQ: regionId).
+	// Region is the region of the broker, from its setting regionId.
 	Region string
 	// Duplicate reports whether the topic's deduplication window already contained the message, from an earlier
 	// attempt or an earlier send. If so, the message was not stored again, and the other fields describe the first

@@ -26,8 +26,9 @@ import (
 // maxParallelCalls is the number of brokers, topics or queues that one operation works on at the same time.
 const maxParallelCalls = 16
 
-// session is the connection of one client to a cluster. It owns the network connections, the cached
-// routes and the heartbeats (RocketMQ: MQClientInstance, but not shared between clients).
+// session is the connection of one client to a cluster. It owns the network connections, the cached routes and the
+// heartbeats. It corresponds to RocketMQ's class MQClientInstance, except that each producer or consumer has its own
+// session.
 type session struct {
 	cfg    clusterConfig
 	id     string // client id
@@ -37,7 +38,7 @@ type session struct {
 	roles  roles
 	all    atomic.Pointer[[]string] // addresses of all masters, with roles.allBrokers
 
-	ctx    context.Context // of background goroutines; canceled by close
+	ctx    context.Context // canceled by close, to stop the background goroutines
 	cancel context.CancelFunc
 	work   sync.WaitGroup
 
@@ -46,8 +47,8 @@ type session struct {
 	heartbeatNow chan struct{} // requests a heartbeat
 	deposed      chan string   // the address of a broker that has forwarded a request to its master
 	peers        sync.Map      // maps each address to the id of the last connection that was used for it
-	refreshes    limiter       // of routes, by topic
-	warnings     limiter       // by address
+	refreshes    limiter       // limits how often the route of each topic is refreshed
+	warnings     limiter       // limits how often a warning about each server is logged
 
 	seeking atomic.Bool // a call of findSuccessor runs
 
@@ -59,14 +60,14 @@ type session struct {
 // roles describes what kind of client a session belongs to.
 type roles struct {
 	producer string // producer group, "" for none
-	// consumers returns the consumer groups for a heartbeat. nil if the client is not a consumer.
-	// Consumers also send heartbeats to slaves.
+	// consumers returns the consumer groups and subscriptions to put into a heartbeat. The field is nil if the client
+	// is not a consumer. If it is set, the session sends heartbeats to slaves as well as to masters.
 	consumers func() []protocol.ConsumerData
 	group     string // consumer group to unregister from, "" for none
-	// allBrokers is set for clients that every broker must know, also those whose topics the client
-	// has not used yet.
+	// allBrokers makes the session send heartbeats to all masters of the cluster, not only to those of the topics in
+	// use. Transactional producers set it, so that any broker can ask them for the outcome of a transaction.
 	allBrokers bool
-	// handler handles requests of brokers. Optional.
+	// handler serves the requests that brokers send to this client, such as transaction checks. It may be nil.
 	handler remoting.Handler
 	// changed is called for each route that is new or has changed. Optional.
 	changed func(*route.Route)
@@ -74,8 +75,8 @@ type roles struct {
 	headers remoting.Serializer // format of the headers of requests
 }
 
-// unregisterTimeout can be short, because a failure does little harm: a broker removes a client anyway when its
-// heartbeats stop.
+// unregisterTimeout limits how long a closing client waits for a broker to answer UNREGISTER_CLIENT. It can be short,
+// because a broker removes the client anyway when its heartbeats stop.
 const unregisterTimeout = time.Second
 
 func newSession(cfg clusterConfig, r roles) (*session, error) {
@@ -117,7 +118,8 @@ func newSession(cfg clusterConfig, r roles) (*session, error) {
 	return s, nil
 }
 
-// dialer returns the function set by Dialer, or nil. With the option TLS, it encrypts the connections.
+// dialer returns the function with which the application wants connections to be opened, or nil if it has not set the
+// option Dialer. If the option TLS is set too, the returned function also performs the TLS handshake.
 func (c *clusterConfig) dialer() func(ctx context.Context, addr string) (net.Conn, error) {
 	if c.dial == nil || c.tls == nil {
 		return c.dial
@@ -140,7 +142,7 @@ func (c *clusterConfig) dialer() func(ctx context.Context, addr string) (net.Con
 	}
 }
 
-// nameServerCaller sends requests to name servers through roundTrip.
+// nameServerCaller lets package route send its requests to name servers over the connections of a session.
 type nameServerCaller struct{ s *session }
 
 func (c nameServerCaller) Call(ctx context.Context, addr string, req *remoting.Command) (*remoting.Command, error) {
@@ -165,13 +167,13 @@ func (s *session) close() {
 	s.work.Wait()
 }
 
-// call sends a request to a broker. It returns an error unless the response code is SUCCESS or one
-// of also.
+// call sends a request to a broker and waits for the response. It returns an error unless the response code is SUCCESS
+// or is listed in the argument "also".
 func (s *session) call(ctx context.Context, op, addr string, req *remoting.Command, also ...int32) (*remoting.Command, error) {
 	return s.callUntil(ctx, time.Time{}, op, addr, req, also...)
 }
 
-// callWithTimeout is call with the timeout set by CallTimeout.
+// callWithTimeout works like session.call, but gives up after the time set by the option CallTimeout.
 func (s *session) callWithTimeout(ctx context.Context, op, addr string, req *remoting.Command, also ...int32) (*remoting.Command, error) {
 	return s.callUntil(ctx, time.Now().Add(s.cfg.callTimeout), op, addr, req, also...)
 }
@@ -214,8 +216,8 @@ func (s *session) routeError(op string, err error) *Error {
 	return s.failure(op, "", err)
 }
 
-// suspectAfter is the shortest timed-out call that counts as a sign of a broken connection. A call
-// with a shorter timeout proves nothing.
+// suspectAfter is how long a request must have waited, with no data arriving, before the client suspects that the
+// connection is broken. If a request times out sooner, the client keeps using the connection.
 const suspectAfter = 100 * time.Millisecond
 
 // roundTrip sends a request and returns the response, whatever its code. It blocks until the response
@@ -280,7 +282,8 @@ func (s *session) noteForwarded(addr string, resp *remoting.Command) {
 	}
 }
 
-// conn returns the connection to addr and blocks while it is opened.
+// conn returns the connection to addr. If there is none yet, it connects, and blocks until that has succeeded or
+// failed.
 func (s *session) conn(ctx context.Context, deadline time.Time, addr string) (*remoting.Conn, error) {
 	if conn := s.conns.Current(addr); conn != nil {
 		s.noteConnection(addr, conn)
@@ -329,7 +332,8 @@ type limiter struct {
 	at map[string]time.Time
 }
 
-// due reports whether limiterGap has passed since it last returned true for a key.
+// due reports whether the caller may perform the rate-limited action for the given key now. For each key, it returns
+// true at most once in the interval limiterGap.
 func (l *limiter) due(key string, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -346,8 +350,8 @@ func (l *limiter) due(key string, now time.Time) bool {
 // logFailure logs a warning for a failed request that will be repeated.
 //
 // Some failures affect all queues of a server at once: the server is unreachable or isolated, does not know the client
-// yet, or no longer has the topic. These cause at most one warning per server and second. The rest are logged at the
-// debug level.
+// yet, or no longer has the topic. These cause at most one warning per server and second. Further failures of these
+// kinds within that second are logged at the debug level.
 func (s *session) logFailure(text string, err error, args ...any) {
 	level := slog.LevelWarn
 	switch e := wrap("", "", err); e.Code {
@@ -359,8 +363,9 @@ func (s *session) logFailure(text string, err error, args ...any) {
 	s.cfg.logger.Log(s.ctx, level, text, append(args, "err", err)...)
 }
 
-// refreshSoon requests the route of a topic in the background, because a request to one of its brokers
-// has failed. The session must not be closed meanwhile.
+// refreshSoon refreshes the route of a topic in the background, at most once a second for each topic. Callers use it
+// after a request to a broker has failed, because the cached route may be outdated. It must not be called concurrently
+// with session.close.
 func (s *session) refreshSoon(topic string) {
 	if s.refreshes.due(topic, time.Now()) {
 		s.work.Go(func() {
@@ -403,9 +408,12 @@ func (s *session) findSuccessor(silent *remoting.Conn) {
 	})
 }
 
-// leaveDeposed refreshes the routes that still name a former master, as reported by noteForwarded. It runs until the
-// session is closed. A former master forwards requests, so they succeed. But it may have lost its role for being slow,
-// and would then delay them.
+// leaveDeposed moves the client's requests from a former master to the new one. Whenever a broker reports that it has
+// forwarded a request, leaveDeposed refreshes the routes that list this broker as master. It runs until the session is
+// closed.
+//
+// Forwarded requests succeed, so no error triggers a refresh. But the former master may have been replaced because it
+// is slow, and would then delay every request that passes through it.
 func (s *session) leaveDeposed() {
 	for {
 		select {
@@ -429,16 +437,21 @@ func (s *session) refreshRoutesOf(addr string) {
 	}
 }
 
-// closeUnlessMaster requests the routes of a silent broker. It closes the connection if the broker is no longer a
-// master and stays silent. received is the number of bytes that conn had received when the silence was noticed.
+// closeUnlessMaster closes the connection to an unresponsive broker if that broker is no longer a master. It refreshes
+// the routes to find that out.
+//
+// The argument "received" is the number of bytes that conn had received when the caller noticed the problem. If more
+// data has arrived since then, the broker is alive, and the connection stays open.
 func (s *session) closeUnlessMaster(addr string, conn *remoting.Conn, received uint64) {
 	noticed := time.Now()
 	s.refreshRoutesOf(addr)
 	if hasMaster(s.routes.Brokers(), addr) {
 		return
 	}
-	// An idle connection counts as silent as soon as a call begins on it. A healthy former master forwards that call,
-	// so closing the connection at once would make the producer repeat a send that is being stored.
+	// Give the broker a moment to respond before closing the connection. The broker may be healthy: a connection that
+	// was idle has received nothing for a long time, so it looks unresponsive as soon as a request is sent on it. A
+	// healthy former master forwards that request to the new master. If the connection were closed now, the producer
+	// would repeat the send, and the message could be stored twice.
 	sleep.For(s.ctx, suspectAfter-time.Since(noticed))
 	if conn.Received() != received || s.ctx.Err() != nil {
 		return
@@ -533,7 +546,8 @@ func (s *session) heartbeat() []byte {
 	return javajson.Append(nil, data, javajson.Bare)
 }
 
-// findBrokers requests the addresses of all masters.
+// findBrokers asks a name server for the addresses of all masters. It stores them in s.all, so that they receive this
+// client's heartbeats.
 func (s *session) findBrokers(ctx context.Context) {
 	resp, err := s.names.Call(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo})
 	var info protocol.ClusterInfo
@@ -558,7 +572,8 @@ func (s *session) findBrokers(ctx context.Context) {
 	s.all.Store(&addrs)
 }
 
-// ensureHeartbeats sends heartbeats if routes have changed since the last ones.
+// ensureHeartbeats sends a heartbeat to all brokers in use if any route has changed since the previous heartbeat. A
+// changed route may list a broker that does not know this client yet.
 func (s *session) ensureHeartbeats(ctx context.Context) {
 	if s.announced.Load() != s.routeChanges.Load() {
 		s.sendHeartbeats(ctx)

@@ -17,10 +17,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// SimpleConsumer receives the messages of one topic for a consumer group, and acknowledges them one by one. The
-// members of the group own no queues. So a slow message does not delay other messages, and a group can have more
-// members than the topic has queues. The methods may be called concurrently. A SimpleConsumer requires Goddard or
-// RocketMQ 5 (RocketMQ: SimpleConsumer, POP consumption).
+// SimpleConsumer receives the messages of one topic for a consumer group, and acknowledges them one by one. The members
+// of the group own no queues. So a slow message does not delay other messages, and a group can have more members than
+// the topic has queues. The methods may be called concurrently. A SimpleConsumer requires Goddard or RocketMQ 5,
+// because it uses POP consumption, like RocketMQ's class of the same name.
 //
 // The brokers store the group's settings, which decide after how many attempts a message becomes a dead letter. A group
 // must not read the same topic with both a SimpleConsumer and a [Consumer].

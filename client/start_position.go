@@ -46,17 +46,20 @@ func AtTime(t time.Time) Start { return Start{kind: startTime, at: t} }
 // beginning if the group has no stored progress.
 func Committed() Start { return Start{kind: startCommitted} }
 
-// maxClockSkew is how far the clock of this machine may be ahead of a broker's clock. For example, a client starts at
-// 10:00 with Latest, and a queue appears later. The client reads that queue from 9:00. Without this margin, the
-// broker's timestamps could make new messages look older than the client, and the client would skip them.
+// maxClockSkew is how far the clock of this machine may be ahead of a broker's clock without messages being skipped.
+//
+// It matters if a client starts at the position Latest, and a queue appears later. The client must read all messages
+// that this queue has received since the client started, and finds them by the broker's timestamps. To allow for a
+// difference between the clocks, a client that started at 10:00 reads the queue from 9:00.
 const maxClockSkew = time.Hour
 
 // ofLaterQueues returns where to start reading a queue that appears in the route while the client is running. s is the
 // client's configured start position, and startedAt is the time when the client started.
 //
 // The queue may be newly created, and then all its messages must be read. Or its broker was unavailable when the client
-// started, and then the queue may also hold old messages. To serve both cases, Latest is replaced by a time before the
-// client's start.
+// started, and then the queue may also hold old messages. So Latest is replaced by the time maxClockSkew before the
+// client's start, which includes all new messages but skips the older ones. AtOffset is replaced by Beginning. Other
+// positions are returned unchanged.
 func (s Start) ofLaterQueues(startedAt time.Time) Start {
 	switch s.kind {
 	case startLatest:

@@ -8,8 +8,9 @@ import (
 	"maps"
 )
 
-// Tracer observes the messages of a producer or consumer, for tracing and metrics. Package clientotel provides a
-// Tracer for OpenTelemetry, and package clientprom provides one for Prometheus. See [TraceWith].
+// Tracer observes the messages of a producer or consumer, for tracing and metrics. Package clientotel provides a Tracer
+// for OpenTelemetry, and package clientprom provides one for Prometheus. Use the option [TraceWith] to add a Tracer to
+// a client.
 //
 // The methods are called concurrently and must not block.
 type Tracer interface {

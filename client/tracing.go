@@ -28,9 +28,9 @@ func (o traceOption) applyProducer(c *producerConfig) { c.traceTopic = string(o)
 func (o traceOption) applyConsumer(c *consumerConfig) { c.traceTopic = string(o) }
 
 // Trace makes the client record an event in a trace topic for every message that it sends or handles. Tools such as
-// 'goddard message trace' read these events. An empty topic name selects RMQ_SYS_TRACE_TOPIC, which brokers create
-// if they have the setting traceTopicEnable=true. By default, no trace is recorded (RocketMQ: enableMsgTrace,
-// customizedTraceTopic).
+// 'goddard message trace' read these events. An empty topic name selects RMQ_SYS_TRACE_TOPIC, which brokers create if
+// they have the setting traceTopicEnable=true. By default, no trace is recorded. The option corresponds to
+// enableMsgTrace and customizedTraceTopic in RocketMQ's Java client.
 //
 // Trace events are sent in the background, so sends and handlers never wait for them. Events that cannot be sent in
 // time are dropped, and their number is logged.
@@ -64,7 +64,8 @@ type tracer struct {
 	stop, done   chan struct{}
 }
 
-// newTracer returns a tracer for a client of the given group, or nil if topic is "".
+// newTracer returns a tracer that sends the events of a producer or consumer group to the given trace topic. An empty
+// topic means that tracing is off, and the result is then nil.
 func newTracer(cluster clusterConfig, topic, group string) (*tracer, error) {
 	if topic == "" {
 		return nil, nil
@@ -97,7 +98,7 @@ func (t *tracer) close() {
 	_ = t.p.Close()
 }
 
-// add appends an event, or drops it if too many wait. It does not block.
+// add queues a trace event for sending. It does not block: if the buffer is full, it drops the event.
 func (t *tracer) add(e trace.Event) {
 	select {
 	case t.events <- e:
@@ -176,8 +177,8 @@ func sendEvent(m *Message, id string) trace.Event {
 	return e
 }
 
-// messageSent records that a broker has stored the messages of o, unless the broker has disabled
-// tracing. Like the Java client it does not record failed sends.
+// messageSent records a trace event for each message of the send request o, which a broker has stored. It records
+// nothing if that broker has tracing turned off. As in the Java client, failed sends are not traced.
 func (t *tracer) messageSent(o *outgoing, addr string, took time.Duration, resp *remoting.Command, res *SendResult) {
 	if t == nil || o.topic == t.topic || resp.Fields.Text(message.PropTraceOn) == "false" {
 		return
@@ -192,8 +193,8 @@ func (t *tracer) messageSent(o *outgoing, addr string, took time.Duration, resp 
 	}
 }
 
-// handlerStarted records that a handler has received a message. It returns the event for
-// handlerFinished.
+// handlerStarted records the trace event for passing m to a handler. It returns that event, or nil if tracing is off.
+// The caller must pass the result to handlerFinished.
 func (t *tracer) handlerStarted(m *Received) *trace.Event {
 	if t == nil || m.Property(message.PropTraceOn) == "false" {
 		return nil

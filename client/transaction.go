@@ -25,10 +25,10 @@ var ErrUndecided = errors.New("outcome unknown")
 // the message is never delivered, and SendInTransaction returns that error. m must not be a delayed message.
 //
 // If the callback cannot find out whether its transaction was committed, it must return [ErrUndecided]. The broker then
-// asks for the outcome later, by default after 6 to 36 seconds (RocketMQ: transactionTimeOut,
-// transactionCheckInterval), and the function set by [CheckTransaction] answers. The broker also asks if this process
-// ends, or cannot reach the broker, before the outcome is stored there. In these cases, consumers may receive later
-// messages before this message.
+// asks for the outcome later, and the function set by [CheckTransaction] answers. With the defaults of the broker
+// settings transactionTimeOut and transactionCheckInterval, that happens after 6 to 36 seconds. The broker also asks if
+// this process ends, or cannot reach the broker, before the outcome is stored there. In these cases, consumers may
+// receive later messages before this message.
 //
 // The callback is not called if the message cannot be stored. It is also not called if the topic's deduplication window
 // contains a committed transaction with the same keys. In that case the error wraps [ErrDuplicate], and the result
@@ -130,7 +130,8 @@ func (p *Producer) endTransaction(ctx context.Context, o *outgoing, res *SendRes
 		Topic: o.topic, ProducerGroup: p.cfg.group, TranStateTableOffset: res.Offset, CommitLogOffset: physicalOffset,
 		CommitOrRollback: outcome, MsgID: res.ID, TransactionID: res.ID,
 	}
-	// The local transaction has ended, so the outcome is sent even if the caller has given up.
+	// Ignore a cancellation of ctx. The local transaction has already ended, so the broker should learn its outcome
+	// even if the application no longer waits for the result.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.cfg.sendTimeout)
 	defer cancel()
 	for {
@@ -145,8 +146,9 @@ func (p *Producer) endTransaction(ctx context.Context, o *outgoing, res *SendRes
 			case <-ctx.Done():
 			}
 			_, _ = p.s.routes.Refresh(ctx, o.topic) // another broker may have taken over
-		// IllegalOperation means that the outcome has arrived too late. The broker then accepts the outcome only as the
-		// answer to a transaction check.
+		// Stop trying to send the commit or rollback. A broker that lacks it will ask for it with a transaction check.
+		// The code IllegalOperation means that the request has arrived too late, and that the broker now accepts the
+		// outcome only as the answer to such a check.
 		case failed.isNetwork(), failed.unavailable(), int32(failed.Code) == protocol.IllegalOperation:
 			p.s.cfg.logger.Warn("outcome of a transaction not confirmed by the broker, the transaction check will decide",
 				"topic", o.topic, "group", p.cfg.group, "id", res.ID, "err", failed)
@@ -183,7 +185,7 @@ func (e *Error) unavailable() bool {
 	return e.Code == CodeNoBroker || e.Code == CodeNoRoute || e.Code == CodeNoNameServer || e.isNetwork() && !e.maybeExecuted()
 }
 
-// transactionEnded records that a transaction was committed or rolled back.
+// transactionEnded records the trace event for the commit or rollback of a transaction.
 func (t *tracer) transactionEnded(o *outgoing, res *SendResult, outcome int32) {
 	if t == nil {
 		return

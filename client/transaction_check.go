@@ -24,10 +24,10 @@ type TransactionCheck func(ctx context.Context, m *Received) (committed bool, er
 // broker asks if it has not learned the outcome, for example because a process or a connection failed.
 // [Producer.SendInTransaction] requires this option.
 //
-// A broker may ask any producer of the same group. So f must look up the outcome in a place that all these
-// producers share, usually by searching the database of the local transaction for a key of the message. If the
-// local transaction may still be running, f must return [ErrUndecided]. Calls of f run concurrently, each for at
-// most 30 seconds (RocketMQ: TransactionListener.checkLocalTransaction).
+// A broker may ask any producer of the same group. So f must look up the outcome in a place that all these producers
+// share, usually by searching the database of the local transaction for a key of the message. If the local transaction
+// may still be running, f must return [ErrUndecided]. Calls of f run concurrently, each for at most 30 seconds. f
+// corresponds to RocketMQ's method TransactionListener.checkLocalTransaction.
 func CheckTransaction(f TransactionCheck) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.check = f })
 }
@@ -40,8 +40,8 @@ const (
 	waitingChecks = 2000
 )
 
-// checks answers the requests of brokers for the outcome of transactions: CHECK_TRANSACTION_STATE
-// (39). A nil checks does nothing.
+// checks answers CHECK_TRANSACTION_STATE (39), the request with which a broker asks a producer for the outcome of a
+// transaction. A producer without the option CheckTransaction has a nil *checks, on which it is safe to call close.
 type checks struct {
 	cfg    *producerConfig
 	ctx    context.Context // canceled by close
@@ -81,7 +81,8 @@ func (c *checks) end(id string) {
 	delete(c.open, id)
 }
 
-// close waits until running checks have ended, at most SendTimeout.
+// close cancels the running transaction checks and waits until they have returned. It gives up after the time set by
+// the option SendTimeout.
 func (c *checks) close() {
 	if c == nil {
 		return
@@ -101,7 +102,9 @@ func (c *checks) close() {
 	}
 }
 
-// start registers a check. It returns false if the client is closing or too many checks wait.
+// start counts a transaction check as running, so that closing the producer waits for it. It returns false if the
+// producer is closing or already has too many checks. Otherwise the caller must call checks.done when the check has
+// ended.
 func (c *checks) start() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -121,7 +124,7 @@ func (c *checks) done() {
 	}
 }
 
-// serve handles a request in a new goroutine.
+// serve answers a broker's transaction check in a new goroutine.
 func (c *checks) serve(x *remoting.Exchange) {
 	if !c.start() {
 		return // the broker will repeat the check, with this producer or another one
@@ -155,7 +158,8 @@ func (c *checks) check(x *remoting.Exchange) error {
 		defer c.end(m.ID)
 		end.CommitOrRollback = c.decide(m)
 	}
-	// There is no response. If the outcome is lost, the broker asks again.
+	// Send the outcome as a one-way END_TRANSACTION request. No confirmation is needed: if the request is lost, the
+	// broker repeats its transaction check.
 	req := c.cfg.cluster.credentials.sign(newBrokerRequest(protocol.EndTransaction, h.BrokerName, header.Of(&end)))
 	if err := x.Conn.Oneway(req); err != nil {
 		c.cfg.cluster.logger.Warn("cannot answer a transaction check, the broker will ask again", "topic", m.Topic, "group", c.cfg.group, "id", m.ID, "err", err)
@@ -173,8 +177,9 @@ func (c *checks) decide(m *Received) (outcome int32) {
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, checkTimeout)
 	defer cancel()
-	// Free the slot when the application's function returns or its timeout ends, whichever comes first. A function that
-	// hangs would otherwise keep its slot forever, and could block all later checks.
+	// Each running check occupies a slot in c.slots, which limits their number. Free the slot when the application's
+	// function returns or its timeout ends, whichever comes first. A function that hangs would otherwise keep its slot
+	// forever, and could block all later checks.
 	context.AfterFunc(ctx, func() { <-c.slots })
 	log := c.cfg.cluster.logger.With("topic", m.Topic, "group", c.cfg.group, "id", m.ID)
 	defer func() {

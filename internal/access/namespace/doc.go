@@ -11,10 +11,10 @@
 //
 //   - A short name is the name that an application uses, such as "orders".
 //   - A full name has the namespace in it, such as "test%orders" or "%RETRY%test%billing". Servers store full names.
-//   - A client names its namespace in the header field "ns" (RocketMQ: namespaceV2). An older client writes full names
-//     itself, and needs no translation. If a client sets "ns" and also writes full names, its responses keep the full
-//     names.
-//   - A push is a request that a broker sends to a client, such as a transaction check (push.go).
+//   - A client names its namespace in the header field "ns", which the Java client fills from its setting namespaceV2.
+//     An older client writes full names itself, and needs no translation. If a client sets "ns" and also writes full
+//     names, its responses keep the full names.
+//   - A push is a request that a broker sends to a client, such as a transaction check. push.go translates these.
 //
 // # Rules
 //
@@ -26,5 +26,6 @@
 //   - The translation never overwrites the bytes of the original request, because a listener may pass the same request
 //     to several brokers.
 //
-// The gRPC endpoint translates its own messages with the functions of names.go. RocketMQ ignores the field "ns".
+// The table covers only the remoting protocol. The gRPC endpoint adds and removes namespaces itself, with the functions
+// in names.go. RocketMQ's Java servers have no such translation: they ignore the header field "ns".
 package namespace

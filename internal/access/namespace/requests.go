@@ -22,7 +22,8 @@ type entry struct {
 	lists    bool // the response lists all topics or groups, and "response" removes those of other namespaces
 }
 
-// fieldKind is what a header field holds.
+// fieldKind describes which kind of name a header field contains, such as a topic or a list of groups. It determines
+// how the namespace is added to the field.
 type fieldKind uint8
 
 const (
@@ -33,7 +34,7 @@ const (
 	producerGroupName
 	topicList  // separated by semicolons
 	groupList  // separated by commas
-	properties // of a message
+	properties // the encoded properties of a message
 )
 
 // usualFields lists the header fields that hold names of topics and groups. Different clients put different fields into
@@ -61,7 +62,8 @@ var usualFields = map[string]fieldKind{
 // (SEND_MESSAGE_V2). In that form, the key of each field is a single letter.
 var letterFields = map[string]fieldKind{"a": producerGroupName, "b": topicName, "c": topicOrTemplate, "i": properties}
 
-// These entries are shared by several requests.
+// Each of these values describes where a request contains topic and group names. The table "requests" below uses each
+// of them for several request codes.
 var (
 	inHeader       = &entry{fields: usualFields}
 	returnsRecords = &entry{fields: usualFields, records: true}
@@ -72,8 +74,8 @@ var (
 	orderSetting   = &entry{request: fullOrderKey}
 )
 
-// requests is the table of the requests that concern topics, groups or messages, by request code. A request whose
-// entry is nil is refused in a namespace.
+// requests maps a request code to a description of where that request and its response contain topic and group names.
+// If the value is nil, clients that use a namespace are not allowed to send the request.
 var requests = map[int32]*entry{
 	// These are the requests of producers. The handle for recalling a timed message contains the topic's name with its
 	// namespace. The handle needs no translation, because clients only pass it back to the broker.
@@ -168,7 +170,8 @@ var requests = map[int32]*entry{
 	protocol.QueryConsumeTimeSpan:          {fields: usualFields, response: inResponse(shortTimeSpans)},
 	protocol.InvokeBrokerToResetOffset:     {fields: usualFields, response: inResponse(shortOffsets)},
 
-	// These requests show the internals of a broker. Only mqadmin sends them, and mqadmin cannot set a namespace.
+	// Refuse the following requests if they name a namespace. They show the internals of a broker, and need no support
+	// for namespaces: only mqadmin sends them, and mqadmin cannot set one.
 	protocol.GetBrokerConsumeStats: nil,
 	protocol.QueryConsumeQueue:     nil,
 	protocol.GetBrokerLiteInfo:     nil,

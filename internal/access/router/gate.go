@@ -49,7 +49,8 @@ type Gate struct {
 	// The code that Decorate adds runs only for requests that the Gate has authorized. If a request is forwarded to
 	// another broker, the code runs only at the broker that finally serves the request.
 	Decorate func(Gate, Route) Route
-	// Namespaces translates the requests that name a namespace. If it is nil, namespaces are ignored.
+	// Namespaces adds a client's namespace to the topic and group names in its requests, and removes it from the
+	// responses. If it is nil, namespaces are ignored.
 	Namespaces *namespace.Edge
 	// OpenQueries lets anybody make read-only requests, even if access control is on. A request counts as read-only if
 	// it normally needs the right Get, the right List, or only an authenticated user (the action Known).
@@ -123,8 +124,9 @@ func (g Gate) guards(a Access) bool {
 	return g.Guard != nil && a.Action != Open && !(g.OpenQueries && isQuery)
 }
 
-// admit authenticates the caller of a request, stores the name of the user in x.User, and checks the user's rights.
-// It also translates a request that names a namespace. It returns an error if the request must be refused.
+// admit authenticates the caller of a request, stores the name of the user in x.User, and checks the user's rights. If
+// the client uses a namespace, admit also adds it to the topic and group names in the request. It returns an error if
+// the request must be refused.
 func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	x.User = ""
 	c, carried := g.caller(x)
@@ -295,11 +297,11 @@ func WithoutSignature(fields header.Fields) header.Fields {
 	})
 }
 
-// Signer returns the function with which a server signs its own requests (see remoting.Config.Sign). It returns nil if
-// the credentials c are empty.
+// Signer returns the function with which a server signs its own requests, for use as remoting.Config.Sign. It returns
+// nil if the credentials c are empty.
 //
-// The returned function does not sign a client's request that the server only forwards (see ForwardedMark). With the
-// server's signature, the client's request would run with the rights of the server.
+// The returned function does not sign a client's request that the server only forwards, which it recognizes by the
+// remark ForwardedMark. With the server's signature, the client's request would run with the rights of the server.
 func Signer(c signing.Credentials) func(*remoting.Command) *remoting.Command {
 	if c.AccessKey == "" {
 		return nil

@@ -227,7 +227,8 @@ func (l *Lane) expire() {
 	l.mu.Unlock()
 }
 
-// refuseLate refuses the requests that have waited longer than MaxWait (RocketMQ: BrokerFastFailure).
+// refuseLate refuses the requests that have waited longer than MaxWait. In RocketMQ, the class BrokerFastFailure does
+// this.
 func (l *Lane) refuseLate() {
 	if l.cfg.MaxWait == 0 {
 		return

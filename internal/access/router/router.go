@@ -210,9 +210,9 @@ func answerOf(err error) *remoting.Command {
 	return &remoting.Command{Code: protocol.SystemError, Remark: err.Error()}
 }
 
-// GoAway starts a graceful shutdown. From now on, the router answers clients newer than RocketMQ 5.3.1 with
-// GO_AWAY, which makes them connect to another server. It handles the requests of older clients until Close is
-// called (RocketMQ: enableShutdownGracefully).
+// GoAway starts a graceful shutdown. From now on, the router answers clients newer than RocketMQ 5.3.1 with GO_AWAY,
+// which makes them connect to another server. It handles the requests of older clients until Close is called. RocketMQ
+// has this behaviour with the setting enableShutdownGracefully.
 func (r *Router) GoAway() { r.state.CompareAndSwap(open, shuttingDown) }
 
 // Close makes the router refuse further requests. It then waits up to d until the router's lanes have no waiting or

@@ -49,7 +49,8 @@ type CutoverOptions struct {
 	// Settle is how long the command waits after it has changed the routes at the name servers. It must be long enough
 	// for all clients to refresh their routes.
 	Settle time.Duration
-	// Stopped lists the Java controllers and DLedger members that the operator has declared to be stopped.
+	// Stopped lists the Java controllers and DLedger members that the operator has declared to be stopped. The cut-over
+	// waits for such servers to stop, so that they cannot elect a new master at the source.
 	//
 	// The list is needed for machines that are switched off. The command recognizes a stopped server by a refused
 	// connection, but a machine that is switched off does not answer at all.
@@ -136,8 +137,9 @@ func (c *Cutover) Run(ctx context.Context) error {
 	groups := c.Mirror.Groups
 	failures := make([]error, len(groups))
 	var running sync.WaitGroup
-	// Promote all broker groups in parallel. A promotion may wait until the operator has stopped the Java servers of
-	// its broker group, and the operator may stop them in any order.
+	// Promote all broker groups in parallel: stop writes at the source, and let the mirror elect a master. A promotion
+	// may wait until the operator has stopped the Java servers of its broker group, and the operator may stop the
+	// groups in any order.
 	for i, g := range groups {
 		running.Go(func() {
 			if err := c.promote(ctx, g); err != nil {
