@@ -7,12 +7,13 @@ package broker
 //
 // A send usually runs on the goroutine that read the request. That goroutine decodes and checks the message, chooses
 // the topic that stores it, and appends it to the log. The goroutine does not wait for the result. Instead, the store
-// runs a callback when the message is written or synced (see flushDiskType), and the callback answers the client.
+// runs a callback when the message is written or synced, depending on the setting flushDiskType. The callback answers
+// the client.
 //
 // A send that may block runs on a pool of worker goroutines, called the send lane. For example, a send blocks if it has
 // to create a topic.
 //
-// Not supported: static topics.
+// RocketMQ's static topics are not supported.
 
 import (
 	"sync"
@@ -146,7 +147,7 @@ type sendWaiter struct {
 	pending produce.Pending
 	reply   remoting.ReplyTo
 	// offersMerging is true if the response must tell the client that it may combine several sends into one request
-	// (SEND_MESSAGES). The broker tells only clients that have asked, by setting multisend.FlagAsk.
+	// (SEND_MESSAGES). A client asks for this information by setting multisend.FlagAsk in its request.
 	offersMerging bool
 }
 

@@ -105,7 +105,8 @@ func decodeMerged(req *produce.MergedRequest, x *remoting.Exchange) error {
 	return nil
 }
 
-// mergedReply builds and sends the response to a merged request. It implements produce.MergedReply.
+// mergedReply builds and sends the response to SEND_MESSAGES, the request that carries several independent messages. It
+// implements produce.MergedReply.
 type mergedReply struct {
 	to       remoting.ReplyTo
 	arrived  time.Time

@@ -42,7 +42,8 @@ func (b *Broker) lockDirectory(_ context.Context, d *Deps) (err error) {
 // checksum.
 func (b *Broker) openInventory(_ context.Context, d *Deps) (err error) {
 	root := b.cfg.Load().Store.Root
-	// Change nothing in a store that a newer release has written.
+	// Return an error if a newer release has written this store in a format that this release does not know. Check this
+	// first, because opening the inventory may change files.
 	if _, err := dataformat.Read(inventory.View(d.FS, root), root); errors.Is(err, dataformat.ErrNewer) {
 		return err
 	}
@@ -198,8 +199,8 @@ func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 		Consumers: b.members.Consumers,
 		Keep:      func() time.Duration { return b.cfg.Load().Filter.Keep },
 		Bloom:     filter.NewBloom(int(cfg.Filter.BloomErrors), int(cfg.Filter.BloomGroups)),
-		// The store is not open yet. That is safe, because LogEnd is called only for the heartbeats of clients, which
-		// arrive later.
+		// b.store is still nil here. The callback can use it anyway, because the callback runs only for the heartbeats
+		// of clients, and these arrive after the store is opened.
 		LogEnd: func() int64 { return b.store.Info().LogMax },
 	})
 	return nil
@@ -362,8 +363,8 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 // startRole brings the broker's tables (topics, offsets and so on) up to date, by replaying the changes that are
 // recorded in the log. It then starts the broker in its initial replication role, such as master or slave.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// b.state.Open replays the log, which may contain the deletion of a topic and then the creation of a topic with the
-	// same name. The offset table must learn of that creation, for the following reason.
+	// Tell the offset table about each topic that is created while b.state.Open replays the log. This matters if the
+	// log contains the deletion of a topic, and then the creation of a topic with the same name.
 	//
 	// When a topic is deleted, the offset table saves a reminder: if the topic is created again, reset its consumer
 	// groups to the first message. TopicCreated does this reset and removes the reminder. Without the call, the

@@ -31,7 +31,8 @@
 // need, and wait for each other forever. Two types help callers that cannot follow this rule:
 //   - An [Overdraft] lets one caller at a time exceed the budget, so that this caller can finish.
 //   - [Turns] is for jobs that hold memory while they wait for a broker's response, such as the console's exports. It
-//     limits these jobs to half of the capacity, so that a broker in the same process still has memory to respond.
+//     limits these jobs to half of the memory for requests and responses, so that a broker in the same process still
+//     has memory to respond.
 //
 // A nil *Budget, *Account or *Reservation has no limit and counts nothing. One mutex guards a budget and its accounts.
 // No callback runs while that mutex is locked, so all methods may be called with other locks held.

@@ -29,5 +29,5 @@
 // and a program that contains the server takes seconds to link. So these tests stay in one package, instead of next to
 // their commands.
 //
-// These commands replace RocketMQ's programs mqnamesrv, mqbroker and mqadmin.
+// The commands of the goddard program replace RocketMQ's programs mqnamesrv, mqbroker and mqadmin.
 package cli

@@ -32,16 +32,17 @@ type Source string
 const (
 	FromDefault Source = "default"
 	FromFile    Source = "file"
-	// FromJavaOptions is a -DKEY=VALUE option for the JVM. Only some of these options override a configuration file;
-	// the type JavaOptions says which.
+	// FromJavaOptions is a -DKEY=VALUE option in an environment variable such as JAVA_OPT, which was written for
+	// RocketMQ's JVM. Only some of these options override a configuration file; the type JavaOptions says which.
 	FromJavaOptions Source = "Java option"
 	FromRequest     Source = "changed while running"
 	FromEnvironment Source = "environment"
 	FromFlag        Source = "flag"
 )
 
-// isLenient reports whether an invalid value from this source causes a warning instead of an error. RocketMQ starts
-// despite such a value, so Goddard must start, too.
+// isLenient reports whether an invalid value from this source causes a warning instead of an error. That is true for
+// configuration files and Java options: RocketMQ starts despite invalid values there, and Goddard must start with the
+// same configuration.
 func (s Source) isLenient() bool { return s == FromFile || s == FromJavaOptions }
 
 // Setting is the name (key) and the value of a setting, and the place where it was set.
@@ -50,7 +51,7 @@ type Setting struct {
 	Where string // for example "broker.conf:12", "GODDARD_BROKER_NAME" or "--set"
 }
 
-// Layer holds the settings of one source.
+// Layer holds the settings that come from one source, such as a configuration file or the command line.
 type Layer struct {
 	Source   Source
 	Settings []Setting
@@ -338,10 +339,9 @@ func (l *Loaded) Unused() []string {
 	return slices.Compact(warnings)
 }
 
-// NameChangesFile returns err with a hint that names the file in which the offending value is saved.
-//
-// The hint is added for each setting that err mentions and that an admin request has changed. Such changes are saved in
-// a separate file, so the user would not find the value in the configuration file.
+// NameChangesFile adds a hint to err, an error about invalid settings. If err mentions a setting that an admin request
+// has changed, the hint names the file in which that change is saved. Without the hint, the user would look for the
+// invalid value in the configuration file, and would not find it there.
 func (l *Loaded) NameChangesFile(err error) error {
 	if err == nil {
 		return nil
@@ -373,8 +373,9 @@ func (l *Loaded) Source(t Target, key string) (source Source, where string) {
 	return FromDefault, ""
 }
 
-// Print writes the settings of a target as a sorted properties file. A comment above a line names the source of the
-// value, and a line without a comment has the default value. Passwords, secret keys and the secrets in URLs are hidden.
+// Print writes the settings of the Config struct in t as a sorted properties file. A comment above a line names the
+// source of the value, and a line without a comment has the default value. Passwords, secret keys and the secrets in
+// URLs are hidden.
 func (l *Loaded) Print(w io.Writer, t Target) error {
 	var out strings.Builder
 	for _, kv := range List(t.Config) {

@@ -36,7 +36,8 @@ func (f *failover) attachMirror() {
 	}
 }
 
-// runMirror copies the broker group of the other cluster (the source) until the mirror is promoted, or until ctx ends.
+// runMirror copies a broker group of another cluster, if this broker belongs to a mirror of that cluster. It blocks
+// until the mirror is promoted (takes over from that cluster), or until ctx ends.
 func (f *failover) runMirror(ctx context.Context) error {
 	if !f.mirroring.Load() {
 		return nil
@@ -50,16 +51,17 @@ func (f *failover) runMirror(ctx context.Context) error {
 	return f.epochs.Begin(replication.Epoch{Number: protocol.MirrorEpoch})
 }
 
-// endsInMirror reports whether this broker's log holds only data that the broker has copied as a mirror. After the
-// mirror is promoted, this stays true until one of its own masters writes to the log.
+// endsInMirror reports whether this broker's log holds only data that the broker has copied from another cluster, as
+// part of a mirror. After the mirror has taken over from that cluster, the result stays true until one of the mirror's
+// own masters writes to the log.
 func (f *failover) endsInMirror() bool {
 	all := f.epochs.All()
 	return f.d.Mirror != nil && len(all) == 1 && all[0].Number == protocol.MirrorEpoch
 }
 
-// describeMirror sets the broker id that a broker of a mirror reports to the name servers. A mirror has no real master,
-// because all its brokers only copy. But admin tools send their requests only to masters. So one broker in each group
-// of the mirror reports the id of a master.
+// describeMirror sets the broker id that a broker of a mirror reports to the name servers. A mirror is a cluster that
+// copies another cluster. It has no real master, because all its brokers only copy. But admin tools send their requests
+// only to masters. So one broker in each group of the mirror reports the id of a master.
 func (f *failover) describeMirror(b *registration.Broker) {
 	b.ID = f.d.Mirror.Standing().BrokerID
 	if b.ID == protocol.MasterID {
@@ -67,7 +69,10 @@ func (f *failover) describeMirror(b *registration.Broker) {
 	}
 }
 
-// mirrorPhase returns the phase that the mirror is in: protocol.MirrorFollowing, MirrorForwarding or MirrorPromoted.
+// mirrorPhase returns the phase of a broker that mirrors (copies) another cluster:
+//   - protocol.MirrorFollowing: it copies that cluster.
+//   - protocol.MirrorForwarding: it also serves clients, and forwards their writes to that cluster.
+//   - protocol.MirrorPromoted: it has taken over from that cluster.
 //
 // It returns "" for an ordinary broker. A promoted mirror becomes an ordinary broker when it registers with the
 // controllers.
@@ -92,9 +97,11 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// The request comes from a server of this cluster, such as the gRPC endpoint, which has already checked the
-		// rights of its client. The source cluster accepts the request only with the mirror's signature. But
-		// router.Signer does not sign requests that carry ForwardedMark, so remove the mark.
+		// Remove ForwardedMark, so that the request is signed with this mirror's credentials. The cluster that the
+		// mirror copies requires that signature, but router.Signer does not sign requests that carry the mark.
+		//
+		// Signing is safe here. The request comes from a server of this cluster, such as the gRPC endpoint, which has
+		// already checked the rights of its client.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

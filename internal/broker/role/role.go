@@ -51,15 +51,17 @@ type Deps struct {
 	// Assign sets the role and id of the broker, both for the current run and for the next start.
 	Assign func(Identity) error
 
-	// Server is the id of the server on which this broker runs. See protocol.RegisterReplicaRequest.Server.
+	// Server is the id of the server process in which this broker runs. A server can run brokers of several broker
+	// groups, and all of them report this id to the controllers.
 	Server string
-	// Groups is the minimum number of brokers that each server of the cluster should run, one for each broker group.
+	// Groups is the minimum number of broker groups that each server of the cluster should take part in. A server runs
+	// one broker for each of its groups.
 	Groups int
-	// Copying reports whether a replica of the broker group is being moved to this server, and returns the rate limit
-	// for copying its log (see replication.Membership.Rate). It may be nil.
+	// Copying reports whether a replica of the broker group is being moved to this server. The result "rate" limits how
+	// fast that replica catches up with the master, in bytes per second, and 0 means no limit. Copying may be nil.
 	Copying func() (moving bool, rate int64)
-	// ClockOffset returns how far the clock of this machine is ahead of the clocks of most other servers. It may be
-	// nil.
+	// ClockOffset returns how far the clock of this machine is ahead of the clocks of most other servers. The function
+	// may be nil.
 	ClockOffset func() time.Duration
 	// Tier reports whether the broker group has messages in tiered storage, and whether this broker is configured for
 	// tiered storage.
@@ -77,7 +79,8 @@ type Deps struct {
 	State      *state.State
 	Inventory  *inventory.Inventory
 	Background *background.Group
-	// Isolated is called repeatedly while this master is cut off from the cluster, and so may have been replaced.
+	// Isolated is called repeatedly while this master is cut off from the cluster, and so may have been replaced. The
+	// broker uses the call to wake its pending pull requests.
 	Isolated func()
 	// Subscription returns a client's subscription to a topic. The client is identified by the id of its connection.
 	// The result is nil if the broker knows no such subscription, or if the consumer group must not read the topic.
@@ -94,8 +97,8 @@ type Deps struct {
 	Inherit func(ctx context.Context, master inherit.Call) error
 }
 
-// Role is the role of a broker in its replica group. The broker makes these calls in this order: New, store.Open,
-// LogOpened, state.State.Open, Start, Run.
+// Role makes a broker work as the master or as a slave of its replica group, and switches between the two. A starting
+// broker makes these calls in this order: New, store.Open, LogOpened, state.State.Open, Start, Run.
 type Role struct {
 	*member
 	mode mode
@@ -110,17 +113,17 @@ type member struct {
 	store  *store.Store
 	status atomic.Pointer[status]
 
-	// mirroring is true while the broker works as a mirror. It becomes false when the mirror has been promoted and the
-	// broker has registered with the controllers.
+	// mirroring is true while the broker is part of a mirror, a cluster that copies another cluster. It becomes false
+	// when the mirror has taken over from that cluster, and the broker has registered with its own controllers.
 	mirroring atomic.Bool
 	// handedOver is true after this broker, which is about to stop, has passed the master role to another broker in
 	// Role.HandOver.
 	handedOver atomic.Bool
-	// mastering is cancelled when Role.HandOver has passed the master role to another broker. The cancellation stops
-	// the master's background tasks that write to the log.
+	// mastering is a context that is cancelled when Role.HandOver has passed the master role to another broker. The
+	// cancellation stops the master's background tasks that write to the log.
 	mastering     context.Context
 	stopMastering context.CancelFunc
-	// forwarded is the number of client requests that this broker is forwarding at the moment.
+	// forwarded is the number of client requests that this broker is forwarding to its master at the moment.
 	forwarded atomic.Int64
 
 	slave    slave
@@ -140,8 +143,8 @@ type mode interface {
 	open(*store.Deps, *replication.MasterOptions, *replication.FollowerOptions) error
 	// logOpened is called when the log has been recovered.
 	logOpened() error
-	// start gives the broker its first role. It is called when the broker's tables (topics, offsets and so on) are
-	// loaded.
+	// start makes the broker begin its work as a master or as a slave. It is called when the broker's tables (topics,
+	// offsets and so on) are loaded.
 	start() error
 	// closed is called after the store was closed without an error.
 	closed() error
@@ -150,14 +153,14 @@ type mode interface {
 	// admitted returns a channel that is closed when the controllers have admitted the broker to its group and given it
 	// an id. Without controllers, the channel is closed from the start.
 	admitted() <-chan struct{}
-	// describe completes the description of the broker that is sent to the name servers.
+	// describe fills in the role-dependent fields of the registration that the broker sends to the name servers.
 	describe(*registration.Broker)
 	// masterFound is called when a name server has returned the master's address and the address of its replication
 	// port.
 	masterFound(addr, haAddr string)
 	// update makes a master decide again:
 	//   - up to which log offset messages may be acknowledged to producers and read by consumers
-	//   - what a new message must wait for before it is acknowledged
+	//   - what a new message must wait for before it is acknowledged, such as a copy on a slave
 	//
 	// The method does not block.
 	update()
@@ -221,7 +224,7 @@ func New(d Deps, forStore *store.Deps) (*Role, error) {
 	return r, nil
 }
 
-// LogOpened is called when the store has recovered the log.
+// LogOpened passes the opened store to the Role. It must be called after the store has recovered its commit log.
 func (r *Role) LogOpened(st *store.Store) error {
 	r.store = st
 	r.replicas.store = st
@@ -237,10 +240,11 @@ type followerLog struct {
 	*store.Copier
 }
 
-// Start gives the broker its first role.
+// Start makes the broker begin its work as a master or as a slave.
 func (r *Role) Start() error { return r.mode.start() }
 
-// Closed is called after the store was closed without an error.
+// Closed must be called after the store was closed without an error. A broker with controllers then records that all
+// its messages are on disk, so that it does not suspect a loss of messages after a reboot.
 func (r *Role) Closed() error { return r.mode.closed() }
 
 // Run runs the tasks that depend on the role, and registers the broker with the name servers, until ctx ends. The error
@@ -285,8 +289,8 @@ func (m *member) promote(kind Kind, ready func() (*protocol.Error, error)) error
 	return nil
 }
 
-// settlePause is how often a new master checks whether the messages of the old master have become readable. See
-// mode.settling.
+// settlePause is how often a new master checks whether the messages of the old master have become readable. They become
+// readable when the other replicas have confirmed that they have them, too.
 const settlePause = 10 * time.Millisecond
 
 // masterTasks returns the background tasks of a master.
@@ -384,22 +388,23 @@ func (r *Role) HandedOver() bool { return r.handedOver.Load() }
 // Leave makes another broker of the group the master before this broker stops. Without controllers, it does nothing.
 func (r *Role) Leave() { r.mode.leave() }
 
-// ReopenError is returned by Role.Run if the broker must be closed and opened again.
+// ReopenError is returned by Role.Run if the broker must be closed and opened again, for example to truncate its commit
+// log.
 type ReopenError struct {
 	Reason string
 	// UseEdits is true if an operator has edited the broker's state files while it was stopped, and the broker group
 	// has now accepted these edits. The broker has started with the unedited content, so it must be opened again to
 	// load the edited files. See inventory.Options.UseEdits.
 	UseEdits bool
-	// truncate is true if the commit log has to be truncated. The next field says at which offset.
+	// truncate is true if the commit log has to be truncated. The field "end" says at which offset.
 	truncate bool
 	// end is the physical offset at which the log must be truncated. The value -1 means that the whole log is unusable.
 	end int64
-	// old is true if this broker's log is unusable only because it is too far behind: the master once had the same
-	// messages, but has since removed them. The two logs do not conflict.
+	// old is true if this broker's log is unusable only because it is too far behind. It ends at messages that the
+	// master has already removed from its own log. The two logs do not conflict.
 	old bool
-	// suspect is the reason why this broker may lack messages that it has confirmed earlier, or "" if there is no such
-	// reason.
+	// suspect says why this broker may have lost messages that it had already reported as stored. It is "" if there is
+	// no reason to suspect such a loss.
 	suspect string
 }
 

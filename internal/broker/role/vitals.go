@@ -3,9 +3,9 @@
 
 package role
 
-// The controllers judge the health of each server (package cluster/health). This file measures what a broker reports to
-// them, and keeps the advice that they send back. The advice says, for example, which slow brokers the master should
-// keep out of the in-sync set.
+// The controllers judge the health of each server, using package cluster/health. This file measures what a broker
+// reports to them, and keeps the advice that they send back. The advice says, for example, which slow brokers the
+// master should keep out of the in-sync set.
 
 import (
 	"context"

@@ -5,9 +5,10 @@
 // damage in a record that no consumer reads would go unnoticed. The intact copies on other brokers could then be lost
 // before anyone repairs the record. RocketMQ has no counterpart.
 //
-// One run over the data is called a pass. A pass checks the commit log, and then each Part, such as the consume queues.
-// It does not check the messages that are appended after it has begun.
+// One run over the data is called a pass. A pass checks the commit log, and then the broker's other data, such as the
+// consume queues. Each kind of other data is represented by a Part. A pass skips the messages that are appended
+// after it has begun.
 //
-// The store (store.LogChecker) checks and repairs the records. This package decides when the data is checked, limits the
-// read rate, saves the progress of the check and reports its results.
+// The type store.LogChecker checks and repairs the records of the commit log. This package decides when the data is
+// checked, limits the read rate, saves the progress of the check and reports its results.
 package scrub

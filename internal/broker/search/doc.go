@@ -10,6 +10,6 @@
 // failover.
 //
 // Some offsets cannot be searched, for example because their messages are damaged or have been removed. A range of such
-// offsets is called a gap. A step ends at the first gap and reports it, so that the client knows exactly which offsets
-// were searched. The client is in package admin/messagesearch.
+// offsets is called a gap. Each search request stops at the first gap and reports it, so that the client knows exactly
+// which offsets were searched. The client is in package admin/messagesearch.
 package search

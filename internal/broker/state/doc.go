@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package state holds the list of all stateful parts of a broker, and keeps these parts the same at all brokers of
-// a replica group.
+// Package state holds the list of all stateful parts of a broker, such as its topics and consumer offsets, and keeps
+// these parts the same at all brokers of a replica group.
 //
 // The package uses these terms:
-//   - A table is one stateful part of a broker, see Table. Examples are topics, consumer groups, deletions, the end
-//     offsets of queues, consumer offsets, delayed messages, transactions, timers, the catalog of tiered storage, and
-//     POP leases.
+//   - A table is one stateful part of a broker, described by the type Table. Examples are the topics, the consumer
+//     groups, the consumer offsets, the pending transactions and the progress of delayed messages.
 //   - A copy is the transfer of all tables, page by page, from the master to a slave that has just connected.
-//   - A record is a change of a table that the master writes to the message log, see package statelog. A slave first
-//     copies the tables, and then applies the records that were written later.
+//   - A record describes one change of a table. The master writes it to the commit log, using package statelog. A slave
+//     first copies the tables, and then applies the records that were written later.
 //   - To lead means to be the master. A broker that leads changes its tables directly, and applies no records.
 //
 // # The contract
 //
-// The code that adds a table (State.Add) must answer the questions below, by setting fields of the Table struct. The
-// last column names the operation that uses these fields. Each operation goes through all tables.
+// Each stateful part of a broker, such as its topics, is registered as a table with State.Add. The caller must answer
+// the questions below, by setting fields of the Table struct. The last column names the operation that uses these
+// fields. Each operation goes through all tables.
 //
 //	question                          fields of Table                          operation
 //	how is it copied?                 Kind, Page, Restore, Apply, CaughtUp     replica copy: State.Follow
@@ -34,7 +34,7 @@
 // Three operations handle the tables in the order in which they were added: copying the tables, becoming the master,
 // and closing. During these operations, a table may assume that all tables added before it have already been handled.
 //
-// Each table needs a test case in test/contract.
+// Each table that is registered with State.Add needs a test case in test/contract.
 //
 // Two rules hold for all tables.
 //
@@ -43,10 +43,11 @@
 // can become the master. If no other broker can supply them, the broker either rebuilds the table, or tells the
 // operator which file is affected and what to do. See lost_files.go.
 //
-// Second, a deletion is recorded before it is carried out. If a crash or a failover interrupts the deletion, the
-// restarted broker or the next master can then finish it. See deletion.go.
+// Second, the deletion of a topic or a consumer group is recorded before it is carried out. If a crash or a failover
+// interrupts the deletion, the restarted broker or the next master can then finish it. See deletion.go.
 //
 // This package does not decide whether a broker is the master, or which master a slave copies. Package role does.
 //
-// RocketMQ: SlaveSynchronize, which copies the tables at intervals.
+// The corresponding class of RocketMQ is SlaveSynchronize. That class copies the master's topics, offsets and other
+// tables to a slave at intervals.
 package state

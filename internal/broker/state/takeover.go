@@ -3,8 +3,9 @@
 
 package state
 
-// This file checks whether a slave or a mirror can take over from its master without losing data. The check has two
-// parts. State.Lacks uses what the broker knows by itself, and State.Compare asks the master.
+// This file checks whether a slave, or a mirror (a broker that copies from another cluster), can take over from its
+// master without losing data. The check has two parts. State.Lacks uses what the broker knows by itself, and
+// State.Compare asks the master.
 //
 // If the slave or mirror lacks data, a planned change of the master is refused. A failover goes ahead even then,
 // because the old master is gone. In that case the new master only logs which data it lacks.
@@ -20,6 +21,8 @@ import (
 // Lacks returns the reasons why this slave or mirror cannot replace its master without losing data, for example that
 // its disk is not writable. It checks only this broker, and does not block. State.Compare finds further reasons by
 // asking the master.
+//
+// Here, "mirror" means a broker that copies a master in another cluster.
 func (s *State) Lacks() []protocol.Lack {
 	lacks := addLack(nil, protocol.LackTables, s.Unapplied())
 	lacks = addLack(lacks, protocol.LackDisk, s.store.Writable())

@@ -4,8 +4,9 @@
 // Package stats counts the messages that a broker stores and delivers, by topic and by consumer group. It computes sums
 // and rates for the last minute, hour and day.
 //
-// The counters only increase. They are sampled every ten seconds, every ten minutes and every hour. A rate is
-// available once there are two samples.
+// The counters only increase, so a rate is computed from the difference between samples, and needs at least two of
+// them. The counters are sampled every ten seconds for the rate of the last minute, every ten minutes for that of the
+// last hour, and every hour for that of the last day.
 //
 // The corresponding classes of RocketMQ are BrokerStatsManager, StatsItem, BrokerStats (for the totals at midnight) and
 // StoreStatsService (for the rates).

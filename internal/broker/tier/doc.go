@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package tier keeps the messages of tiered topics in an archive, so that the local log has to hold them only for a
-// short time. See docs/operate/tiered-storage.md and docs/internals/formats/archive.md.
+// Package tier implements tiered storage. For the topics that use this feature (tiered topics), it copies the messages
+// to an archive, such as an S3 bucket. The local log then has to hold them only for a short time. See
+// docs/operate/tiered-storage.md and docs/internals/formats/archive.md.
 //
 // The package uses these terms:
+//   - The archive is storage outside the broker, such as an S3 bucket.
 //   - An object is a file in the archive. It holds the records of one topic from a range of the log, grouped into
 //     blocks by queue, and an index of their message keys.
 //   - The catalog is the list of a broker group's objects. It is a replicated table (package state), so a replica knows
@@ -12,19 +14,19 @@
 //   - The "place" of a broker group is its directory in the archive. The directory records which cluster owns it. Only
 //     that cluster uploads and deletes objects there.
 //
-// An upload has these steps:
-//  1. The master builds an object from the records in its log.
+// Messages are uploaded to the archive in these steps:
+//  1. The master builds an object (a file for the archive) from the messages in its log.
 //  2. The master uploads the object to the archive, and reads it back.
 //  3. The master appends a record to its log that announces the new object.
-//  4. When that record is committed, the master and the replicas add the object to their catalogs.
+//  4. When that record is committed, the master and each replica add the object to their catalog of archived objects.
 //
-// Brokers use an uploaded object only after step 4, when it is in the catalog. This rule protects against an old master
-// that keeps uploading because it has not noticed a failover yet. The old master can no longer commit changes to the
-// catalog. So its objects stay unused, and the next master deletes them.
+// Brokers use an object in the archive only after it has been added to the catalog, their replicated list of these
+// objects. This rule protects against an old master that keeps uploading because it has not noticed a failover yet. The
+// old master can no longer commit changes to the catalog. So its objects stay unused, and the next master deletes them.
 //
 // A broker removes a log file only when all messages of tiered topics in that file are safe in the archive. It checks
 // two conditions:
-//   - The catalog on the broker's own disk lists the objects that hold these messages.
+//   - The archived files (objects) that hold these messages are listed in the catalog on the broker's own disk.
 //   - The archive reports none of those objects as missing.
 //
 // The lock order is: Tier.saving, Tier.committing, Tier.mu, the locks of the log. presence.mu is locked before

@@ -27,7 +27,7 @@ type FirstSend struct {
 // not on disk.
 //
 // AutoCreate returns a *protocol.Error if the broker already has the maximum number of topics, or if the cluster does
-// not allow the topic to have queues on this broker (see Options.Known).
+// not allow the topic to have queues on this broker. The callback Options.Known makes the second check.
 //
 // AutoCreate reads the setting autoCreateTopicEnable at each call, so the setting can be turned off and on without a
 // restart. RocketMQ differs: it turns auto-creation off by removing the inherit permission from the template topic.

@@ -7,19 +7,19 @@
 // A [Config] holds the settings of one topic, and is never modified.
 //
 // A topic whose permission has the inherit bit is a template for auto-created topics. A send request names a template,
-// usually TBW102. If the topic of the send does not exist, it is created with the number of queues and the permission
-// of that template.
+// usually TBW102. If the topic of the send does not exist, it is created with the permission of that template, minus
+// the inherit bit. It gets the number of queues that the request asks for, but no more than the template has.
 //
 // The corresponding classes of RocketMQ are TopicConfigManager, TopicConfig and TopicAttributes. The topics are stored
 // in config/topics.json.
 //
 // # Durability
 //
-// After a crash, recovery ignores the messages of unknown topics. So every sender waits until the topic is on disk
-// (topic.Table.WaitDurable), even if another request is creating the topic.
+// After a crash, recovery ignores the messages of unknown topics. So every sender calls Table.WaitDurable to wait until
+// the topic is on disk, even if another request is creating the topic.
 //
-//   - One lock, Table.mu, is held while a change is made in memory and appended to the journal file. So the journal has
-//     the changes in the same order as the memory.
+//   - One lock, Table.mu, is held while a change is made in memory and appended to the journal, a file that lists the
+//     latest changes to topics.json. So the journal has the changes in the same order as the memory.
 //   - Unlock Table.mu before you wait for the disk. The code that writes the file (JournaledFile) needs the same lock,
 //     so the wait would otherwise never end.
 //   - A topic that Table.Get returns may not be on disk yet. Before you store a message in the topic, check
@@ -27,8 +27,8 @@
 //
 // # Decisions
 //
-//   - A topic is on disk before it accepts messages (topic.Table.WaitDurable, broker/lanes.go). Reason: recovery
-//     ignores the messages of unknown topics. The wait is short, because all waiting requests share one disk sync. For
-//     example, the first heartbeat of a consumer group creates its retry topic, and 20,000 such heartbeats take one
-//     second in total.
+//   - A send to a new topic waits in Table.WaitDurable until the topic's settings are on disk. Reason: after a crash,
+//     recovery ignores the messages of unknown topics. The wait is short, because all waiting requests share one disk
+//     sync. For example, the first heartbeat of a consumer group creates its retry topic, and 20,000 such heartbeats
+//     take one second in total.
 package topic

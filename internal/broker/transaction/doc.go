@@ -8,9 +8,9 @@
 // record is called an op (operation) message, and contains the queue offset of the half message. For a commit, the
 // broker also stores the message that consumers receive, directly before the op message in the log.
 //
-// The broker saves its progress as consumer offsets of the system group CID_RMQ_SYS_TRANS, one in the topic of half
-// messages and one in the topic of op messages. Every half message before the saved offset belongs to a transaction
-// that has ended.
+// The broker saves how far it has processed its transactions. It does so with two consumer offsets of the system group
+// CID_RMQ_SYS_TRANS, one in the topic of half messages and one in the topic of op messages. Every half message before
+// the saved offset belongs to a transaction that has ended.
 //
 // The corresponding classes of RocketMQ are TransactionalMessageServiceImpl and TransactionalMessageBridge.
 //
@@ -20,13 +20,14 @@
 // message is readable in the log, before the producer gets the response to its send. So a producer's commit or rollback
 // cannot arrive before the Manager knows the transaction.
 //
-// A rollback appends only the op message to the log. A commit appends two messages in one call of the store's
-// AppendTogether: first the message for consumers, and then the op message.
+// A rollback appends only one message to the log: the op message, which marks the transaction as ended. A commit
+// appends two messages in one call of the store's AppendTogether: first the message for consumers, and then the op
+// message.
 //
 // A crash in the middle of a commit can leave the message for consumers in the log, but lose the op message that marks
 // the transaction as ended. The transaction would then look pending, and could be committed twice. So at the next
 // start, Manager.Load checks whether the log ends with such a half-written commit, and writes the missing op message.
 //
-// Transactions that stay pending for long are checked periodically (Manager.CheckNow): the broker asks a producer of
-// the same producer group for the outcome.
+// Manager.CheckNow runs periodically and checks the transactions that have been pending for long. For each of them, the
+// broker asks a producer of the same producer group whether to commit or to roll back.
 package transaction

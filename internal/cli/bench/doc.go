@@ -5,7 +5,7 @@
 // bench produce" and "goddard bench consume", and works with any RocketMQ broker.
 //
 // To use little CPU time itself, the package encodes a request once. Before each send, it overwrites only the bytes
-// that differ.
+// that change from one request to the next.
 //
 // A connection can have several requests that wait for their responses. The number of these requests is called the
 // depth. There are two ways to generate load:

@@ -3,5 +3,6 @@
 
 // Package buildinfo reports the version of the program and the commit from which it was built.
 //
-// The version is in the file version.txt. A release build overrides it with a linker flag, see tools/package.
+// The version is in the file version.txt. When tools/package builds a release, it overrides that version with a linker
+// flag.
 package buildinfo

@@ -8,5 +8,6 @@
 //     brokers, the file has one entry for each variant.
 //   - A plan lists the changes that make the cluster match the entries. A plan never deletes anything.
 //
-// RocketMQ: mqadmin exportMetadata. RocketMQ has no command that applies the exported file.
+// RocketMQ exports similar data with the command "mqadmin exportMetadata", but has no command that applies the exported
+// file to a cluster.
 package definitions

@@ -5,13 +5,14 @@
 // the files, and of "goddard verify", which compares the files with each other.
 //
 // The package opens files read-only, does not trust the sizes that it reads from them, and continues after damaged
-// parts. Its memory use does not depend on the size of the commit log: it needs one block for each file and a few KiB
-// for each queue.
+// parts. Its memory use does not depend on the size of the commit log: it needs one read buffer for each file and a few
+// KiB for each queue.
 //
 // The consume queues and the key index are derived from the commit log, so Rebuild can create them again.
 //
 // Each problem in the files is reported as a finding, which says what is wrong, where it is, and how to fix it. A
-// finding that needs no action is called a note. For example, a broker repairs some problems itself at its next start.
+// finding that needs no action is called a note. An example is a problem that the broker repairs by itself at its next
+// start.
 //
 // The file formats are described in docs/internals/formats. The decoders are those of package store.
 //

@@ -243,8 +243,8 @@ func (f *serverFlags) completeNode(s *settings, flags *pflag.FlagSet, r roles, e
 }
 
 // completeBroker sets the parts of the broker's configuration that depend on the loaded settings. For example, it lists
-// the settings that came from flags or the environment (Pinned), and those that came from the configuration file
-// (InFile).
+// in s.node.Pinned the settings that came from flags or the environment, and in s.node.InFile those that came from the
+// configuration file.
 func (s *settings) completeBroker() {
 	b := s.node.Broker
 	// The type of the metrics exporter is loaded into two structs, the broker's and the exporter's. Use the broker's
@@ -303,8 +303,9 @@ func (s *settings) auditDir() string {
 	return filepath.Join(s.data, "audit", "controller")
 }
 
-// eventsFile returns the file in which a process stores its events. Each role has a different file, because processes
-// with different roles may share a data directory.
+// eventsFile returns the file in which a process stores its history of notable events, which the console lists. Each
+// role (broker, name server or controller) has a different file, because processes with different roles may share a
+// data directory.
 func (s *settings) eventsFile() string {
 	switch {
 	case s.node.Broker != nil:
@@ -355,7 +356,8 @@ func (s *settings) otherStore() []string {
 		"to continue with the store that RocketMQ uses by default, add --set storePathRootDir=" + other}
 }
 
-// layersBelow returns the sources of settings that have a lower priority than the changes made at run time.
+// layersBelow returns the sources of settings that have a lower priority than the changes that admin requests make at
+// run time. The configuration file is one of these sources.
 func (f *serverFlags) layersBelow(s *settings, r roles, environ []string) ([]config.Layer, error) {
 	restored, err := restoredLayer(s)
 	if err != nil {

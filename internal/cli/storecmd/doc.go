@@ -5,5 +5,5 @@
 // The command "dump" prints the files. The command "verify" checks them, and can rebuild the consume queues and the key
 // index.
 //
-// Package inspect decodes the files. This package has the flags and formats the output.
+// This package defines the flags of the commands and formats their output. Package inspect decodes the store's files.
 package storecmd

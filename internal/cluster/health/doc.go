@@ -5,8 +5,9 @@
 // counterpart.
 //
 // Each broker measures its machine with a Meter, and sends the resulting Report with its heartbeats. Each controller
-// passes the reports to Judge, which is a pure function. The leader of the controllers acts on the resulting Verdict.
-// Nothing is stored on disk, so a controller needs a few seconds after its start to reach a verdict.
+// passes the reports to Judge, a pure function that decides which servers are unhealthy. The leader of the controllers
+// acts on that decision, the Verdict. Nothing is stored on disk, so a controller needs a few seconds after its start to
+// reach a verdict.
 //
 // # Terms
 //
@@ -23,9 +24,9 @@
 //
 // # Decisions
 //
-//   - Each broker measures durations, such as those of disk syncs and network round trips. They are compared only with
-//     the durations of the other brokers in its broker group (symptomOf). Reason: these brokers write the same log.
-//     High load slows all of them alike, so it makes none of them look faulty.
+//   - Each broker measures durations, such as those of disk syncs and network round trips. The function symptomOf
+//     compares them only with the durations of the other brokers in its broker group. Reason: these brokers write the
+//     same log. High load slows all of them alike, so it makes none of them look faulty.
 //   - A broker's shortest recent duration is compared with the mean durations of the other brokers. Reason: an
 //     overloaded machine is slow only at times, but a faulty machine is always slow. So only a faulty machine looks
 //     slow even in its best second.
@@ -33,6 +34,6 @@
 //     writes to measure. On a server without traffic, a slow disk delays no client, and test writes would only keep the
 //     disk from being idle.
 //   - If a master's followers lag, the usual cause is a slow network link on the master's server. But if the followers
-//     of a second master begin to lag soon afterwards, Judge does not rate the second master as impaired. Reason: if
-//     two masters have lagging followers, the likely cause is high load, and replacing the masters would not help.
+//     of a second master begin to lag soon afterwards, Judge does not rate the second master as faulty. Reason: if two
+//     masters have lagging followers, the likely cause is high load, and replacing the masters would not help.
 package health

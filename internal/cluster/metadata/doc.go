@@ -9,7 +9,7 @@
 //
 // # Terms
 //
-//   - An entry is a JSON value that is identified by a kind and a key.
+//   - An entry is a JSON value that is identified by a kind, such as Topics, and a key, such as the name of a topic.
 //   - The revision of a table counts its changes. Each entry has the revision of its last change.
 //   - A recorded deletion is an entry without a value (a tombstone). A server that was offline may hold an entry that
 //     the cluster does not have. The tombstone shows that the cluster has deleted this entry.
@@ -17,5 +17,6 @@
 //   - An import adds a server's own entries to the cluster's table, if that table lacks them. For example, a server
 //     that ran alone before it joined the cluster imports the topics that it created during that time.
 //
-// RocketMQ has no counterpart, because each of its brokers has its own tables. See docs/operate/metadata.md.
+// RocketMQ has no such shared metadata: each Java broker keeps its own topics and consumer groups. The page
+// docs/operate/metadata.md describes the feature for operators.
 package metadata

@@ -17,9 +17,9 @@ import (
 // half of them.
 const maxDeletions = 30_000
 
-// Table holds the metadata that all servers of a cluster share: topics, consumer groups, settings and users. The
-// outcome of Apply depends only on the table and the change, so all controllers get the same result. The zero value is
-// an empty table. A Table is not safe for concurrent use.
+// Table holds the metadata that all servers of a cluster share: topics, consumer groups, settings and users. Each
+// controller has a Table and applies the same changes to it. These tables stay equal, because the outcome of Apply
+// depends only on the table and the change. The zero value is an empty table. A Table is not safe for concurrent use.
 type Table struct {
 	revision int64
 	// forgotten is the highest revision among the tombstones that the table has removed. A tombstone is an entry that
@@ -100,8 +100,8 @@ func (t *Table) decide(c *Change) ([]Entry, error) {
 // accepts reports whether this table should store an entry that is imported from another table. It returns true in two
 // cases:
 //   - This table has no entry with the same kind and key.
-//   - This table has an older version of the entry. This means that both entries come from the same source, and the
-//     stored entry has a lower Origin.Revision.
+//   - This table has an older version of the entry. This means that both entries were originally copied from the same
+//     table (their Origin.Source is equal), and the stored entry has a lower Origin.Revision.
 func (t *Table) accepts(e *Entry) bool {
 	old := t.entries[e.name()]
 	if old == nil {
@@ -111,12 +111,12 @@ func (t *Table) accepts(e *Entry) bool {
 	return sameSource && old.Origin.Revision < e.Origin.Revision
 }
 
-// SetOrigin is called when a lost cluster is rebuilt from one server's copy of the table. Other servers may have newer
-// copies, and the rebuilt cluster imports their entries later. The import must be able to tell which version of an
-// entry is newer.
+// SetOrigin records in each entry where it came from. It sets the field Origin to the cluster id "source" and the
+// entry's present revision. If the argument "keep" is true, entries that already have an Origin stay unchanged.
 //
-// So SetOrigin saves two values in the field Origin of each entry: the given id of the old cluster, and the entry's
-// present revision. If the argument "keep" is true, entries that already have an Origin stay unchanged.
+// SetOrigin is called when a lost cluster is rebuilt from one server's copy of the table. Other servers may have newer
+// copies, and the rebuilt cluster imports their entries later. The import uses the Origin to tell which version of an
+// entry is newer.
 //
 // An Origin makes an entry larger, so the table may reach its size limit, MaxTable. From then on, SetOrigin leaves
 // topics and consumer groups without an Origin. Entries of all other kinds are handled first, and always get an Origin.

@@ -15,7 +15,9 @@
 //     impossible.
 //   - A plan holds the chosen method of migration and the commands for one broker group.
 //
-// The commands 'migrate check', 'broker promote', 'mirror promote' and 'doctor' all call Check, and so does a broker
-// when it opens a store. To add a rule, add a row in rules.go and a row in docs/start/migration.md. RocketMQ has no
-// counterpart.
+// Check applies all migration rules to a Java broker. The commands 'migrate check', 'broker promote', 'mirror promote'
+// and 'doctor' call it, and so does a broker when it opens a store. To add a rule, add a row in rules.go and a row in
+// docs/start/migration.md.
+//
+// RocketMQ has nothing like this package.
 package migration

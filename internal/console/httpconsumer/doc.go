@@ -5,18 +5,19 @@
 // docs/develop/http.md.
 //
 // Normally, this package serves an HTTP request for messages by sending a POP request to a broker. With each message,
-// the program gets a receipt, a string with which it later acknowledges the message. The receipt contains the broker's
-// POP receipt handle. So all state is at the brokers, and any server can serve any HTTP request (pop.go, receipt.go).
+// the HTTP client gets a receipt, a string with which it later acknowledges the message. The receipt contains the
+// broker's POP receipt handle. So all state is at the brokers, and any server can serve any HTTP request. The code is
+// in pop.go and receipt.go.
 //
-// POP ignores how the pull consumers of a consumer group have divided the queues among themselves. If a group used
-// POP and pull together, it would get the same messages twice. So while a group has pull consumers, this server
-// does not use POP, but joins the group as one more pull consumer (pull.go). The server also pulls where POP is not
-// available: at Java brokers, at brokers of earlier releases, and for topics with batch queues.
+// POP ignores how the pull consumers of a consumer group have divided the queues among themselves. If a group used POP
+// and pull together, it would get the same messages twice. So while a group has pull consumers, this server does not
+// use POP, but joins the group as one more pull consumer. The server also pulls from Java brokers, from brokers of
+// earlier releases, and from topics with batch queues. The code for pulling is in pull.go.
 //
-// When a server pulls messages for a program, that server, and not the broker, records which messages are acknowledged.
-// So the program must send its acknowledgement to the same server from which it received the message.
+// When a server uses pull instead of POP for an HTTP client, that server, and not the broker, records which messages
+// are acknowledged. So the client must send its acknowledgement to the same server from which it received the message.
 //
 // Lock order: Service.mu and member.mu are never held together. No lock is acquired while puller.mu is held.
 //
-// RocketMQ has no counterpart.
+// RocketMQ has nothing like this package.
 package httpconsumer

@@ -13,9 +13,9 @@
 // tombstone prevents that: it holds the log offset of the deletion, and the rebuild skips the queue's messages before
 // that offset. The tombstone is kept until retention has removed that part of the log.
 //
-// An ordinary topic needs no tombstone. Its settings contain the log offset at which it was created. A message with the
-// same topic name before that offset must belong to an earlier, deleted topic. A light message queue has no settings
-// that could hold this information.
+// Light message queues need a tombstone (the saved log offset of their deletion) because they have no settings. An
+// ordinary topic needs none, because its settings contain the log offset at which it was created. A message with the
+// same topic name before that offset must belong to an earlier, deleted topic.
 //
-// RocketMQ has no counterpart, and ignores the files of this package.
+// RocketMQ has nothing like this package, and a Java broker ignores the files that this package writes.
 package deletions

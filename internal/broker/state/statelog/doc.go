@@ -6,30 +6,32 @@
 //
 // When the master changes a table, for example by creating a topic, it appends the change to its commit log as a state
 // record. The record is replicated like a message, so it survives the same failures as a message. Slaves apply the
-// records in the order of the log, once the records are committed.
+// records in the order of the log, once the records are committed (stored on enough replicas).
 //
-// At the master, the Recorder appends the record, and the client gets its response when the record is committed. At a
-// slave, the Applier reads the record from the log, and changes the slave's table.
+// If a client has requested the change of a table, the Recorder at the master appends a state record for it to the
+// log. The client gets its response when enough replicas have that record. At a slave, the Applier reads the record
+// from the log, and makes the same change to the slave's table.
 //
 // A state record describes one change. It consists of the record's kind, a newline, and the complete new state of the
 // changed item, usually in JSON. For example, the record for a changed topic contains all settings of the topic. So it
 // is safe to apply a record twice.
 //
-// A master starts to write state records only when the first slave asks for a copy of the tables. So a broker without
-// slaves writes no state records.
+// A master starts to log the changes of its tables as state records only when the first slave asks for a copy of these
+// tables. So a broker without slaves writes no state records.
 //
 // # Decisions
 //
 // The design rests on three decisions:
 //
-//   - A slave copies all tables when it connects (broker/state/copy.go). The copy includes every earlier change, so the
-//     master does not have to write state records while it has no slave.
+//   - A slave copies all tables when it connects, with the code in broker/state/copy.go. The copy includes every
+//     earlier change, so the master does not have to write state records while it has no slave.
 //
 //   - A state record contains the complete new state of an item, so applying it twice does no harm. A slave therefore
 //     needs no version numbers to track what it has applied. It only keeps a log position from which to continue.
 //
-//   - The queues of a deleted topic are removed only after the deletion is committed (State.removeQueues). Until then a
-//     failover can undo the deletion, and the topic would come back without its queues.
+//   - State.removeQueues removes the queues of a deleted topic only after enough replicas have recorded the deletion.
+//     Until then, a failover can undo the deletion. If the queues were already gone, the topic would come back without
+//     them.
 package statelog
 
 import "bytes"
@@ -57,7 +59,8 @@ const (
 	Reload = "reload"
 )
 
-// Encode returns the content of a state record.
+// Encode returns the content of a state record, the log record that describes one change to a broker's tables. The
+// content is the kind of the record, such as Topic, followed by a newline and the change.
 func Encode(kind string, change []byte) []byte {
 	b := make([]byte, 0, len(kind)+1+len(change))
 	b = append(b, kind...)
