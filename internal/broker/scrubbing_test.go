@@ -80,7 +80,8 @@ func TestDamagedCompactedFileIsFetchedFromAnotherBroker(t *testing.T) {
 	damage := func(r *replica) {
 		r.until("the messages are in a segment", func() bool {
 			r.success(protocol.DeleteExpiredCommitLog, nil)
-			return len(r.segments()) == 1
+			// The file exists before it is written. The count falls from 5 to 2 when the compacted file is complete.
+			return r.tier.Compactor.Messages() == 2 && len(r.segments()) == 1
 		})
 		content, err := os.ReadFile(r.segments()[0])
 		r.noError(err)
