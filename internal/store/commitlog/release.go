@@ -127,8 +127,10 @@ func (l *Log) ReleaseTo(offset int64) {
 	l.Confirm(offset)
 	l.Drain()
 	l.releaser.releasing.Lock()
-	defer l.releaser.releasing.Unlock()
 	l.releaseLocked()
+	l.releaser.releasing.Unlock()
+	// A concurrent Confirm leaves its messages to the goroutine that holds the lock, so look for such messages now.
+	l.release()
 }
 
 // ConfirmWith tells the log up to which physical offset messages count as replicated, and so may become readable.

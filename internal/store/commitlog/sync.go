@@ -284,18 +284,17 @@ func (l *Log) flushLoop() {
 				return
 			case <-timer.C:
 			}
-			end := l.written.Load()
-			size := end - l.flushed.Load()
+			size := l.written.Load() - l.flushed.Load()
 			intervalEnds := step%flushSteps == 0
 			worthSync := size >= l.cfg.FlushLeast || time.Since(lastSync) >= l.cfg.FlushThorough
 			due := size >= flushEarly || (intervalEnds && worthSync)
 			if !due {
 				continue
 			}
-			// Clear l.flushing before the sync, not after. A write wakes this loop only if l.flushing is false. In the
-			// other order, a write during the sync would not wake the loop, so its records could stay unsynced.
+			// A write wakes this loop only if l.flushing is false. So clear l.flushing first, and then read how far to
+			// sync. Each write is then either covered by this sync, or wakes the loop for the next sync.
 			l.flushing.Store(false)
-			if l.SyncTo(end) != nil {
+			if l.SyncTo(l.written.Load()) != nil {
 				return
 			}
 			lastSync = time.Now()
