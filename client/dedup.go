@@ -146,9 +146,9 @@ func (p *Producer) splitByHome(r *route.Route, part batchPart, batch []*Message)
 	return parts
 }
 
-// setPlace sets the queue and the offset of r to those that the broker has reported for this message. Brokers report
-// them for each message if a request contained duplicates. For a duplicate, r then describes the message that was
-// stored first, and gets that message's id if it has one.
+// setPlace copies the queue and the offset that the broker has reported for a message from p to r. Brokers report them
+// for each message if a request contained duplicates. For a duplicate, r then describes the original message, which
+// was stored first. If the original message has an id, that id replaces r.ID.
 func (r *SendResult) setPlace(p protocol.SentPlace) {
 	r.ID, r.Queue.ID, r.Offset, r.Duplicate = cmp.Or(p.FirstID, r.ID), int(p.QueueID), p.QueueOffset, p.Duplicate
 }

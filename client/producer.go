@@ -534,8 +534,8 @@ func (p *Producer) attempted(topic, broker, addr string, took time.Duration, fai
 	// Do not record a failure of a master that has been replaced in the meantime. Failures are recorded under the name
 	// of the broker group, so the producer would avoid the group's healthy new master.
 	//
-	// Only the built-in LatencyFaultTolerance skips the failures of a replaced master. An implementation that the
-	// application has supplied receives the outcome of every attempt.
+	// The producer leaves out such a failure only if it uses the built-in LatencyFaultTolerance. If the application has
+	// supplied its own implementation, the producer reports the outcome of every attempt to that implementation.
 	_, isDefault := p.cfg.faults.(*faults)
 	outdated := isDefault && failed != nil && p.replaced(topic, broker, addr)
 	if p.cfg.faults != nil && !outdated {

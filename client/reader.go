@@ -217,9 +217,9 @@ func (r *Reader) isStarted() bool {
 	return r.started
 }
 
-// newReadQueues returns a readQueue for each given queue, but does not start to read. It asks the brokers for the
-// offset at which each queue starts. With the option UntilEnd, it also asks for the queue's current end, where reading
-// will stop.
+// newReadQueues returns a readQueue for each given queue, but does not start to read. For each queue, it asks the
+// broker for the offset that corresponds to the argument start. Reading will begin at that offset. With the option
+// UntilEnd, it also asks for the queue's current end, where reading will stop.
 func (r *Reader) newReadQueues(ctx context.Context, queues []Queue, start Start) ([]*readQueue, error) {
 	placed := make([]*readQueue, len(queues))
 	errs := make([]error, len(queues))

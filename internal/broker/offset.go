@@ -189,8 +189,8 @@ func hasAmbiguousKey(topic string, group []byte) bool {
 
 // whenCommitted acknowledges a successful offset commit, either at once or later.
 //
-// Some brokers write offset changes to the commit log, from which the slaves copy them (see state.State.Recording). On
-// such a broker, whenCommitted returns nil, and the response is sent after the change has been stored and replicated.
+// A master writes offset changes to the commit log once a slave has asked for its state, or after State.StartRecording.
+// On such a master, whenCommitted returns nil, and the response is sent after the change is stored and replicated.
 // On other brokers, whenCommitted returns the response at once. A oneway request gets no response.
 func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 	if !h.state.Recording() {

@@ -72,9 +72,9 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trust bool) (kept []i
 	if master == nil || e.Epoch != g.Epoch || e.SetEpoch != g.SetEpoch || !slices.Equal(e.InSync, []int64{g.Master}) {
 		return nil
 	}
-	// Keeping followers in the in-sync set protects messages only if the master waits for all in-sync replicas. If the
-	// field Lease is true, the master runs with allAckInSyncStateSet=false and does not wait for all of them. So let
-	// this master remove its followers.
+	// Keeping followers in the in-sync set protects messages only if the master waits for all in-sync replicas. A
+	// master with allAckInSyncStateSet=false does not wait for all of them, so it may remove its followers. Only such
+	// a master needs a lease to acknowledge messages, so the field Lease identifies it.
 	if master.Lease {
 		return nil
 	}

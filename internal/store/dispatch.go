@@ -33,11 +33,11 @@ type dispatched struct {
 	saveBytes int
 }
 
-// A queue collects its new entries in memory, and they are written to its file together. These constants bound how many
-// bytes the queue collects before that write is due.
+// A queue buffers its new entries in memory. When the buffer reaches dispatched.saveBytes bytes, it is due to be
+// written to the queue's file. These constants are the highest and the lowest value of saveBytes.
 //
-// Normally a queue collects maxSaveBytes. With many queues, the total would exceed the memory limit maxUnsavedBytes.
-// Each queue then collects less, but at least minSaveBytes.
+// Normally saveBytes is maxSaveBytes. If the buffers of all queues together would then exceed maxUnsavedBytes, the
+// checkpointer lowers saveBytes, but not below minSaveBytes.
 const (
 	maxSaveBytes = 8 << 10
 	minSaveBytes = 24 * consumequeue.UnitSize
@@ -59,9 +59,9 @@ type dispatcher struct {
 	superseded  []bool   // is a buffer that findSuperseded reuses for its result
 }
 
-// dispatch adds a batch of records that have just become readable to their queues, and reports the new messages to the
-// broker. The second argument is the physical offset at which the batch ends. The log calls this method for one batch
-// at a time, in order.
+// dispatch adds each message in entries to its queue, and reports the message to the broker with State.Arrived. The
+// entries are a batch of log records that have just become readable, and end is the physical offset after that batch.
+// The commit log calls dispatch for one batch at a time, in the order of the log.
 func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	lmqs := d.cfg.Load().dispatchesLMQs()
 	p := d.dispatched

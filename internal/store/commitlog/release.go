@@ -328,8 +328,8 @@ func (l *Log) FailWaiting(status Status, err error) {
 // status and error to their senders. The records themselves stay unreadable and continue to wait.
 func (l *Log) notifyHeld(age time.Duration, status Status, err error) {
 	r := &l.releaser
-	// Hold r.releasing until the senders are notified. Otherwise another goroutine could make one of these groups of
-	// records readable, and reuse the group's memory while this function still reads it.
+	// Hold r.releasing until the senders are notified. Otherwise another goroutine could make a group of records from
+	// r.groups readable, and reuse that group's memory while this function still reads it.
 	r.releasing.Lock()
 	defer r.releasing.Unlock()
 	var late []*group
