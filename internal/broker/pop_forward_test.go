@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -31,5 +32,28 @@ func TestRetryIsForwardedOnceAlthoughItsOffsetIsLost(t *testing.T) {
 		p.ack(p.gets("b")...)
 		time.Sleep(2 * time.Second)
 		p.gets("")
+	})
+}
+
+// The slaves confirm the copy of a forwarded message only after the broker's wait has timed out.
+func TestRetryIsForwardedOnceAlthoughSlavesAreLate(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t)
+		p := r.popper()
+		p.gets("")
+		time.Sleep(3 * time.Second)
+		r.send(protocol.RetryTopic(p.groupName), "a", props("RETRY_TOPIC="+p.topicName))
+		r.store.SetRelease(store.Release{Wait: true, Timeout: time.Second})
+		p.gets("")
+		r.untilLogged("cannot deliver unacknowledged POP messages")
+		r.store.SetRelease(store.Release{})
+
+		time.Sleep(3 * time.Second)
+		p.ack(p.gets("a")...)
+		time.Sleep(3 * time.Second)
+		p.gets("")
+		if next, _ := r.offsets.Query(protocol.RetryTopic(p.groupName), p.groupName, 0); next != 1 {
+			t.Errorf("the offset of the group is %d, want 1", next)
+		}
 	})
 }

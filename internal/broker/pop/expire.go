@@ -45,7 +45,7 @@ const (
 //   - Cancel the long-polling requests of disconnected clients.
 //   - Free the memory of unused lite topics.
 func (s *Service) Run(ctx context.Context) error {
-	e := &expirer{Service: s, wasReset: map[key]bool{}}
+	e := &expirer{Service: s, wasReset: map[key]bool{}, unconfirmed: map[key]forwarded{}}
 	return background.RunAll(ctx, e.run, s.importCheckpoints, s.dropOrphans, s.releaseIdle)
 }
 
@@ -83,6 +83,9 @@ type expirer struct {
 	// to the group's POP retry topics, as forward.go describes. Normally it forwards each message only once. But an
 	// offset reset asks for a redelivery, so in the queues listed here, it forwards the messages again.
 	wasReset map[key]bool
+	// unconfirmed holds, for each queue of %RETRY%GROUP, the forwarded messages whose copies the replicas or the disk
+	// have not confirmed yet.
+	unconfirmed map[key]forwarded
 }
 
 // copyQueue names a retry or dead-letter queue, and the consumer group whose messages are copied to that queue. It is
@@ -102,7 +105,7 @@ func (e *expirer) run(ctx context.Context) error {
 		copied, full, err := e.round()
 		err = errors.Join(unmoved, err)
 		if err != nil {
-			fault.FailedBecause(e.d.Logger, slog.LevelError,
+			fault.FailedBecause(e.d.Logger, levelOf(err),
 				"cannot deliver unacknowledged POP messages again, retrying", err)
 		} else if copied > 0 {
 			fault.Resolved(e.d.Logger, "unacknowledged POP messages are delivered again")
@@ -117,6 +120,15 @@ func (e *expirer) run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// levelOf returns the log level for the failure of a background task. An unavailable broker is only a warning, because
+// every planned handover makes the master unavailable just before its tasks end.
+func levelOf(err error) slog.Level {
+	if refusal, ok := errors.AsType[*protocol.Error](err); ok && refusal.Code == protocol.ServiceNotAvailable {
+		return slog.LevelWarn
+	}
+	return slog.LevelError
 }
 
 // sleep blocks until it is time to look for messages whose invisible time has ended. It returns earlier if the expirer

@@ -74,15 +74,16 @@ func (e *expirer) forwardRetries() (err error) {
 		if t == nil || !protocol.CanRead(t.Perm) || !toAll && members != nil && members.Subscriptions[t.TopicName] != nil || e.Pops(group, t.TopicName) {
 			continue
 		}
+		onlyPops := toAll || members != nil && members.Type == protocol.ConsumePop
 		for id := range min(t.ReadQueueNums, protocol.MaxQueues) {
-			err = errors.Join(err, e.forward(key{name{group, t.TopicName}, id}, toAll || members != nil && members.Type == protocol.ConsumePop))
+			err = errors.Join(err, e.forward(key{name{group, t.TopicName}, id}, t.Since, onlyPops))
 		}
 	}
 	return err
 }
 
 // forward forwards the messages of one read. Unless onlyPops is set, it stops at a message of a topic that the group may still pull.
-func (e *expirer) forward(k key, onlyPops bool) error {
+func (e *expirer) forward(k key, topicSince int64, onlyPops bool) error {
 	first, end := e.d.Store.QueueRange(k.topic, k.id)
 	from, _ := e.d.Offsets.Query(k.topic, k.group, k.id)
 	if from = max(from, first); from >= end {
@@ -95,6 +96,10 @@ func (e *expirer) forward(k key, onlyPops bool) error {
 	if reset {
 		e.wasReset[k] = true
 	}
+	if copied, ok := e.unconfirmed[k]; ok && !reset && copied.from == from && copied.topicSince == topicSince {
+		return e.confirmForwarded(k, copied)
+	}
+	delete(e.unconfirmed, k)
 	data, res := e.d.Store.Read(nil, &store.ReadRequest{
 		Topic: k.topic, QueueID: k.id, Offset: from, MaxCount: expiryBatch, Filter: &retry.Filter{Topic: k.topic, Group: k.group}, Inspection: true,
 	})
@@ -141,13 +146,27 @@ func (e *expirer) forward(k key, onlyPops bool) error {
 	if next <= from {
 		return err
 	}
-	if err := errors.Join(e.commit(), e.d.Store.Sync()); err != nil { // the copies must not be lost once the originals are given up
+	return errors.Join(err, e.confirmForwarded(k, forwarded{topicSince: topicSince, from: from, next: next}))
+}
+
+// forwarded is a range [from, next) of offsets in a queue of %RETRY%GROUP. The copies of its messages are in the log.
+type forwarded struct {
+	topicSince int64 // topic.Config.Since, which tells a re-created topic from the deleted topic
+	from, next int64
+}
+
+// confirmForwarded waits until forwarded copies are safe, and then moves the group's offset past their originals. If
+// the wait fails, the copies stay in the log. So the next round must only wait again, and must not copy again.
+func (e *expirer) confirmForwarded(k key, copied forwarded) error {
+	if err := errors.Join(e.commit(), e.d.Store.Sync()); err != nil {
+		e.unconfirmed[k] = copied
 		return err
 	}
-	e.d.Offsets.Commit(k.topic, k.group, k.id, next)
-	if next < end {
+	delete(e.unconfirmed, k)
+	e.d.Offsets.Commit(k.topic, k.group, k.id, copied.next)
+	if _, end := e.d.Store.QueueRange(k.topic, k.id); copied.next < end {
 		e.notePop(k.group, 0)
 		e.popping.checkAt.Store(0)
 	}
-	return errors.Join(err, e.d.Log.SaveOffsets()) // copiedBefore finds only the copies of one round
+	return e.d.Log.SaveOffsets() // copiedBefore finds only the copies of one round
 }
