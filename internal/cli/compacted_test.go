@@ -38,7 +38,10 @@ func TestCommandsWithCompactedTopic(t *testing.T) {
 	eventually(t, "the topic is compacted", func() bool {
 		return strings.Contains(g.do("topic describe prices"), "2 messages in 2 queues; compaction keeps 2 of them, and has removed 3 others")
 	})
-	g.expect(g.admin, "message search prices --body 2", true, "Found 1 among 2 messages")
+	// Retention removes the log file a moment after compaction. Until then, all five messages are readable.
+	eventually(t, "the search reads the compacted messages", func() bool {
+		return strings.Contains(g.do("message search prices --body 2"), "Found 1 among 2 messages")
+	})
 	g.expect(g.admin, "topic shrink prices --queues 1", false, "never run empty")
 	g.expect(g.admin, "topic update prices --queues 1", false, "nobody could read the values")
 	g.expect(g.admin, "topic expand prices --queues 3 --dry-run", true, "keeps its old value")
