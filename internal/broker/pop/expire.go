@@ -105,7 +105,7 @@ func (e *expirer) run(ctx context.Context) error {
 		copied, full, err := e.round()
 		err = errors.Join(unmoved, err)
 		if err != nil {
-			fault.FailedBecause(e.d.Logger, levelOf(err),
+			fault.FailedBecause(e.d.Logger, e.levelOf(err),
 				"cannot deliver unacknowledged POP messages again, retrying", err)
 		} else if copied > 0 {
 			fault.Resolved(e.d.Logger, "unacknowledged POP messages are delivered again")
@@ -122,10 +122,15 @@ func (e *expirer) run(ctx context.Context) error {
 	return nil
 }
 
-// levelOf returns the log level for the failure of a background task. An unavailable broker is only a warning, because
-// every planned handover makes the master unavailable just before its tasks end.
-func levelOf(err error) slog.Level {
-	if refusal, ok := errors.AsType[*protocol.Error](err); ok && refusal.Code == protocol.ServiceNotAvailable {
+// levelOf returns the log level for the failure of a background task. In every planned handover, the master refuses
+// changes just before its tasks end. That refusal is only a warning. A master that cannot write to its log reports the
+// same response code, but that failure is an error.
+func (s *Service) levelOf(err error) slog.Level {
+	refusal, ok := errors.AsType[*protocol.Error](err)
+	if !ok || refusal.Code != protocol.ServiceNotAvailable {
+		return slog.LevelError
+	}
+	if refusal == errNotMaster || refusal == errClosed || s.d.Refusal() != nil {
 		return slog.LevelWarn
 	}
 	return slog.LevelError

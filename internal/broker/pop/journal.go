@@ -70,7 +70,8 @@ var (
 		Code:   protocol.SystemBusy,
 		Remark: "too many acknowledgements wait for the disk or for the slaves: try again",
 	}
-	errClosed = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "the broker is being stopped"}
+	errClosed    = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "the broker is being stopped"}
+	errNotMaster = &protocol.Error{Code: protocol.ServiceNotAvailable, Remark: "this broker is not the master of its group"}
 )
 
 // changeableLocked returns an error if the POP state must not be changed now: the service is closed, the broker is not
@@ -80,7 +81,7 @@ func (s *Service) changeableLocked() error {
 	case s.journal.closed:
 		return errClosed
 	case !s.leading:
-		return protocol.Errorf(protocol.ServiceNotAvailable, "this broker is not the master of its group")
+		return errNotMaster
 	case len(s.table.out.buffer) >= maxUncommitted:
 		return errBacklog
 	}

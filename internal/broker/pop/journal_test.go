@@ -4,6 +4,8 @@
 package pop
 
 import (
+	"errors"
+	"log/slog"
 	"testing"
 	"testing/synctest"
 
@@ -62,5 +64,26 @@ func TestOnlyAWorkingMasterConfirmsAnAck(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestOnlyAChangeOfRoleIsAWarning(t *testing.T) {
+	t.Parallel()
+	resigned := protocol.Errorf(protocol.ServiceNotAvailable, "resigned")
+	for _, row := range []struct {
+		err     error
+		refusal *protocol.Error
+		want    slog.Level
+	}{
+		{errors.Join(resigned), resigned, slog.LevelWarn},
+		{errNotMaster, nil, slog.LevelWarn},
+		{errClosed, nil, slog.LevelWarn},
+		{protocol.Errorf(protocol.ServiceNotAvailable, "cannot write to the log"), nil, slog.LevelError},
+		{errors.New("cannot read a message"), resigned, slog.LevelError},
+	} {
+		s := &Service{d: Deps{Refusal: func() *protocol.Error { return row.refusal }}}
+		if got := s.levelOf(row.err); got != row.want {
+			t.Errorf("%v is logged as %v, want %v", row.err, got, row.want)
+		}
 	}
 }

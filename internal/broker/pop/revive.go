@@ -63,7 +63,7 @@ func (s *Service) importCheckpoints(ctx context.Context) error {
 	var fault faultlog.Fault
 	for ctx.Err() == nil {
 		if err := s.importAll(ctx); err != nil {
-			fault.FailedBecause(s.d.Logger, levelOf(err), "cannot import the unacknowledged POP messages of the Java broker, retrying", err)
+			fault.FailedBecause(s.d.Logger, s.levelOf(err), "cannot import the unacknowledged POP messages of the Java broker, retrying", err)
 			background.Wait(ctx, retryPause, nil)
 			continue
 		}
