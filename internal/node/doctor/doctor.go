@@ -185,8 +185,19 @@ func (d *diagnosis) checkAddress() {
 	case warning != "":
 		d.add("address for clients", Warning, "", "%s", warning) // it names the remedy
 	default:
-		d.add("address for clients", OK, "", "clients connect to %s", addr)
+		d.add("address for clients", OK, "", "clients connect to %s%s", addr, d.listenerAddresses())
 	}
+}
+
+// listenerAddresses returns the end of a sentence that names the addresses which the listeners advertise.
+func (d *diagnosis) listenerAddresses() string {
+	var text string
+	for _, l := range d.cfg.Listeners {
+		if l.Advertised != "" {
+			text += ", or to " + l.Advertised + " through the listener " + l.Name
+		}
+	}
+	return text
 }
 
 func (d *diagnosis) checkNameServers(ctx context.Context) {

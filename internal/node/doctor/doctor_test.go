@@ -157,3 +157,13 @@ func occupy(t *testing.T, addr string) net.Listener {
 }
 
 func portOf(l net.Listener) int32 { return int32(l.Addr().(*net.TCPAddr).Port) }
+
+func TestDiagnoseNamesListeners(t *testing.T) {
+	t.Parallel()
+	cfg := doctorConfig(t)
+	cfg.Listeners = []node.ListenerConfig{{Name: "outside", Bind: "127.0.0.1:0", Advertised: "mq.example.com:8080"}}
+	got := diagnosed(t, cfg)["address for clients"]
+	if !strings.Contains(got.Text, "mq.example.com:8080 through the listener outside") {
+		t.Errorf("%+v", got)
+	}
+}
