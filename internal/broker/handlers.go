@@ -70,6 +70,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 		heartbeat: &heartbeatHandler{
 			cfg:         b.cfg,
 			relays:      &b.relays,
+			role:        b.role,
 			log:         b.log,
 			topics:      b.topics,
 			groups:      b.groups,

@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/consume"
 	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/role"
 	"github.com/goddard-mq/goddard/internal/broker/topic"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
@@ -37,6 +38,7 @@ type heartbeatHandler struct {
 	filters     *group.Filters
 	expressions *filter.Cache
 	relays      *relays
+	role        *role.Role
 	full        faultlog.Fault // see group.Members.Full
 }
 
@@ -79,6 +81,9 @@ func (h *heartbeatHandler) serve(x *remoting.Exchange, inline bool) (*remoting.C
 				h.members.JoinProducer(client, p.GroupName, x.Arrived)
 			}
 		}
+	}
+	if len(hb.ProducerDataSet) > 0 && len(hb.ConsumerDataSet) == 0 {
+		h.role.NoteProducer(x.Conn)
 	}
 	if err := h.waitDurable(created); err != nil {
 		return nil, err

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,8 +26,7 @@ type forwarder struct {
 	*Role
 	gate router.Gate
 
-	bytes      atomic.Int64 // of the requests that are being forwarded
-	dismissing sync.Map     // set of *remoting.Conn, see dismissLater
+	bytes atomic.Int64 // of the requests that are being forwarded
 }
 
 // Forwarder returns what sends requests to the master while this broker cannot serve them.

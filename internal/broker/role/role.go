@@ -8,6 +8,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -125,6 +126,8 @@ type member struct {
 	stopMastering context.CancelFunc
 	// forwarded is the number of client requests that this broker is forwarding to its master at the moment.
 	forwarded atomic.Int64
+	// dismissing is the set of the connections (*remoting.Conn) that Role.dismissLater is going to close.
+	dismissing sync.Map
 
 	slave    slave
 	replicas replicas

@@ -50,6 +50,11 @@ func Run(t *testing.T, name string, test func(*testing.T)) {
 // Active reports whether Test runs the test.
 func Active(t testing.TB) bool { return testport.NetworkOf(t) != nil }
 
+// AddHostName makes a host name resolve to the loopback address, in a test that Test runs.
+func AddHostName(t testing.TB, name string) {
+	testport.NetworkOf(t).(*localhost).site.SetName(name, loopback)
+}
+
 // Spawn returns the environment of a new process in a test that Test runs. kill takes network and files from the process, like SIGKILL.
 // The caller ends its goroutines.
 func Spawn(t testing.TB) (env environ.Env, kill func()) {
