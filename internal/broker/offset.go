@@ -161,7 +161,7 @@ func (h *offsetHandler) update(x *remoting.Exchange) (*remoting.Command, error) 
 	case !req.HasOffset:
 		return refusal(protocol.InvalidParameter, "Offset is null, topic is "+string(req.Topic)), nil
 	case h.cfg.Load().Groups.ServerSideReset &&
-		h.offsets.ResetOverrules(req.Topic, req.ConsumerGroup, req.QueueID, req.CommitOffset):
+		h.offsets.ResetOverrules(req.Topic, req.ConsumerGroup, req.QueueID, req.CommitOffset, x.Conn.ID()):
 		return resetPending, nil
 	}
 	queues := t.Queues()

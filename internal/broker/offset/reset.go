@@ -19,6 +19,11 @@ func (t *Table) setReset(topic, group string, queue int32, offset int64) {
 	e := t.lock(topic, group)
 	defer e.mu.Unlock()
 	q := e.ensureLocked(queue)
+	t.rewinds.beginLocked(e, q, offset)
+	t.resetLocked(e, q, offset)
+}
+
+func (t *Table) resetLocked(e *entry, q *queue, offset int64) {
 	t.put(q, reset, offset)
 	q.told = false
 	t.put(q, committed, max(offset, 0))
@@ -65,6 +70,7 @@ func (t *Table) decideReset(topic, group []byte, id int32, ends func(q *queue, o
 // ends it. But the first pull is always answered with the reset, so that the consumer drops the messages that it has cached, unless the topic
 // was created again.
 func (t *Table) ResetForPull(topic, group []byte, id int32, p Pull) (offset int64, pending bool) {
+	t.repeatMissedRewind(topic, group, id, p)
 	return t.decideReset(topic, group, id, func(q *queue, offset int64) bool {
 		if p.Next == offset && (q.told || q.restarts()) {
 			t.put(q, committed, offset) // earlier pulls may have committed the old offset
@@ -79,7 +85,7 @@ func (t *Table) ResetForPull(topic, group []byte, id int32, p Pull) (offset int6
 }
 
 // ResetOverrules reports whether a commit must be ignored because of a pending reset. The commit with which a consumer follows ends the reset.
-func (t *Table) ResetOverrules(topic, group []byte, id int32, commit int64) bool {
+func (t *Table) ResetOverrules(topic, group []byte, id int32, commit int64, connection uint64) bool {
 	_, pending := t.decideReset(topic, group, id, func(q *queue, offset int64) bool {
 		if !q.told || commit != offset {
 			return false
@@ -87,6 +93,9 @@ func (t *Table) ResetOverrules(topic, group []byte, id int32, commit int64) bool
 		t.put(q, committed, offset)
 		return true
 	})
+	if !pending {
+		t.noteCommitAfterRewind(topic, group, id, commit, connection)
+	}
 	return pending
 }
 
@@ -99,6 +108,7 @@ func (t *Table) Queried(topic, group []byte, id int32, connection uint64) {
 	t.decideReset(topic, group, id, func(q *queue, _ int64) bool {
 		return q.told && q.pulledBy == connection && t.o.Now().Sub(time.Unix(0, q.pulledAt)).Abs() < reactionTime
 	})
+	t.noteQueryAfterRewind(topic, group, id, connection)
 }
 
 // TakeReset returns the offset of a pending reset, and ends the reset. It is for groups whose position the broker itself keeps.

@@ -41,7 +41,7 @@ func TestResetHoldsUntilTheConsumerFollows(t *testing.T) {
 						table.CommitBytes(topic, group, 0, n)
 					}
 				case "commit":
-					if !table.ResetOverrules(topic, group, 0, n) {
+					if !table.ResetOverrules(topic, group, 0, n, 1) {
 						table.CommitBytes(topic, group, 0, n)
 					}
 				case "query":

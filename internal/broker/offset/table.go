@@ -117,6 +117,7 @@ type Table struct {
 	commits                        atomic.Int64 // the number of commits since the table was opened
 	// pending is the number of offset resets that an operator has made, but no consumer has received yet.
 	pending atomic.Int64
+	rewinds rewinds     // recent resets that the owner of a queue may have missed
 	dirty   atomic.Bool // true if the table has a change that the file lacks
 
 	// writing guards the fields below, and is held while the offset file is written. That can take long, because the
