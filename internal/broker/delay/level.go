@@ -41,7 +41,7 @@ func (l *level) deliver(ctx context.Context, b redelivery.Batch) (done int, wait
 	if b.Offset != l.scheduler.Offset(l.n) { // the messages were moved meanwhile
 		return 0, 0
 	}
-	ready, wait := l.due(b, l.scheduler.cfg.Now().UnixMilli())
+	ready, wait := l.due(ctx, b, l.scheduler.cfg.Now().UnixMilli())
 	if ready == 0 {
 		return 0, wait
 	}
@@ -53,7 +53,7 @@ func (l *level) deliver(ctx context.Context, b redelivery.Batch) (done int, wait
 }
 
 // due returns how many messages of a batch are due at now (ms). If it is none, wait is the time until the first one is.
-func (l *level) due(b redelivery.Batch, now int64) (ready int, wait time.Duration) {
+func (l *level) due(ctx context.Context, b redelivery.Batch, now int64) (ready int, wait time.Duration) {
 	delay := l.scheduler.Delay(l.n).Milliseconds()
 	l.seenAt = min(l.seenAt, now)
 	for i, e := range b.Entries {
@@ -64,7 +64,7 @@ func (l *level) due(b redelivery.Batch, now int64) (ready int, wait time.Duratio
 		if offset < l.seenEnd {
 			at = min(at, l.seenAt+delay)
 		}
-		if at > now && !l.scheduler.settledBefore(e) {
+		if at > now && !l.scheduler.settledBefore(ctx, e) {
 			return i, min(time.Duration(at-now)*time.Millisecond, maxWait)
 		}
 	}

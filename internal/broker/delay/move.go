@@ -20,8 +20,8 @@ import (
 const moveCount = 1024
 
 // settledBefore reports whether a message was delivered or moved before the start, after the progress was saved.
-func (s *Scheduler) settledBefore(e store.QueueEntry) bool {
-	return s.delivered != nil && s.delivered().Has(e.PhysicalOffset)
+func (s *Scheduler) settledBefore(ctx context.Context, e store.QueueEntry) bool {
+	return s.delivered != nil && s.delivered(ctx).Has(e.PhysicalOffset)
 }
 
 // entriesBefore returns the next entries of a level from a queue offset on that lie before a physical offset, and the queue offset of the first.
@@ -98,7 +98,7 @@ func (l *level) moveBatch(ctx context.Context, j *move.Job) (moved bool, err err
 	var copies []store.Message
 	size := 0
 	for _, e := range entries {
-		if !e.Filler() && !s.settledBefore(e) {
+		if !e.Filler() && !s.settledBefore(ctx, e) {
 			if !j.Fits(&size, e.Size) {
 				break
 			}

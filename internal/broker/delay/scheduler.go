@@ -44,9 +44,9 @@ type Config struct {
 type Scheduler struct {
 	cfg       Config
 	progress  *progress
-	delivered func() redelivery.Delivered // before Run, by another master
-	deliverer *redelivery.Deliverer       // set by Run
-	store     redelivery.Store            // set by Run
+	delivered func(context.Context) redelivery.Delivered // before Run, by another master
+	deliverer *redelivery.Deliverer                      // set by Run
+	store     redelivery.Store                           // set by Run
 
 	mu     vsync.Mutex
 	levels map[int]*level // levels that have a goroutine while Run runs
@@ -223,7 +223,9 @@ func (s *Scheduler) LogOffset() int64 {
 }
 
 // SetDelivered sets the function that returns the messages that were delivered after the progress was saved. It must be called before Run.
-func (s *Scheduler) SetDelivered(before func() redelivery.Delivered) { s.delivered = before }
+func (s *Scheduler) SetDelivered(before func(context.Context) redelivery.Delivered) {
+	s.delivered = before
+}
 
 // FirstUndelivered returns the physical offset of the first message that waits for its delay, or math.MaxInt64 if there is
 // none.

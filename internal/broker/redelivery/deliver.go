@@ -33,7 +33,7 @@ type DelivererConfig struct {
 	// Messages to other topics are dropped.
 	TopicExists func(topic string, physicalOffset int64) bool
 	QueueFor    func(topic string, queueID int32) int32      // see topic.Table.QueueFor; nil: messages keep their queues
-	Before      func() Delivered                             // messages that another broker has delivered; they are skipped. It may block; nil: none
+	Before      func(context.Context) Delivered              // messages that another broker has delivered; they are skipped. It may block; nil: none
 	Delivered   func(from store.QueueName, m *store.Message) // called for each message that was appended
 	Dropped     func()                                       // called for each message that was dropped
 }
@@ -66,13 +66,13 @@ func NewDeliverer(cfg DelivererConfig) *Deliverer { return &Deliverer{cfg: cfg} 
 // until the store takes it or ctx ends; those behind it that were stored are not appended a second time.
 func (d *Deliverer) Deliver(ctx context.Context, from store.QueueName, entries []store.QueueEntry) (settled int, wait time.Duration) {
 	b := batch{deliverer: d, from: from}
-	wait = b.load(entries)
+	wait = b.load(ctx, entries)
 	for len(b.deliveries) > 0 {
 		b.append(ctx)
 		for settled < len(b.deliveries) && b.deliveries[settled].settled {
 			settled++
 		}
-		if settled == len(b.deliveries) || !sleep.For(ctx, retryAfter) {
+		if settled == len(b.deliveries) || !b.prepareRetry(ctx) {
 			break
 		}
 	}
@@ -85,7 +85,7 @@ func (d *Deliverer) Deliver(ctx context.Context, from store.QueueName, entries [
 func (d *Deliverer) DeliverEach(ctx context.Context, from store.QueueName, entries []store.QueueEntry) (later []int) {
 	b := batch{deliverer: d, from: from, deliveries: make([]delivery, 0, len(entries))}
 	for _, e := range entries {
-		next, readable := b.read(e)
+		next, readable := b.read(ctx, e)
 		next.unreadable = !readable
 		b.deliveries = append(b.deliveries, next)
 	}
@@ -101,7 +101,7 @@ func (d *Deliverer) DeliverEach(ctx context.Context, from store.QueueName, entri
 				}
 			}
 		}
-		if refused == 0 || stored > 0 || !sleep.For(ctx, retryAfter) {
+		if refused == 0 || stored > 0 || !b.prepareRetry(ctx) {
 			return later
 		}
 	}
@@ -126,16 +126,18 @@ type delivery struct {
 	unconfirmed bool
 	// unreadable is set if the record cannot be read now. Then there is no message.
 	unreadable bool
+	// waitedAt is the physical offset of the record in the system topic.
+	waitedAt int64
 }
 
 // load reads and restores the messages of the entries, up to batchBytes. wait is not 0 if the next one cannot be read now.
-func (b *batch) load(entries []store.QueueEntry) (wait time.Duration) {
+func (b *batch) load(ctx context.Context, entries []store.QueueEntry) (wait time.Duration) {
 	size := 0
 	for i, e := range entries {
 		if size += int(e.Size); size > batchBytes && i > 0 {
 			break
 		}
-		d, readable := b.read(e)
+		d, readable := b.read(ctx, e)
 		if !readable {
 			return unreadableWait
 		}
@@ -145,10 +147,10 @@ func (b *batch) load(entries []store.QueueEntry) (wait time.Duration) {
 }
 
 // read reads and restores the message of an entry. readable is false if that is not possible now.
-func (b *batch) read(e store.QueueEntry) (d delivery, readable bool) {
+func (b *batch) read(ctx context.Context, e store.QueueEntry) (d delivery, readable bool) {
 	cfg := &b.deliverer.cfg
-	d.batch = b
-	if cfg.Before != nil && cfg.Before().Has(e.PhysicalOffset) {
+	d.batch, d.waitedAt = b, e.PhysicalOffset
+	if cfg.Before != nil && cfg.Before(ctx).Has(e.PhysicalOffset) {
 		d.settled = true
 		return d, true
 	}
@@ -174,12 +176,35 @@ func (b *batch) read(e store.QueueEntry) (d delivery, readable bool) {
 		cfg.Logger.Warn("message is given up: its record is damaged, missing or names no topic to deliver to",
 			"topic", b.from.Topic, "queue", b.from.QueueID, "physical_offset", e.PhysicalOffset, "err", err)
 		d.settled = true
-	case !cfg.TopicExists(d.message.Topic, e.PhysicalOffset):
+	default:
+		d.checkTarget()
+	}
+	return d, true
+}
+
+// checkTarget drops the message if its topic was deleted, and chooses another queue if its queue was removed.
+func (d *delivery) checkTarget() {
+	cfg := &d.batch.deliverer.cfg
+	switch {
+	case !cfg.TopicExists(d.message.Topic, d.waitedAt):
 		d.drop()
 	case cfg.QueueFor != nil:
 		d.message.QueueID = cfg.QueueFor(d.message.Topic, d.message.QueueID)
 	}
-	return d, true
+}
+
+// prepareRetry waits until the refused messages may be appended again. It then checks their topics again, because a
+// topic may have been replaced or shrunk meanwhile. It returns false if ctx ends first.
+func (b *batch) prepareRetry(ctx context.Context) bool {
+	if !sleep.For(ctx, retryAfter) {
+		return false
+	}
+	for i := range b.deliveries {
+		if d := &b.deliveries[i]; !d.settled && !d.unreadable {
+			d.checkTarget()
+		}
+	}
+	return true
 }
 
 // append appends the messages that are not settled and waits for their outcomes. Those that have to be shortened are appended again.

@@ -4,9 +4,13 @@
 package redelivery
 
 import (
+	"context"
 	"fmt"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/move"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -17,27 +21,51 @@ import (
 // becomes the master of its replica group finds out what the last master has delivered after it saved its progress.
 type Delivered map[int64]struct{}
 
-// FindDelivered returns the messages whose delivery, or whose moved copy, is in the log between two physical offsets.
-func FindDelivered(log interface {
+// Log is the commit log.
+type Log interface {
 	EachRecord(from int64, use func(r *message.Record) bool) error
-}, from, to int64) (Delivered, error) {
+}
+
+const (
+	// findPatience is how long FindDelivered waits for an unreadable log. All due messages wait with it.
+	findPatience = time.Minute
+	// findRetry is the time between two attempts of FindDelivered.
+	findRetry = time.Second
+)
+
+// FindDelivered returns the messages whose delivery, or whose moved copy, is in the log between two physical offsets.
+//
+// A message that the result lacks is delivered twice. So after a temporary read error, FindDelivered tries again for
+// findPatience, or until ctx ends. With an error, it returns the messages that it has found so far.
+func FindDelivered(ctx context.Context, log Log, from, to int64) (Delivered, error) {
 	found := Delivered{}
-	err := log.EachRecord(from, func(r *message.Record) bool {
+	began := time.Now()
+	for {
+		err := found.addFrom(log, from, to)
+		if err == nil {
+			return found, nil
+		}
+		temporary := !vfs.DataLost(err) && time.Since(began) < findPatience
+		if !temporary || !sleep.For(ctx, findRetry) {
+			return found, fmt.Errorf("find out which delayed messages were delivered: %w", err)
+		}
+	}
+}
+
+// addFrom adds the deliveries that the log has between two physical offsets.
+func (d Delivered) addFrom(log Log, from, to int64) error {
+	return log.EachRecord(from, func(r *message.Record) bool {
 		if r.PhysicalOffset >= to {
 			return false
 		}
 		if r.PreparedOffset > 0 && string(r.Topic) != protocol.TopicWheelTimer { // there it is the time at which the message is due
-			found[r.PreparedOffset] = struct{}{}
+			d[r.PreparedOffset] = struct{}{}
 		}
 		if origin, moved := move.OriginOf(r); moved {
-			found[origin.Previous] = struct{}{}
+			d[origin.Previous] = struct{}{}
 		}
 		return true
 	})
-	if err != nil {
-		return nil, fmt.Errorf("find out which delayed messages were delivered: %w", err)
-	}
-	return found, nil
 }
 
 // Has reports whether the message at a physical offset was delivered.

@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,8 +24,8 @@ import (
 // progress is what a broker knows about the delayed and timed messages that another master has delivered.
 type progress struct {
 	mu        vsync.Mutex
-	timers    *timer.Progress             // of the master; nil if this broker is the master
-	delivered func() redelivery.Delivered // by the last master: see findDelivered
+	timers    *timer.Progress                            // of the master; nil if this broker is the master
+	delivered func(context.Context) redelivery.Delivered // by the last master: see findDelivered
 	// searchFrom is the physical offset from which on the log has the messages in delivered, until all of them were skipped. The next master
 	// has to know them, too. Else it is math.MaxInt64.
 	searchFrom atomic.Int64
@@ -105,13 +104,18 @@ func (s *State) findDelivered() error {
 	}
 	s.progress.searchFrom.Store(from)
 	s.progress.savedFrom.Store(nil)
-	s.progress.delivered = sync.OnceValue(func() redelivery.Delivered {
-		found, err := redelivery.FindDelivered(s.store, from, end)
-		if err != nil {
-			s.log.Error("some delayed messages are delivered again, because the log cannot be read", "err", err)
-		}
+	var once vsync.Once
+	var found redelivery.Delivered
+	s.progress.delivered = func(ctx context.Context) redelivery.Delivered {
+		once.Do(func() {
+			var err error
+			found, err = redelivery.FindDelivered(ctx, s.store, from, end)
+			if err != nil {
+				s.log.Error("some delayed messages are delivered again, because the log cannot be read", "err", err)
+			}
+		})
 		return found
-	})
+	}
 	s.d.Delay.SetDelivered(s.progress.delivered)
 	return nil
 }

@@ -58,7 +58,8 @@ func (s *Scheduler) isFullLocked() bool {
 
 // forgetSlotsLocked forgets the slots before that of taken. It returns the new value of State.LogOffset.
 func (s *Scheduler) forgetSlotsLocked() int64 {
-	if s.taken.slot > s.startSlot {
+	// A message that was unreadable when it was added to the index has its turn unreadableWait later.
+	if s.taken.slot > s.startSlot+unreadableWait.Milliseconds() {
 		s.beforeStart = slotState{}
 	}
 	from := firstOffset(s.batchFrom, s.beforeStart.from)
@@ -76,12 +77,12 @@ func (s *Scheduler) forgetSlotsLocked() int64 {
 func firstOffset(a, b int64) int64 { return min(cmp.Or(a, b), cmp.Or(b, a)) }
 
 // findAhead reads from the log which messages were delivered before the start without being covered by the progress.
-func (s *Scheduler) findAhead() {
+func (s *Scheduler) findAhead(ctx context.Context) {
 	from := s.index.State().LogOffset
 	if from == 0 {
 		return
 	}
-	found, err := redelivery.FindDelivered(s.store, from, s.store.LogEnd())
+	found, err := redelivery.FindDelivered(ctx, s.store, from, s.store.LogEnd())
 	if err != nil {
 		s.cfg.Logger.Error("some timed messages may be delivered again, because the log cannot be read", "err", err)
 	}

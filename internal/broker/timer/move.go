@@ -126,7 +126,7 @@ func (s *Scheduler) copyOf(ctx context.Context, j *move.Job, e *Entry) (m store.
 	case err != nil:
 		s.cfg.Logger.Warn("timed message is given up: its record is damaged or missing", "physical_offset", e.Physical, "err", err)
 		return m, redelivery.ErrNothing
-	case s.hasCopy(&t, e.Physical), s.isAhead(e), s.before != nil && s.before().Has(e.Physical):
+	case s.hasCopy(&t, e.Physical), s.isAhead(e), s.before != nil && s.before(ctx).Has(e.Physical):
 		return m, redelivery.ErrNothing
 	case !s.cfg.TopicExists(string(t.topic), e.Physical): // the copy could reach a new topic of that name
 		if !t.delete {

@@ -68,12 +68,12 @@ type Scheduler struct {
 	store     Store
 	index     *Index
 	follower  *redelivery.Follower
-	buffer    []byte                      // of add
-	recovered int64                       // end of the log at the start
-	queueEnd  int64                       // end of the queue at the start
-	startSlot int64                       // ms; later slots have no messages that were overdue at the start. Set by Run
-	before    func() redelivery.Delivered // by the last master, if this broker was a slave
-	deliverer *redelivery.Deliverer       // set by Run
+	buffer    []byte                                     // of add
+	recovered int64                                      // end of the log at the start
+	queueEnd  int64                                      // end of the queue at the start
+	startSlot int64                                      // ms; later slots have no messages that were overdue at the start. Set by Run
+	before    func(context.Context) redelivery.Delivered // by the last master, if this broker was a slave
+	deliverer *redelivery.Deliverer                      // set by Run
 
 	wake    chan struct{}              // holds one element after the queue changed
 	turns   chan func(context.Context) // are run between two deliveries
@@ -96,7 +96,7 @@ type Scheduler struct {
 	rolling    rolling
 
 	slots        map[int64]*slotState
-	beforeStart  slotState // what was delivered ahead before the start; kept until the progress has passed startSlot
+	beforeStart  slotState // what was delivered ahead before the start; forgetSlotsLocked clears it
 	aheadBatches int64     // numbers the turns of topics
 
 	fault faultlog.Fault // the index cannot be written
@@ -131,7 +131,7 @@ func New(cfg Config) *Scheduler {
 
 // Open opens the index. Nothing is delivered before Run. If the broker was a slave, resume is the progress of its master, and before
 // returns the messages that were delivered after that. Otherwise both are nil.
-func (s *Scheduler) Open(st Store, resume *Progress, before func() redelivery.Delivered) error {
+func (s *Scheduler) Open(st Store, resume *Progress, before func(context.Context) redelivery.Delivered) error {
 	c := IndexConfig{
 		FS: s.cfg.FS, Root: s.cfg.Root, Store: st, Precision: s.cfg.Precision, FileBytes: s.cfg.FileBytes, Now: s.cfg.Now, Logger: s.cfg.Logger,
 		Resume: resume,
@@ -221,7 +221,7 @@ func (s *Scheduler) runUntilDamaged(ctx context.Context) (damage error) {
 	var running sync.WaitGroup
 	running.Go(func() { s.follower.Run(ctx, s.store) })
 	running.Go(func() {
-		s.findAhead()
+		s.findAhead(ctx)
 		// Messages that cancel others are among those that are not in the index yet.
 		if s.waitAdded(ctx, end) && (!s.isOverdue() || sleep.For(ctx, redelivery.FirstDelivery)) {
 			s.startSlot = max(s.cfg.Now().UnixMilli(), s.index.State().ReadTime)

@@ -90,11 +90,11 @@ func (b *bench) start() {
 		b.t.Fatal(err)
 	}
 	b.faulty = &faultyStore{Store: b.store, faults: &b.faults}
-	before, err := redelivery.FindDelivered(b.store, min(b.searchFrom, b.store.LogEnd()), b.store.LogEnd())
+	before, err := redelivery.FindDelivered(b.t.Context(), b.store, min(b.searchFrom, b.store.LogEnd()), b.store.LogEnd())
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	if err := s.Open(b.faulty, b.resume, func() redelivery.Delivered { return before }); err != nil {
+	if err := s.Open(b.faulty, b.resume, func(context.Context) redelivery.Delivered { return before }); err != nil {
 		b.t.Fatal(err)
 	}
 	b.resume = nil
@@ -184,13 +184,15 @@ func (b *bench) want(bodies string) {
 
 // faults are the messages that cannot be read or stored now.
 type faults struct {
-	unreadable sync.Map // by physical offset
-	refused    sync.Map // by body
+	unreadable sync.Map    // by physical offset
+	refused    sync.Map    // by body
+	noScans    atomic.Bool // EachRecord fails
 }
 
 func (f *faults) clear() {
 	f.unreadable.Clear()
 	f.refused.Clear()
+	f.noScans.Store(false)
 }
 
 // faultyStore is a store that cannot read or store some messages.
