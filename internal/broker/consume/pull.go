@@ -297,7 +297,13 @@ func (h *Reader) setPulled(p *pulling) {
 // pullAt returns what the table of consumer offsets records about the pull p: the current time, the pull's connection,
 // and the queue offset "next", at which the consumer's following pull will start.
 func (h *Reader) pullAt(p *pulling, next int64) offset.Pull {
-	return offset.Pull{Next: next, At: h.d.Store.TimeOfDay(), By: p.req.Peer.ID()}
+	return offset.Pull{
+		Next:    next,
+		At:      h.d.Store.TimeOfDay(),
+		By:      p.req.Peer.ID(),
+		Commits: p.req.SysFlag&protocol.PullCommit != 0,
+		Commit:  p.req.CommitOffset,
+	}
 }
 
 // setMoved sets a result that makes the consumer continue at another offset, for example after an administrator has

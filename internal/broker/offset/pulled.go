@@ -10,6 +10,9 @@ type Pull struct {
 	Next int64 // offset of the next pull
 	At   time.Time
 	By   uint64 // id of the connection
+
+	Commits bool  // the request also commits an offset
+	Commit  int64 // that offset
 }
 
 // SetPulled stores the last pull of a queue by a group.

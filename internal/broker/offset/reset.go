@@ -20,10 +20,6 @@ func (t *Table) setReset(topic, group string, queue int32, offset int64) {
 	defer e.mu.Unlock()
 	q := e.ensureLocked(queue)
 	t.rewinds.beginLocked(e, q, offset)
-	t.resetLocked(e, q, offset)
-}
-
-func (t *Table) resetLocked(e *entry, q *queue, offset int64) {
 	t.put(q, reset, offset)
 	q.told = false
 	t.put(q, committed, max(offset, 0))
@@ -68,10 +64,9 @@ func (t *Table) decideReset(topic, group []byte, id int32, ends func(q *queue, o
 
 // ResetForPull returns the offset of a pending reset, with which a pull at the offset p.Next must be answered. A pull at the offset of the reset
 // ends it. But the first pull is always answered with the reset, so that the consumer drops the messages that it has cached, unless the topic
-// was created again.
+// was created again. A consumer that has missed a reset gets an offset even after the reset has ended: see rewind.go.
 func (t *Table) ResetForPull(topic, group []byte, id int32, p Pull) (offset int64, pending bool) {
-	t.repeatMissedRewind(topic, group, id, p)
-	return t.decideReset(topic, group, id, func(q *queue, offset int64) bool {
+	offset, pending = t.decideReset(topic, group, id, func(q *queue, offset int64) bool {
 		if p.Next == offset && (q.told || q.restarts()) {
 			t.put(q, committed, offset) // earlier pulls may have committed the old offset
 			return true
@@ -82,6 +77,10 @@ func (t *Table) ResetForPull(topic, group []byte, id int32, p Pull) (offset int6
 		}
 		return false
 	})
+	if pending {
+		return offset, true
+	}
+	return t.missedRewind(topic, group, id, p)
 }
 
 // ResetOverrules reports whether a commit must be ignored because of a pending reset. The commit with which a consumer follows ends the reset.

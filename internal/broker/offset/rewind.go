@@ -10,7 +10,7 @@ package offset
 //  3. The owner returns, gets the queue back, and pulls at its old position.
 //
 // The group would skip the messages that the other member has not consumed yet. So the broker remembers each rewind for
-// some time, and answers the pull of step 3 with a second reset. Only the master's memory holds this state.
+// some time, and answers the pull of step 3 with the reset, too. Only the master's memory holds this state.
 
 import (
 	"sync"
@@ -80,7 +80,7 @@ func (all *rewinds) beginLocked(e *entry, q *queue, offset int64) {
 }
 
 // withRewind calls use, with the entry locked, if the queue has a rewind. If use returns true, the rewind is forgotten.
-func (t *Table) withRewind(topic, group []byte, id int32, use func(*entry, *queue, *rewind) (done bool)) {
+func (t *Table) withRewind(topic, group []byte, id int32, use func(*queue, *rewind) (done bool)) {
 	if t.rewinds.count.Load() == 0 {
 		return
 	}
@@ -97,7 +97,7 @@ func (t *Table) withRewind(topic, group []byte, id int32, use func(*entry, *queu
 		return
 	}
 	r := value.(*rewind)
-	if use(e, q, r) {
+	if use(q, r) {
 		t.rewinds.forget(key, r)
 	}
 }
@@ -108,24 +108,27 @@ func (r *rewind) inform(connection uint64) (done bool) {
 	return connection == r.owner || len(r.informed) > maxInformed
 }
 
-// repeatMissedRewind resets the queue again if the pull comes from an owner that has missed a rewind. The second reset
-// only ever moves the pull backwards, so a wrong guess repeats messages and never skips any.
-func (t *Table) repeatMissedRewind(topic, group []byte, id int32, p Pull) {
-	t.withRewind(topic, group, id, func(e *entry, q *queue, r *rewind) bool {
-		if p.Next <= r.progress || p.Next < r.oldCommitted {
-			return r.inform(p.By)
+// missedRewind reports whether a pull comes from an owner that has missed a rewind, and where that owner must continue.
+// The offset is always lower than that of the pull, so a wrong guess repeats messages and never skips any.
+//
+// Only a pull that carries a commit can be moved. Other consumers, such as those in broadcasting mode, keep their own
+// positions, so the broker does not know their progress.
+func (t *Table) missedRewind(topic, group []byte, id int32, p Pull) (offset int64, missed bool) {
+	t.withRewind(topic, group, id, func(_ *queue, r *rewind) bool {
+		atOldPosition := r.oldCommitted <= p.Next && p.Next <= r.oldPulled
+		missed = p.Commits && atOldPosition && p.Next > r.progress && !r.informed[p.By]
+		if p.Commits && !missed {
+			r.progress = max(p.Commit, 0)
 		}
-		if r.informed[p.By] || p.Next > r.oldPulled || q.has[reset] {
-			return false
-		}
-		t.resetLocked(e, q, r.progress)
-		return true
+		offset = r.progress
+		return r.inform(p.By)
 	})
+	return offset, missed
 }
 
-// noteCommitAfterRewind keeps a second reset from repeating the messages that the group has consumed since the first.
+// noteCommitAfterRewind keeps the owner from repeating the messages that the group has consumed since the reset.
 func (t *Table) noteCommitAfterRewind(topic, group []byte, id int32, commit int64, connection uint64) {
-	t.withRewind(topic, group, id, func(_ *entry, _ *queue, r *rewind) bool {
+	t.withRewind(topic, group, id, func(_ *queue, r *rewind) bool {
 		if r.informed[connection] {
 			r.progress = max(commit, 0)
 		}
@@ -135,7 +138,7 @@ func (t *Table) noteCommitAfterRewind(topic, group []byte, id int32, commit int6
 
 // noteQueryAfterRewind records that a connection takes its position from the broker.
 func (t *Table) noteQueryAfterRewind(topic, group []byte, id int32, connection uint64) {
-	t.withRewind(topic, group, id, func(_ *entry, q *queue, r *rewind) bool {
+	t.withRewind(topic, group, id, func(q *queue, r *rewind) bool {
 		if !q.has[reset] {
 			r.progress = max(q.offsets[committed], 0)
 		}
