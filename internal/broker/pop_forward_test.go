@@ -57,3 +57,25 @@ func TestRetryIsForwardedOnceAlthoughSlavesAreLate(t *testing.T) {
 		}
 	})
 }
+
+// A topic is deleted and created again while a retry waits for its delay. The retry becomes a dead letter, just as if
+// the topic had stayed deleted.
+func TestRetryIsNotForwardedToANewTopicOfTheSameName(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t)
+		p := r.popper()
+		p.gets("")
+		retries := protocol.RetryTopic(p.groupName)
+		r.send(retries, "old", props("RETRY_TOPIC="+p.topicName+" DELAY=2"))
+		r.success(protocol.DeleteTopicInBroker, ext{"topic": p.topicName})
+		r.send(p.topicName, "creates the topic", nil)
+		p.ack(p.gets("creates the topic")...)
+		r.send(retries, "new", props("RETRY_TOPIC="+p.topicName+" DELAY=2"))
+
+		time.Sleep(10 * time.Second)
+		p.ack(p.gets("new")...)
+		if _, count := r.store.QueueRange("%DLQ%"+p.groupName, 0); count != 1 {
+			t.Errorf("the group has %d dead letters, want 1", count)
+		}
+	})
+}

@@ -4,6 +4,7 @@
 package pop
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -123,9 +124,12 @@ func (e *expirer) forward(k key, topicSince int64, onlyPops bool) error {
 			next = r.QueueOffset
 			break
 		}
-		// A message becomes a dead letter if nobody could pop it: lite groups have no retries, and a topic may be deleted.
+		// A message becomes a dead letter in a lite group, which has no retries, and if its topic was deleted since the
+		// consumer sent it back. If the message has waited for a delay, PreparedOffset is where it has waited.
+		sentBackAt := cmp.Or(r.PreparedOffset, r.PhysicalOffset)
+		dead := lite || !e.d.Topics.Existed(to.topic, sentBackAt)
 		c := &copying{s: e.Service, pending: &pending, expiry: expiry{
-			queue: &queue{key: key{name: to}}, lease: lease{offset: r.QueueOffset, popTime: e.d.Now(), uncounted: true}, last: lite || e.d.Topics.Get(to.topic) == nil,
+			queue: &queue{key: key{name: to}}, lease: lease{offset: r.QueueOffset, popTime: e.d.Now(), uncounted: true}, last: dead,
 		}}
 		copies = append(copies, c)
 		if c.message, c.err = e.copyOf(r, &c.expiry); c.err != nil {
