@@ -346,3 +346,24 @@ func TestRemovedDamageIsForgotten(t *testing.T) {
 		t.Error("messages at the offset of removed damage count as lost")
 	}
 }
+
+// A rebuild finds the messages of a deleted topic in the log. The broker has no master from which it could learn that.
+func TestRebuildAtOnlyReplicaRestoresNoDeletedTopic(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		g := startReplicas(t, 1)
+		only := g.replicas[0]
+		g.accepts(only, "deleted")
+		only.send("kept", "message", nil)
+		only.success(protocol.DeleteTopicInBroker, ext{"topic": g.topic})
+		only.stop()
+		only.noError(os.RemoveAll(filepath.Join(only.cfg.Store.Root, "consumequeue")))
+
+		only = g.restart()
+		only.until("the topic is created again", func() bool { return g.create(only) })
+		g.accepts(only, "new")
+		g.has(only, "new")
+		if _, end := only.server.Broker().store.QueueRange("kept", 0); end != 1 {
+			t.Errorf("the other topic has %d messages, want 1", end)
+		}
+	})
+}

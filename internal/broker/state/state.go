@@ -89,6 +89,9 @@ type State struct {
 	deleting  sync.Map         // ids of the deletions on which requests work
 	resume    chan struct{}    // has an element after a deletion has failed
 	deleted   map[string]int64 // topics whose deletion, at a physical offset, was not committed when the broker became the master
+	// rebuiltUnknown is the set of the topic names for which the recovery of a replica has created queues, although the
+	// state files cover that part of the log and have no such topic.
+	rebuiltUnknown sync.Map
 }
 
 // New returns the state of a broker whose tables were read from their files.
@@ -159,7 +162,7 @@ func (s *State) Lead() error {
 	if lacks := s.Lacks(); followed && len(lacks) > 0 {
 		s.log.Warn("this broker becomes the master, although it is no complete copy of the last one", "lacks", lacks)
 	}
-	if err := s.leadWithoutFiles(); err != nil {
+	if err := inOrder(s.leadWithoutFiles, s.removeRebuiltQueues); err != nil {
 		return err
 	}
 	if f := s.applier.Failure(); f != nil {
@@ -254,6 +257,28 @@ func (s *State) removeUnknownQueues() error {
 	unknown := map[string]int64{}
 	s.addUnknownTopics(unknown, s.store.LogEnd())
 	return s.store.Copier().RemoveOldQueues(unknown)
+}
+
+// removeRebuiltQueues removes the queues that the recovery of a replica has rebuilt for deleted topics. Otherwise a new
+// topic of such a name would begin with the old messages. A replica normally removes these queues when it copies the
+// master's topics, but it can become the master without that copy.
+func (s *State) removeRebuiltQueues() error {
+	defer s.rebuiltUnknown.Clear()
+	if s.lostFiles() != nil || s.applier.Failure() != nil { // a topic may be missing although nobody has deleted it
+		return nil
+	}
+	ends := map[string]int64{}
+	for key := range s.rebuiltUnknown.Range {
+		name := key.(string)
+		if s.d.Topics.IsSystem(name) || protocol.IsLMQ(name) {
+			continue
+		}
+		ends[name] = s.saved
+		if c := s.d.Topics.Get(name); c != nil {
+			ends[name] = min(s.saved, c.Since)
+		}
+	}
+	return s.store.Copier().RemoveOldQueues(ends)
 }
 
 // addUnknownTopics sets a physical offset for each topic that has queues, but no settings.

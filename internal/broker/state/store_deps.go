@@ -8,6 +8,7 @@ package state
 import (
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
@@ -40,7 +41,17 @@ func (s *State) follows() bool { return s.d.Replica && !s.leads.Load() }
 // TopicExists implements store.Topics. A slave has messages of new topics before it has the topics. So it is for a former member
 // of a replica group during recovery: the settings may only be in the log.
 func (s ForStore) TopicExists(name string, physicalOffset int64) bool {
-	return s.d.Topics.Existed(name, physicalOffset) || s.d.Topics.Get(name) == nil && (s.follows() || !s.opened.Load() && s.saved >= 0)
+	if s.d.Topics.Existed(name, physicalOffset) {
+		return true
+	}
+	if s.d.Topics.Get(name) != nil {
+		return false
+	}
+	recovering := !s.opened.Load()
+	if recovering && s.d.Replica && physicalOffset < s.saved {
+		s.rebuiltUnknown.Store(strings.Clone(name), nil) // name points into a read buffer
+	}
+	return s.follows() || recovering && s.saved >= 0
 }
 
 func (s ForStore) BatchTopic(name string) (batch, ok bool) {
