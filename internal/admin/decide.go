@@ -105,11 +105,17 @@ func (a *Conn) Decide(
 			brokers = []Broker{*other}
 		}
 	}
-	for _, b := range brokers {
+	answered := false
+	for i, b := range brokers {
 		resp, err := a.Ask(ctx, b.Addr, scoped)
 		if err != nil && (NeedsOtherMaster(err) || a.isNoLongerMaster(ctx, b, req)) && ctx.Err() == nil {
-			continue
+			if !required || answered || i < len(brokers)-1 {
+				continue
+			}
+			// No master has taken the request, and the change must not be made without the controllers.
+			resp, err = a.ChangeMaster(ctx, &b, scoped)
 		}
+		answered = true
 		var answer protocol.Decision
 		if err == nil {
 			err = header.Decode(resp.Fields, &answer)
