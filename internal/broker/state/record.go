@@ -12,6 +12,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -70,6 +71,25 @@ func (s *State) WaitCommitted() error {
 		return err
 	}
 	return s.store.Sync()
+}
+
+// gapInterval is the pause before each attempt of saveAfterGaps.
+const gapInterval = 500 * time.Millisecond
+
+// saveAfterGaps saves all tables whenever the log has refused a state record, until ctx ends. The change of such a
+// record is only in the tables. A start must then not apply earlier records, because they would undo that change.
+func (s *State) saveAfterGaps(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-s.recorder.Gaps():
+		}
+		end := s.store.LogEnd()
+		for saved := false; !saved && sleep.For(ctx, gapInterval); {
+			saved = s.d.Offsets.FlushUpTo(end)
+		}
+	}
 }
 
 // commits are the callers that wait until the slaves have the offsets.

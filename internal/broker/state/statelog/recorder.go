@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"sync/atomic"
 
+	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -26,7 +27,8 @@ type Recorder struct {
 	host    netip.AddrPort
 	on      atomic.Bool
 	started chan struct{}
-	lost    atomic.Bool // whether a record could not be written since the last Reload record
+	lost    atomic.Bool   // whether a record could not be written since the last Reload record
+	gaps    chan struct{} // see Gaps
 
 	// mu is held while a record is appended, so that last always belongs to the newest record in the log.
 	mu   vsync.Mutex
@@ -35,7 +37,7 @@ type Recorder struct {
 
 // NewRecorder returns a Recorder that writes nothing until Start is called. host is the address of the broker.
 func NewRecorder(log Log, host netip.AddrPort) *Recorder {
-	return &Recorder{id: rand.Text(), log: log, host: host, started: make(chan struct{})}
+	return &Recorder{id: rand.Text(), log: log, host: host, started: make(chan struct{}), gaps: make(chan struct{}, 1)}
 }
 
 // Start turns the recorder on, for the rest of the life of the process. Changes from before Start have no records,
@@ -90,6 +92,9 @@ func (r *Recorder) appendLocked(kind string, change []byte) {
 	r.last = &outcome{recorder: r}
 	r.log.AppendState(Encode(kind, change), r.host, r.last)
 }
+
+// Gaps returns a channel that has an element after the log has refused a record.
+func (r *Recorder) Gaps() <-chan struct{} { return r.gaps }
 
 // Committed calls use with nil when all changes that were appended so far are committed. If they may not have been
 // committed, it calls use with the reason. use may be called before Committed returns, or later on a goroutine of
@@ -161,6 +166,7 @@ func (o *outcome) Appended(a *store.Appended) {
 	case !a.Status.Stored():
 		if !a.InLog() {
 			o.recorder.lost.Store(true)
+			background.Notify(o.recorder.gaps)
 		}
 		o.err = protocol.Errorf(protocol.ServiceNotAvailable,
 			"the change cannot be written to the log, and may be lost when another broker becomes master: %v", a.Err)
