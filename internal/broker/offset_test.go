@@ -203,7 +203,7 @@ func TestCommitTakesLittleMemory(t *testing.T) {
 	topic, g := r.topic(), r.group()
 	h := &offsetHandler{cfg: r.Broker.cfg, topics: r.topics, groups: r.groups, offsets: r.offsets, store: r.store, state: r.state, role: r.role}
 	fields := ext{"consumerGroup": g, "topic": topic, "queueId": 0, "commitOffset": 7}.fields()
-	x := &remoting.Exchange{Request: remoting.Command{Code: protocol.UpdateConsumerOffset, Fields: fields}}
+	x := &remoting.Exchange{Conn: r.dial(nil), Request: remoting.Command{Code: protocol.UpdateConsumerOffset, Fields: fields}}
 	if n := testing.AllocsPerRun(100, func() {
 		if a, err := h.update(x); err != nil || a.Code != protocol.Success {
 			t.Fatal(a, err)
