@@ -5,6 +5,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -237,7 +238,7 @@ func startServer(t testing.TB, cfg Config, change ...func(*Deps)) *replica {
 	var parts sync.WaitGroup
 	for _, part := range []func() error{func() error { return r.server.Serve(main, nil) }, func() error { return r.server.Run(ctx) }} {
 		parts.Go(func() {
-			if err := part(); err != nil {
+			if err := part(); err != nil && !errors.Is(err, faultfs.ErrPowerCut) {
 				t.Errorf("replica: %v", err)
 			}
 		})
@@ -248,7 +249,7 @@ func startServer(t testing.TB, cfg Config, change ...func(*Deps)) *replica {
 		once.Do(func() {
 			drain, done := context.WithTimeout(context.Background(), testTimeout)
 			defer done()
-			if err := r.server.Shutdown(drain); err != nil {
+			if err := r.server.Shutdown(drain); err != nil && !errors.Is(err, faultfs.ErrPowerCut) {
 				t.Errorf("shutdown: %v", err)
 			}
 			cancel()

@@ -121,6 +121,9 @@ func (s *State) Open(st *store.Store) error {
 	}
 	if s.d.Replica {
 		s.applier.Start()
+		// After a crash, the store can commit records again that the files already contain. Applying those records
+		// would undo a later change whose record the log has refused. See saveAfterGaps.
+		s.applier.Continue(min(s.saved, st.LogEnd()))
 	}
 	if s.saved >= 0 {
 		if err := inOrder(s.loadSnapshot, func() error { return s.applier.Replay(s.saved) }); err != nil {
