@@ -128,13 +128,20 @@ func TestOffsetIDAtASharedPortNeverLeadsToAnotherMessage(t *testing.T) {
 			return id, wantOffsetID(t, "a send", id, balancer)
 		}
 		// Fill the two logs to the same length, so that their next messages get the same physical offset.
-		_, a := store("broker-a", "orders", 0)
-		_, b := store("broker-b", "orders", 0)
-		end := max(a, b)
-		store("broker-a", "orders", int(end-a))
-		store("broker-b", "orders", int(end-b))
-		shared, a := store("broker-a", "orders", 0)
-		_, b = store("broker-b", "offers", 7)
+		// A broker may write a record of its own in between. Then the logs must be filled again.
+		var shared string
+		var a, b int64
+		for range 10 {
+			_, a = store("broker-a", "orders", 0)
+			_, b = store("broker-b", "orders", 0)
+			end := max(a, b)
+			store("broker-a", "orders", int(end-a))
+			store("broker-b", "orders", int(end-b))
+			shared, a = store("broker-a", "orders", 0)
+			if _, b = store("broker-b", "offers", 7); a == b {
+				break
+			}
+		}
 		if a != b {
 			t.Fatalf("the messages have the offsets %d and %d", a, b)
 		}
