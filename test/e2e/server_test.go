@@ -167,14 +167,9 @@ func (s *server) restart() {
 
 func address(port int) string { return testport.Addr(port) }
 
-// freePort returns a free port. The other ports of a broker are also free: the VIP port two below and the replication
-// port one above. So are the ports of further groups, which a server opens in steps of 10 above those of the first group.
+// freePort returns a free port that any role can use, including the first broker of a server with several groups.
 func freePort(t testing.TB) int {
 	t.Helper()
 	const groups = 10 // more than any test has
-	var around []int
-	for group := range groups {
-		around = append(around, 10*group-2, 10*group, 10*group+1)
-	}
-	return testport.Claim(t, around...)
+	return testport.ClaimBrokers(t, groups)
 }

@@ -41,6 +41,18 @@ func Claim(t testing.TB, around ...int) int {
 	return 0
 }
 
+// ClaimBrokers claims all ports that the brokers of one server open, and returns the main port of the first broker.
+// A broker's fast port is two below its main port. Its replication port is one above, even with haListenPort=0.
+// The ports of each further broker are 10 higher.
+func ClaimBrokers(t testing.TB, brokers int) int {
+	t.Helper()
+	var around []int
+	for i := range brokers {
+		around = append(around, 10*i-2, 10*i, 10*i+1)
+	}
+	return Claim(t, around...)
+}
+
 // claim claims all of the ports or none. The UDP port with the same number is the lock of a port.
 func claim(t testing.TB, port int, distances []int) bool {
 	var locks []io.Closer

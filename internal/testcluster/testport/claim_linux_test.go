@@ -40,3 +40,13 @@ func TestPortsInUseAreNotClaimed(t *testing.T) {
 		t.Error("a port was claimed twice")
 	}
 }
+
+func TestAllPortsOfBrokersAreClaimed(t *testing.T) {
+	t.Parallel()
+	port := ClaimBrokers(t, 2)
+	for _, distance := range []int{-2, 0, 1, 8, 10, 11} {
+		if claim(t, port, []int{distance}) {
+			t.Errorf("another test can get the main port %+d", distance)
+		}
+	}
+}

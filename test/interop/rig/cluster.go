@@ -42,7 +42,7 @@ func StartCluster(t *testing.T, brokers ...[]string) *Cluster {
 	c := &Cluster{ns: FreeAddr(t)}
 	all := []*process{{args: []string{bin, "nameserver", "--data", filepath.Join(dir, "ns"), "--nameserver-listen", c.ns, "--http-listen", "127.0.0.1:0"}}}
 	for i, set := range brokers {
-		addr := FreeAddr(t, -2, 1)
+		addr := freeBrokerAddr(t, 1)
 		p := &process{args: []string{bin, "broker", "-n", c.ns, "--data", filepath.Join(dir, fmt.Sprint("broker", i)), "--broker-listen", addr, "--http-listen", "127.0.0.1:0"}}
 		for _, kv := range set {
 			p.args = append(p.args, "--set", kv)
@@ -80,12 +80,8 @@ func newServers(t *testing.T, n, groups int, set []string) *Cluster {
 		names = append(names, FreeAddr(t))
 	}
 	c := &Cluster{ns: strings.Join(names, ";"), controllers: names}
-	var ports []int // the fast, main and replication port of each broker of a server
-	for i := range groups {
-		ports = append(ports, 10*i-2, 10*i, 10*i+1)
-	}
 	for _, name := range names {
-		addr := FreeAddr(t, ports...)
+		addr := freeBrokerAddr(t, groups)
 		p := server(bin, t.TempDir(), names, name, addr, set)
 		p.args = append(p.args, "--groups", fmt.Sprint(groups))
 		c.add(p, addr)
@@ -116,7 +112,7 @@ func StartGroups(t *testing.T, sets ...[]string) *Cluster {
 			"--controller-listen", addr, "--http-listen", "127.0.0.1:0"}})
 	}
 	for i, set := range sets {
-		addr := FreeAddr(t, -2, 1)
+		addr := freeBrokerAddr(t, defaultGroups)
 		c.add(server(bin, t.TempDir(), c.controllers, names[i], addr, set), addr)
 	}
 	startAll(t, append(all, c.brokers...))

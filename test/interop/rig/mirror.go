@@ -133,7 +133,7 @@ type Mirror struct {
 // StartMirror starts a mirror of the cluster with the name server source, and stops it when the test ends.
 func StartMirror(t *testing.T, source string, flags ...string) *Mirror {
 	t.Helper()
-	m := &Mirror{NameServer: FreeAddr(t), Broker: FreeAddr(t, -2, 1)}
+	m := &Mirror{NameServer: FreeAddr(t), Broker: freeBrokerAddr(t, defaultGroups)}
 	m.server = command(t, append([]string{"server", "--mirror", source, "--data", t.TempDir(), "--nameserver-listen", m.NameServer,
 		"--broker-listen", m.Broker, "--http-listen", "127.0.0.1:0", "--grpc-listen", "127.0.0.1:0"}, flags...)...)
 	startAll(t, []*process{m.server})

@@ -214,9 +214,9 @@ func startBroker(t *testing.T, nameServer string, set ...string) *goddard {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := &goddard{ns: nameServer, addr: FreeAddr(t, -2), data: t.TempDir()}
+	g := &goddard{ns: nameServer, addr: freeBrokerAddr(t, 1), data: t.TempDir()}
 	args := []string{bin, "broker", "-n", g.ns, "--data", g.data, "--broker-listen", g.addr,
-		"--ha-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0", "--set", "brokerName=broker-a"}
+		"--http-listen", "127.0.0.1:0", "--set", "brokerName=broker-a"}
 	for _, kv := range set {
 		args = append(args, "--set", kv)
 	}
@@ -276,8 +276,7 @@ func newOracle(t *testing.T, set []string) *oracle {
 func StartJava(t *testing.T, set ...string) Server {
 	t.Helper()
 	o := newOracle(t, set)
-	_, port, _ := net.SplitHostPort(FreeAddr(t, 8, 10, 11)) // the broker's VIP, main and replication ports
-	fmt.Sscan(port, &o.port)
+	o.port = testport.Claim(t, 8, 10, 11) // the broker's VIP, main and replication ports
 	if err := o.run(append([]string{"start", "5", o.dir, fmt.Sprint(o.port)}, set...)...); err != nil {
 		t.Fatal(err)
 	}
@@ -352,18 +351,26 @@ func StartSlave(t *testing.T, of Server, set ...string) (store string) {
 func StartJavaSlave(t *testing.T, of Server, set ...string) (store string) {
 	t.Helper()
 	o := newOracle(t, slices.Concat(slaveSettings, set))
-	_, port, _ := net.SplitHostPort(FreeAddr(t, -2, 1))
+	_, port, _ := net.SplitHostPort(freeBrokerAddr(t, 1))
 	if err := o.run(append([]string{"broker", "5", o.dir, port, of.NameServer()}, o.set...)...); err != nil {
 		t.Fatal(err)
 	}
 	return o.Store()
 }
 
-// FreeAddr returns a loopback address with a free port and reserves it. The ports at the given distances from it are
-// also free and reserved.
-func FreeAddr(t *testing.T, around ...int) string {
+// FreeAddr returns a loopback address with a free port and reserves it.
+func FreeAddr(t *testing.T) string {
 	t.Helper()
-	return testport.Addr(testport.Claim(t, around...))
+	return testport.Addr(testport.Claim(t))
+}
+
+// defaultGroups is the number of broker groups in a cluster that starts without --groups.
+const defaultGroups = 3
+
+// freeBrokerAddr returns the address for the first broker of a server, and reserves the ports of all its brokers.
+func freeBrokerAddr(t *testing.T, brokers int) string {
+	t.Helper()
+	return testport.Addr(testport.ClaimBrokers(t, brokers))
 }
 
 // registered waits until a broker has registered with the name server, which then has a route for the cluster topic.

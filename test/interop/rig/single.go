@@ -14,7 +14,7 @@ func StartSingle(t *testing.T, flags ...string) (nameServer, grpc string) {
 	}
 	nameServer, grpc = FreeAddr(t), FreeAddr(t)
 	startAll(t, []*process{{args: append([]string{bin, "server", "--data", t.TempDir(), "--nameserver-listen", nameServer,
-		"--broker-listen", FreeAddr(t, -2, 1), "--http-listen", "127.0.0.1:0", "--grpc-listen", grpc}, flags...)}})
+		"--broker-listen", freeBrokerAddr(t, 1), "--http-listen", "127.0.0.1:0", "--grpc-listen", grpc}, flags...)}})
 	if err := registered(nameServer); err != nil {
 		t.Fatal(err)
 	}
