@@ -167,7 +167,7 @@ func (s *sharing) serve(x *remoting.Exchange, change scoped) (*remoting.Command,
 			return okAnswer, nil
 		case errors.As(err, new(failedChange)):
 			return nil, errors.Unwrap(err)
-		case errors.Is(err, converge.ErrRemoved):
+		case errors.Is(err, converge.ErrRemoved), errors.Is(err, converge.ErrOverruled):
 			return nil, protocol.Errorf(protocol.SystemError, "%v", err)
 		case err != nil && !errors.Is(err, metadata.ErrOtherSource):
 			return nil, errApplying

@@ -85,22 +85,30 @@ func (m *Master) Define(ctx context.Context, edits []Edit, more func() []metadat
 			}
 			ops = append(ops, op...)
 		}
-		if _, err := m.d.Store.Change(ctx, ops...); !errors.Is(err, metadata.ErrConflict) {
-			return Decision{m.d.Store.Position(), all}, err
+		revision, err := m.d.Store.Change(ctx, ops...)
+		if !errors.Is(err, metadata.ErrConflict) {
+			// The store may already have later revisions, such as a report that replaces this decision.
+			return Decision{metadata.Position{Source: m.d.Store.Position().Source, Revision: revision}, all}, err
 		}
 	}
 }
 
-// AwaitEdits is Await for a decision of Define. A master that has deleted a topic or group while the controllers did not answer may report
-// that deletion only after the decision. The error then wraps ErrRemoved.
+// AwaitEdits is Await for a decision of Define. A master may have deleted or changed a topic or group while the
+// controllers did not answer, and report that only after the decision. The error then wraps ErrRemoved or ErrOverruled.
 func (m *Master) AwaitEdits(ctx context.Context, p metadata.Position, edits []Edit) error {
 	if err := m.Await(ctx, p); err != nil {
 		return err
 	}
 	for _, e := range edits {
+		if !e.concerns(m.d.Group) {
+			continue
+		}
 		missing := e.Kind == metadata.Topics && m.d.Topics.Get(e.Name) == nil || e.Kind == metadata.Groups && m.d.Groups.Get(e.Name) == nil
-		if missing && e.concerns(m.d.Group) {
+		if missing {
 			return fmt.Errorf("%s %s: %w", e.Kind, e.Name, ErrRemoved)
+		}
+		if m.hasOverruled(item{e.Kind, e.Name}, p) {
+			return fmt.Errorf("%s %s: %w", e.Kind, e.Name, ErrOverruled)
 		}
 	}
 	return nil

@@ -69,16 +69,19 @@ type Master struct {
 	pending map[item]struct{}
 	// waiting holds the channels of the callers that wait for the end of the next round.
 	waiting []chan<- error
+	// overruled holds, for each topic or group, the decisions that its last report has replaced.
+	overruled map[item]overruled
 }
 
 // NewMaster returns a Master. It compares nothing until Run is called.
 func NewMaster(d Deps) *Master {
 	d.Agreements.hideIn(d.Log)
 	return &Master{
-		d:       d,
-		fresh:   freshness{wake: make(chan struct{}, 1)},
-		wake:    make(chan struct{}, 1),
-		pending: map[item]struct{}{},
+		d:         d,
+		fresh:     freshness{wake: make(chan struct{}, 1)},
+		wake:      make(chan struct{}, 1),
+		pending:   map[item]struct{}{},
+		overruled: map[item]overruled{},
 	}
 }
 
@@ -382,6 +385,7 @@ func (m *Master) follow(items []item) (toReport []*compared, err error) {
 		}
 	}
 	m.agree(slices.Concat(by[take], by[agree], by[forget]), func(c *compared) []byte { return c.desired })
+	m.noteOverruled(by[report], by[forget])
 	return slices.Concat(by[report], by[reportRemoval]), nil
 }
 

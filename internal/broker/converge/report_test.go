@@ -4,6 +4,7 @@
 package converge
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -73,4 +74,33 @@ func TestOutdatedReportDoesNotUndoANewerChange(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestChangeThatALateReportReplacesIsNoSuccess(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		await := func(p metadata.Position, group string) error {
+			return r.master.AwaitEdits(t.Context(), p, []Edit{{Kind: metadata.Topics, Name: "t", Groups: []string{group}}})
+		}
+		applied := r.change(metadata.Change{Ops: []metadata.Op{creation(4)}})
+		r.do("wait")
+		r.do("cut")
+		r.resize(8)
+		r.do("wait")
+		replaced := r.change(metadata.Change{Ops: []metadata.Op{creation(6)}})
+		r.do("heal")
+		r.do("wait")
+		if err := await(replaced, "a"); !errors.Is(err, ErrOverruled) {
+			t.Errorf("got %v for a change to 6 queues, and the topic has %d", err, r.definedQueues())
+		}
+		r.check(await(replaced, "another"))
+		r.check(await(applied, "a"))
+
+		repeated := r.change(metadata.Change{Ops: []metadata.Op{creation(6)}})
+		r.check(await(repeated, "a"))
+		if got := r.deps.Topics.Get("t").WriteQueueNums; got != 6 {
+			t.Errorf("the master has %d queues after the repeated change, want 6", got)
+		}
+	})
 }
