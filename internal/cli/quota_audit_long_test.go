@@ -159,7 +159,9 @@ func TestQuotas(t *testing.T) {
 			pull.Fields = append(pull.Fields, header.Field{Key: []byte(name), Value: []byte(value)})
 		}
 		expect(t, call(pull), protocol.Success, "")
-		expect(t, call(pull), protocol.FlowControl, "read-bytes")
+		for _, code := range []int32{protocol.PullMessage, protocol.LitePullMessage, protocol.PopMessage, protocol.PopLiteMessage} {
+			expect(t, call(&remoting.Command{Code: code, Fields: pull.Fields}), protocol.FlowControl, "read-bytes")
+		}
 	})
 
 	t.Run("receives", func(t *testing.T) {

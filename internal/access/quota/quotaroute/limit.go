@@ -29,7 +29,8 @@ func Limit(l *quota.Limiter, gate router.Gate, r router.Route) router.Route {
 	switch r.Code {
 	case protocol.SendMessage, protocol.SendMessageV2, protocol.SendBatchMessage, protocol.SendReplyMessage, protocol.SendReplyMessageV2:
 		check = limited.send
-	case protocol.PullMessage, protocol.LitePullMessage, protocol.PopMessage, protocol.SearchMessages:
+	case protocol.PullMessage, protocol.LitePullMessage, protocol.PopMessage, protocol.PopLiteMessage,
+		protocol.SearchMessages:
 		check = limited.read
 	case protocol.HeartBeat:
 		check = limited.connect
