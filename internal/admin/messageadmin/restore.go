@@ -19,7 +19,7 @@ import (
 var (
 	ErrExists   = errors.New("the cluster has this message")
 	ErrReplaced = errors.New("the compacted topic has a newer value of its key")
-	ErrInternal = errors.New("the message was delayed, timed, part of a transaction or a retry")
+	ErrInternal = errors.New("the message was delayed, timed, part of a transaction, a retry or a dead letter")
 )
 
 // Restorer sends messages to their topics that a broker has removed from its log.

@@ -31,9 +31,9 @@ func newMessageRestore() *cobra.Command {
 			"not have them. The broker's log names the files, which are in the directory truncated of its store.\n\n" +
 			"A message is skipped if the cluster already has it, because its producer has sent it again. A value\n" +
 			"of a compacted topic is skipped if its key has a newer value. Both count as existing. Delayed and\n" +
-			"timed messages that were not due, transactions without a commit, and retries are listed as not sent;\n" +
-			"'goddard dump commitlog FILE' shows them. The restored messages are stored after newer messages,\n" +
-			"possibly in other queues.",
+			"timed messages that were not due, transactions without a commit, retries and dead letters are listed\n" +
+			"as not sent; 'goddard dump commitlog FILE' shows them. The restored messages are stored after newer\n" +
+			"messages, possibly in other queues.",
 		Example: "  goddard message restore --dry-run store/truncated/7/00000000000000123456",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a, done, err := f.Open()
