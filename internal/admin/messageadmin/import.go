@@ -30,7 +30,7 @@ const (
 // Errors of Importer.Send.
 var (
 	ErrRefused     = errors.New("the broker refuses this message")
-	ErrMaybeStored = errors.New("the broker did not respond, so the message may be stored")
+	ErrMaybeStored = errors.New("the broker did not confirm the send, so the message may be stored")
 )
 
 // Importer sends messages of a file to one topic. It sends one at a time, so the stored messages are always the beginning of the file. It is

@@ -57,7 +57,7 @@ type ResendSummary struct {
 	// Behind lists the places after the last sent message of each completed span, for a later job that sends newer dead
 	// letters.
 	Behind []topicadmin.Place
-	// Unknown is true if the send of the message at Next[0] got no response: its copy may be stored or not.
+	// Unknown is true if the send of the message at Next[0] has an unknown outcome: its copy may be stored or not.
 	Unknown bool
 }
 

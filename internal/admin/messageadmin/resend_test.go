@@ -4,13 +4,17 @@
 package messageadmin
 
 import (
+	"context"
 	"errors"
 	"net"
 	"testing"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // A broker that takes a send and goes away without an answer: nobody may be told that it was not stored.
@@ -46,5 +50,33 @@ func TestResendWithoutAnAnswerIsSaidToBeUnknown(t *testing.T) {
 	r.a = open(nobody)
 	if _, _, err = r.send(t.Context(), admin.Broker{Name: "b", Addr: nobody}, m); err == nil || errors.As(err, new(unanswered)) {
 		t.Errorf("%v, want that there was no connection", err)
+	}
+}
+
+// refusingBroker refuses every send, as a master does that has lost its role.
+type refusingBroker struct{ maybeStored bool }
+
+func (b refusingBroker) ServeCommand(x *remoting.Exchange) {
+	h := &protocol.SendResponse{Refused: true, MaybeStored: b.maybeStored}
+	x.ReplyTo().Send(&remoting.Command{Code: protocol.ServiceNotAvailable, Header: h})
+}
+
+func TestRefusedSendThatMayBeStoredIsSaidToBeUnknown(t *testing.T) {
+	t.Parallel()
+	for _, maybeStored := range []bool{true, false} {
+		l := testport.Listen(t)
+		server := remoting.NewServer(refusingBroker{maybeStored}, remoting.DefaultConfig())
+		go func() { _ = server.Serve(l) }()
+		t.Cleanup(func() { _ = server.Shutdown(context.Background()) })
+		a, err := admin.New(admin.Config{NameServers: []string{l.Addr().String()}, Timeout: time.Minute})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = a.Close() })
+		b := admin.Broker{Name: "b", Addr: l.Addr().String()}
+		_, _, _, err = store(t.Context(), a, b, protocol.MessageQueue{Topic: "T"}, &outgoing{body: []byte("x")})
+		if !admin.IsCode(err, protocol.ServiceNotAvailable) || errors.As(err, new(unanswered)) != maybeStored {
+			t.Errorf("maybeStored=%t: got %#v", maybeStored, err)
+		}
 	}
 }

@@ -51,13 +51,18 @@ func store(ctx context.Context, a *admin.Conn, b admin.Broker, q protocol.Messag
 	case err != nil:
 		return p, 0, 0, unanswered{err}
 	}
+	var h protocol.SendResponse
+	err = h.Decode(resp.Fields)
 	switch resp.Code {
 	case protocol.Success, protocol.FlushDiskTimeout, protocol.FlushSlaveTimeout, protocol.SlaveNotAvailable:
 	default:
-		return p, 0, 0, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+		refusal := &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+		if h.MaybeStored {
+			return p, 0, 0, unanswered{refusal}
+		}
+		return p, 0, 0, refusal
 	}
-	var h protocol.SendResponse
-	if err = h.Decode(resp.Fields); err == nil {
+	if err == nil {
 		_, physicalOffset, err = message.ParseOffsetID(string(h.MessageID))
 	}
 	if err != nil {
