@@ -213,8 +213,10 @@ func (t *Takeover) StopWrites(ctx context.Context) error {
 	})
 }
 
-// Finish makes the slave the master.
+// Finish makes the slave the master. The end of ctx does not interrupt Finish, because the old master no longer accepts
+// messages, and the broker group would be left without a master.
 func (t *Takeover) Finish(ctx context.Context) error {
+	ctx = context.WithoutCancel(ctx)
 	_, err := changeSettings(ctx, t.admin, []admin.SettingsServer{admin.NodeSettings(t.New)}, map[string]string{"brokerRole": "ASYNC_MASTER"}, nil)
 	if err != nil {
 		return err
