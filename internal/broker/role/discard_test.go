@@ -19,7 +19,7 @@ func TestDiscardKeepsWhatIsNotTheBrokers(t *testing.T) {
 	root := t.TempDir()
 	kept := []string{"broker.conf", "commitlog.replaced-20260101-000000/0", "truncated/3/0"}
 	for _, name := range append([]string{"commitlog/0", "consumequeue/t/0/0", "config/replica.json", "config/topics.json", "brokerIdentity", "brokerIdentity.bak", "lock",
-		"checksums/0", "queuechecksums/0", "indexchecksums/0", "duplicates/brokerIdentity"}, kept...) {
+		"checksums/0", "queuechecksums/0", "indexchecksums/0", "duplicates/brokerIdentity", "olderPeers", "olderPeers.6"}, kept...) {
 		path := filepath.Join(root, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 			t.Fatal(err)

@@ -48,6 +48,15 @@ func peersPath(root string, format int) string {
 	return filepath.Join(root, fmt.Sprintf("olderPeers.%d", format))
 }
 
+// PeerFiles returns the names of the files in a store that list older peers, one file for each format.
+func PeerFiles() []string {
+	var names []string
+	for format := Pop; format <= Current; format++ {
+		names = append(names, peersPath("", format))
+	}
+	return names
+}
+
 func (p *peers) path() string { return peersPath(p.o.Root, p.format) }
 
 func openPeers(o *Options, format int) *peers {

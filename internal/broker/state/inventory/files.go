@@ -3,7 +3,11 @@
 
 package inventory
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+)
 
 // Names of files, relative to the store.
 const (
@@ -22,14 +26,11 @@ var essentialFiles = []string{identityFile, replicaFile, formatFile, settingsFil
 
 // localFiles are the state files that belong to no table of package state. The inventory repairs them, but accepts
 // their removal. A running broker must write them only through its Inventory.
-var localFiles = slices.Concat(essentialFiles, []string{
+var localFiles = slices.Concat(essentialFiles, dataformat.PeerFiles(), []string{
 	retentionFile,
 	sharedFile,
 	"scrub.json",
 	"storeId",
-	"olderPeers",
-	"olderPeers.4",
-	"olderPeers.5",
 	"config/lostLog.json",
 	"config/mirror.json",
 	"config/tieredStore.json",
