@@ -116,7 +116,8 @@ type Error struct {
 	Remark string // the error message of the server
 	Err    error  // the cause, or nil if the server responded with an error
 	// MaybeStored reports whether the message may be stored although sending it failed, because a
-	// broker did not respond. If it is sent again, consumers may receive it twice.
+	// broker did not respond or did not know the outcome. If the message is sent again, consumers may
+	// receive it twice.
 	MaybeStored bool
 	// Result describes where the message is stored if the error wraps ErrNotDurable. Otherwise it is
 	// nil.

@@ -118,6 +118,8 @@ func RebalanceInterval(d time.Duration) ConsumerOption {
 // CachedMessages limits the number of messages per queue that wait for a handler. Pulling pauses at the limit. The last
 // pull before the pause can exceed the limit by up to [PullBatch] messages. The default is 1000. RocketMQ calls this
 // setting pullThresholdForQueue.
+//
+// A message that is already handled still counts until all earlier messages of its queue are handled, too.
 func CachedMessages(n int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.cachedCount = n })
 }
