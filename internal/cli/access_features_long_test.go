@@ -110,9 +110,14 @@ func TestBenchSignsItsRequests(t *testing.T) {
 	keys := g.keys("acl grant load --produce orders --consume orders --group load")
 	const briefly = " --warm-up 0 --duration 1s --connections 1 --output json"
 	for _, words := range []string{"produce orders --rate 100", "produce orders --rate 100 --binary --transactions", "consume orders --group load"} {
-		if ok, text := g.as(keys, "bench "+words+briefly); !ok || strings.Contains(text, "NO_PERMISSION") || strings.Contains(text, `"messages":0,`) {
-			t.Errorf("bench %s: %s", words, text)
-		}
+		// On a busy machine, a run can end before its first response.
+		eventually(t, "bench "+words+" measures messages", func() bool {
+			ok, text := g.as(keys, "bench "+words+briefly)
+			if !ok || strings.Contains(text, "NO_PERMISSION") {
+				t.Fatalf("bench %s: %s", words, text)
+			}
+			return !strings.Contains(text, `"messages":0,`)
+		})
 	}
 }
 

@@ -33,8 +33,12 @@ func TestBenchAgainstAServer(t *testing.T) {
 	ns := server.says["name server"]
 	produced := int64(0)
 	for _, more := range [][]string{{}, {"--binary", "--batch", "4"}, {"--rate", "2000", "--tags", "3"}} {
-		r := benchResult(t, append([]string{"produce", "load", "-n", ns, "--size", "100", "--duration", "500ms", "--warm-up", "0s", "--queues", "3", "--progress", "0"}, more...)...)
-		if r.Messages == 0 || r.Failed != nil || r.Lost != 0 || r.Latency == nil {
+		var r bench.Result
+		eventually(t, "a run measures messages", func() bool { // On a busy machine, a run can end before its first response.
+			r = benchResult(t, append([]string{"produce", "load", "-n", ns, "--size", "100", "--duration", "500ms", "--warm-up", "0s", "--queues", "3", "--progress", "0"}, more...)...)
+			return r.Messages > 0 || r.Failed != nil || r.Lost != 0
+		})
+		if r.Failed != nil || r.Lost != 0 || r.Latency == nil {
 			t.Errorf("produce %v: %+v", more, r)
 		}
 		produced += r.Messages

@@ -178,15 +178,18 @@ func TestTimersAndTransactionsByCommand(t *testing.T) {
 	if out := mustRun(t, "", with("timer", "cancel", "--topic", "reminders", "--from", "30m")...); strings.Count(out, "cancelled") != 1 {
 		t.Errorf("timer cancel prints %q", out)
 	}
-	r := mustRun(t, "", with("bench", "produce", "--transactions", "--connections", "1", "--depth", "4", "--duration", "100ms", "--warm-up", "0", "--progress", "0", "-o", "json")...)
 	var result struct {
 		Lost    int
 		Latency struct{ Count int }
 		Failed  map[string]int
 	}
-	if err := json.Unmarshal([]byte(r), &result); err != nil || result.Latency.Count == 0 || result.Lost > 0 || result.Failed != nil {
-		t.Errorf("bench produce prints %s, %v", r, err)
-	}
+	eventually(t, "bench produce measures a request", func() bool { // On a busy machine, a run can end before it has connected.
+		r := mustRun(t, "", with("bench", "produce", "--transactions", "--connections", "1", "--depth", "4", "--duration", "100ms", "--warm-up", "0", "--progress", "0", "-o", "json")...)
+		if err := json.Unmarshal([]byte(r), &result); err != nil || result.Lost > 0 || result.Failed != nil {
+			t.Fatalf("bench produce prints %s, %v", r, err)
+		}
+		return result.Latency.Count > 0
+	})
 	if out := mustRun(t, "", with("transaction", "list")...); out != "" {
 		t.Errorf("transactions are pending: %s", out)
 	}

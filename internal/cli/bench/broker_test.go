@@ -5,7 +5,6 @@ package bench
 
 import (
 	"context"
-	"net"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -14,6 +13,8 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/goddard-mq/goddard/internal/routing/tunnel"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -31,6 +32,7 @@ func TestMain(m *testing.M) {
 // not: that is what the measurement is tested with.
 type broker struct {
 	addr string
+	dial tunnel.DialFunc
 
 	mu     sync.Mutex
 	queues map[int32][][]byte // records
@@ -49,11 +51,9 @@ type broker struct {
 func startBroker(t *testing.T, b *broker) *broker {
 	t.Helper()
 	b.queues, b.asked = map[int32][][]byte{}, map[int32]int64{}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testport.Listen(t)
 	b.addr = l.Addr().String()
+	b.dial = testport.Dialer(t)
 	s := remoting.NewServer(b, remoting.DefaultConfig())
 	ended := make(chan struct{})
 	go func() {
@@ -111,6 +111,7 @@ func (b *broker) ServeCommand(x *remoting.Exchange) {
 }
 
 func (b *broker) send(x *remoting.Exchange) *remoting.Command {
+	time.Sleep(200 * time.Microsecond) // lets virtual time pass in a closed loop
 	n := b.sends.Add(1)
 	if b.onSend != nil {
 		b.onSend(n, x)

@@ -28,6 +28,7 @@ type Target struct {
 	WarmUp   time.Duration // load before the measurement
 	Progress time.Duration // interval of progress lines; 0: none
 
+	network tunnel.DialFunc // replaces TCP and TLS in tests
 	connect tunnel.DialFunc // set by newFinder
 }
 

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -19,6 +20,7 @@ import (
 
 func produceOn(b *broker) ProduceConfig {
 	c := DefaultProduceConfig()
+	c.network = b.dial
 	c.Broker, c.Topic, c.Connections, c.Depth, c.Size = b.addr, "T", 2, 4, 50
 	c.WarmUp, c.Duration, c.Progress = 20*time.Millisecond, 400*time.Millisecond, 0
 	return c
@@ -33,8 +35,9 @@ func (b *broker) stored() (n int) {
 	return n
 }
 
-func TestClosedLoop(t *testing.T) {
-	t.Parallel()
+func TestClosedLoop(t *testing.T) { virtual.Test(t, testClosedLoop) }
+
+func testClosedLoop(t *testing.T) {
 	b := startBroker(t, &broker{})
 	c := produceOn(b)
 	c.Batch, c.Progress = 3, 50*time.Millisecond
@@ -69,7 +72,7 @@ func TestTransactions(t *testing.T) {
 		binary    bool
 		rate      float64
 	}{{"closed loop", false, 0}, {"closed loop, binary", true, 0}, {"open loop", false, 2000}} {
-		t.Run(test.situation, func(t *testing.T) {
+		virtual.Run(t, test.situation, func(t *testing.T) {
 			b := startBroker(t, &broker{})
 			c := produceOn(b)
 			c.Transactions, c.Binary, c.Rate, c.Connections = true, test.binary, test.rate, 1
@@ -86,8 +89,9 @@ func TestTransactions(t *testing.T) {
 }
 
 // Delivery times are spread evenly over the given time.
-func TestTimedMessages(t *testing.T) {
-	t.Parallel()
+func TestTimedMessages(t *testing.T) { virtual.Test(t, testTimedMessages) }
+
+func testTimedMessages(t *testing.T) {
 	b := startBroker(t, &broker{})
 	c := produceOn(b)
 	c.Delay, c.DelaySpread = time.Hour, 10*time.Hour
@@ -119,7 +123,10 @@ func TestTimedMessages(t *testing.T) {
 // A broker that stands still for a while answers few requests meanwhile; all that
 // should have gone in that time must show how long they would have waited.
 func TestOpenLoopIncludesStallInLatency(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testOpenLoopIncludesStallInLatency)
+}
+
+func testOpenLoopIncludesStallInLatency(t *testing.T) {
 	const stall = 300 * time.Millisecond
 	var until time.Time
 	b := startBroker(t, &broker{onSend: func(n int64, _ *remoting.Exchange) {
@@ -136,7 +143,7 @@ func TestOpenLoopIncludesStallInLatency(t *testing.T) {
 		t.Fatal(err)
 	}
 	// Of the 800 due requests those of the 300 ms waited 300, 299, ... 0 ms: a
-	// quarter of all waited longer than 100 ms, more on a slow machine. Without the
+	// quarter of all waited longer than 100 ms. Without the
 	// schedule two did.
 	if r.Latency.P90 < 100 || r.Latency.Max < 280 {
 		t.Errorf("latency %+v", *r.Latency)
@@ -148,7 +155,10 @@ func TestOpenLoopIncludesStallInLatency(t *testing.T) {
 }
 
 func TestOpenLoopCountsUnsentMessages(t *testing.T) {
-	t.Parallel()
+	virtual.Test(t, testOpenLoopCountsUnsentMessages)
+}
+
+func testOpenLoopCountsUnsentMessages(t *testing.T) {
 	b := startBroker(t, &broker{onSend: func(int64, *remoting.Exchange) { time.Sleep(10 * time.Millisecond) }})
 	c := produceOn(b)
 	c.Connections, c.Depth, c.Rate, c.WarmUp, c.Duration = 1, 1, 1000, 0, 150*time.Millisecond
@@ -161,8 +171,9 @@ func TestOpenLoopCountsUnsentMessages(t *testing.T) {
 	}
 }
 
-func TestFailuresAreCountedByCode(t *testing.T) {
-	t.Parallel()
+func TestFailuresAreCountedByCode(t *testing.T) { virtual.Test(t, testFailuresAreCountedByCode) }
+
+func testFailuresAreCountedByCode(t *testing.T) {
 	b := startBroker(t, &broker{})
 	b.refused.Store(protocol.SystemBusy)
 	r, err := RunProduce(context.Background(), produceOn(b), io.Discard)
@@ -178,8 +189,9 @@ func TestFailuresAreCountedByCode(t *testing.T) {
 	}
 }
 
-func TestReconnect(t *testing.T) {
-	t.Parallel()
+func TestReconnect(t *testing.T) { virtual.Test(t, testReconnect) }
+
+func testReconnect(t *testing.T) {
 	b := startBroker(t, &broker{onSend: func(n int64, x *remoting.Exchange) {
 		if n == 20 {
 			_ = x.Conn.Close()
@@ -196,8 +208,9 @@ func TestReconnect(t *testing.T) {
 	}
 }
 
-func TestStartErrors(t *testing.T) {
-	t.Parallel()
+func TestStartErrors(t *testing.T) { virtual.Test(t, testStartErrors) }
+
+func testStartErrors(t *testing.T) {
 	b := startBroker(t, &broker{})
 	nobody := produceOn(b)
 	nobody.Broker = "127.0.0.1:1"
@@ -223,8 +236,9 @@ func TestStartErrors(t *testing.T) {
 	}
 }
 
-func TestInterruptedRunReturnsResult(t *testing.T) {
-	t.Parallel()
+func TestInterruptedRunReturnsResult(t *testing.T) { virtual.Test(t, testInterruptedRunReturnsResult) }
+
+func testInterruptedRunReturnsResult(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	b := startBroker(t, &broker{onSend: func(n int64, _ *remoting.Exchange) {
@@ -242,12 +256,14 @@ func TestInterruptedRunReturnsResult(t *testing.T) {
 
 func consumeOn(b *broker) ConsumeConfig {
 	c := DefaultConsumeConfig()
+	c.network = b.dial
 	c.Broker, c.Topic, c.Progress, c.WarmUp, c.Duration, c.Max = b.addr, "T", 0, 0, time.Minute, 7
 	return c
 }
 
-func TestConsumeUntilEnd(t *testing.T) {
-	t.Parallel()
+func TestConsumeUntilEnd(t *testing.T) { virtual.Test(t, testConsumeUntilEnd) }
+
+func testConsumeUntilEnd(t *testing.T) {
 	for _, binary := range []bool{false, true} {
 		b := startBroker(t, &broker{known: true})
 		p := produceOn(b)
@@ -266,8 +282,9 @@ func TestConsumeUntilEnd(t *testing.T) {
 	}
 }
 
-func TestConsumeFollow(t *testing.T) {
-	t.Parallel()
+func TestConsumeFollow(t *testing.T) { virtual.Test(t, testConsumeFollow) }
+
+func testConsumeFollow(t *testing.T) {
 	b := startBroker(t, &broker{known: true, holds: true})
 	p := produceOn(b)
 	if _, err := RunProduce(context.Background(), p, io.Discard); err != nil {
@@ -300,8 +317,9 @@ func TestConsumeFollow(t *testing.T) {
 }
 
 // The consumer waits between pulls if the broker does not hold them.
-func TestConsumeWithoutHoldingBroker(t *testing.T) {
-	t.Parallel()
+func TestConsumeWithoutHoldingBroker(t *testing.T) { virtual.Test(t, testConsumeWithoutHoldingBroker) }
+
+func testConsumeWithoutHoldingBroker(t *testing.T) {
 	b := startBroker(t, &broker{known: true})
 	c := consumeOn(b)
 	c.Follow, c.Duration = true, 700*time.Millisecond

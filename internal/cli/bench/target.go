@@ -37,7 +37,11 @@ type finder struct {
 // newFinder creates a finder, and makes t connect to brokers in the same way as the finder does.
 func newFinder(t *Target) *finder {
 	given, _ := route.ParseAddresses(t.NameServers...) // find reports the error
-	client := tunnel.NewClient(tlsconfig.Dialer(t.TLS), clientConfig(t), func(addr string) bool { return slices.Contains(given.Fixed, addr) })
+	dial := t.network
+	if dial == nil {
+		dial = tlsconfig.Dialer(t.TLS)
+	}
+	client := tunnel.NewClient(dial, clientConfig(t), func(addr string) bool { return slices.Contains(given.Fixed, addr) })
 	t.connect = client.Dial
 	return &finder{target: t, client: client}
 }

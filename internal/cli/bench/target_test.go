@@ -6,12 +6,13 @@ package bench
 import (
 	"context"
 	"io"
-	"net"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/nameserver"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -33,16 +34,13 @@ func startCluster(t *testing.T) *cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testport.Listen(t)
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		_ = s.Serve(l)
 	}()
-	c := &cluster{t: t, addr: l.Addr().String(), client: remoting.NewClient(nil, nil, remoting.DefaultConfig())}
+	c := &cluster{t: t, addr: l.Addr().String(), client: remoting.NewClient(nil, testport.Dialer(t), remoting.DefaultConfig())}
 	t.Cleanup(func() {
 		_ = c.client.Close()
 		_ = s.Close()
@@ -71,8 +69,9 @@ func (c *cluster) register(name string, b *broker, perm int32, topics ...string)
 	}
 }
 
-func TestFindBrokersByNameServer(t *testing.T) {
-	t.Parallel()
+func TestFindBrokersByNameServer(t *testing.T) { virtual.Test(t, testFindBrokersByNameServer) }
+
+func testFindBrokersByNameServer(t *testing.T) {
 	a, b, readOnly := startBroker(t, &broker{}), startBroker(t, &broker{}), startBroker(t, &broker{})
 	c := startCluster(t)
 	p := produceOn(a)
