@@ -37,7 +37,10 @@ type Message struct {
 }
 
 // ignored lists the fields of exports that describe the stored copy, and are not part of a message.
-var ignored = []string{"offset", "offsetId", "place", "stored", "storedAt", "bornHost", "attempts", "originalId", "reason", "bodyGbk"}
+var ignored = []string{
+	"offset", "offsetId", "place", "stored", "storedAt", "bornHost", "attempts", "originalId", "reason",
+	"bodyGbk", "decoded", "decodeError",
+}
 
 // fields holds the values of a line that were not read yet, and the first error.
 type fields struct {

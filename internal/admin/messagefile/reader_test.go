@@ -26,6 +26,7 @@ var forms = []struct {
 	{"only a body", `{"body":"hi"}`, Message{Queue: -1, Properties: props{}, Body: []byte("hi")}},
 	{"an export",
 		`{"topic":"t","broker":"b","queue":2,"offset":7,"id":"ID","offsetId":"O","tag":"A","keys":["k","l"],"properties":{"p":"1"},"system":{"TTL":"5"},"flag":-3,` +
+			`"decoded":{"n":1},"decodeError":"e",` +
 			`"bornAt":"2026-01-31T08:00:00.123Z","storedAt":"2026-01-31T08:00:01.000Z","bornHost":"127.0.0.1:1","bodyBase64":"/wA="}`,
 		Message{Topic: "t", Broker: "b", Queue: 2, Flag: -3, Stored: time.Date(2026, 1, 31, 8, 0, 1, 0, time.UTC), Born: time.Date(2026, 1, 31, 8, 0, 0, 123e6, time.UTC), Body: []byte{255, 0},
 			Properties: props{"UNIQ_KEY": "ID", "TAGS": "A", "KEYS": "k l", "p": "1", "TTL": "5"}}},
