@@ -216,7 +216,7 @@ func clientOf(r *http.Request) netip.Addr {
 	return addr
 }
 
-// guard limits how often an address may try passwords: after five failures it has to wait, each time twice as long. A success
+// guard limits how often an address may try passwords: after six failures it has to wait, each time twice as long. A success
 // clears only the failures with the same name, so that a user cannot guess the passwords of others.
 type guard struct {
 	mu    sync.Mutex // guards tries
