@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"strconv"
 	"strings"
@@ -230,21 +231,35 @@ func (w *world) defineLane(f *laneFamily, key, value string) {
 		if err != nil && !errors.Is(err, groupadmin.ErrNoGroup) {
 			return err
 		}
-		c := protocol.NewSubscriptionGroupConfig(f.lane)
-		c.RetryMaxTimes = 1000
-		c.ConsumeMessageOrderly = f.ordered
-		c.Attributes = map[string]string{"+lane.of": f.name, "+lane.fallback": laneFallback.String(), "+" + key: value}
-		if old := configs[masters[0].Name]; old != nil {
-			for _, other := range []string{protocol.AttrLaneFilter, protocol.AttrLanePercent} {
-				if other != key && old.Attributes[other] != "" {
-					c.Attributes["-"+other] = ""
-				}
+		updates := groupadmin.GroupConfigs{}
+		for _, b := range masters {
+			updates[b.Name] = f.ruleChange(configs[b.Name], key, value)
+		}
+		first := updates[masters[0].Name]
+		for _, update := range updates {
+			if !maps.Equal(update.Attributes, first.Attributes) {
+				// An earlier try has changed only some brokers. Each broker gets its own change, as with 'group update'.
+				return errOf(groupadmin.UpdateGroup(w.ctx, w.admin(), everywhere, updates))
 			}
 		}
-		return errOf(groupadmin.SetGroup(w.ctx, w.admin(), everywhere, c))
+		return errOf(groupadmin.SetGroup(w.ctx, w.admin(), everywhere, first))
 	})
 	f.exists = true
 	f.wanted.Store(true)
+}
+
+// ruleChange returns the change that gives the lane a rule at one broker. old is nil if that broker lacks the lane.
+func (f *laneFamily) ruleChange(old *protocol.SubscriptionGroupConfig, key, value string) *protocol.SubscriptionGroupConfig {
+	c := protocol.NewSubscriptionGroupConfig(f.lane)
+	c.RetryMaxTimes = 1000
+	c.ConsumeMessageOrderly = f.ordered
+	c.Attributes = map[string]string{"+lane.of": f.name, "+lane.fallback": laneFallback.String(), "+" + key: value}
+	for _, other := range []string{protocol.AttrLaneFilter, protocol.AttrLanePercent} {
+		if old != nil && other != key && old.Attributes[other] != "" {
+			c.Attributes["-"+other] = ""
+		}
+	}
+	return c
 }
 
 // awaitBase waits until the base consumes at every broker, as the manual asks before an orderly lane is created.
