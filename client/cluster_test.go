@@ -631,7 +631,7 @@ func openFiles() int {
 
 // What never started, or failed to, leaves nothing behind, and may be closed at any time and more than once.
 func TestFailedStartLeavesNoGoroutines(t *testing.T) {
-	c := testcluster.Start(t, testcluster.Config{})
+	// The test starts no broker, whose own goroutines would disturb the count.
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // takes connections, and answers nothing
 	if err != nil {
 		t.Fatal(err)
@@ -640,7 +640,7 @@ func TestFailedStartLeavesNoGoroutines(t *testing.T) {
 	handler := newSeen().handler("")
 	before, files := runtime.NumGoroutine(), openFiles()
 	for range 100 {
-		if _, err := client.NewConsumer("bad group", client.NameServers(c.NameServerText()), client.Subscribe("T", client.Filter{}, handler)); err == nil {
+		if _, err := client.NewConsumer("bad group", client.NameServers(silent.Addr().String()), client.Subscribe("T", client.Filter{}, handler)); err == nil {
 			t.Fatal("a group with a blank was taken")
 		}
 		var closers []func() error
@@ -665,7 +665,7 @@ func TestFailedStartLeavesNoGoroutines(t *testing.T) {
 			})
 			closers = append(closers, m.Close, p.Close)
 		}
-		never, err := client.NewConsumer("CG", client.NameServers(c.NameServerText()), client.Subscribe("T", client.Filter{}, handler))
+		never, err := client.NewConsumer("CG", client.NameServers(silent.Addr().String()), client.Subscribe("T", client.Filter{}, handler))
 		if err != nil {
 			t.Fatal(err)
 		}
