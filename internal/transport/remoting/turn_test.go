@@ -120,7 +120,16 @@ func TestPauseEnds(t *testing.T) {
 	addr, _ := serve(t, handlerFunc(echo), nil)
 	c := connect(t, addr, nil, func(c *Config) { c.callGap = 50 * time.Millisecond })
 	pauseReader(t, c)
-	eventually(t, "the reader continues", func() bool { return !c.turn.paused.Load() && !c.turn.mu.TryLock() })
+	eventually(t, "the reader continues", func() bool {
+		if c.turn.paused.Load() {
+			return false
+		}
+		free := c.turn.mu.TryLock()
+		if free {
+			c.turn.mu.Unlock() // The reader is about to take its turn.
+		}
+		return !free
+	})
 }
 
 func TestCallReadsAResponseInPieces(t *testing.T) {
