@@ -213,7 +213,7 @@ func (t *Takeover) StopWrites(ctx context.Context) error {
 	})
 }
 
-// Finish makes the slave the master. The end of ctx does not interrupt Finish, because the old master no longer accepts
+// Finish promotes the slave. The end of ctx does not interrupt Finish, because the old master no longer accepts
 // messages, and the broker group would be left without a master.
 func (t *Takeover) Finish(ctx context.Context) error {
 	ctx = context.WithoutCancel(ctx)
