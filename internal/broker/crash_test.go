@@ -8,10 +8,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/broker/produce"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -135,4 +139,54 @@ func TestSendsToTopicsThatAreNotDurableRunOnTheLane(t *testing.T) {
 			t.Errorf("durable: %v, runs on the lane: %v", !want, got)
 		}
 	}
+}
+
+// Groups and topics have separate journals, so the retry topic of a new group can be on disk before the group is.
+func TestHeartbeatWaitsForGroupWhoseRetryTopicIsOnDisk(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		disk := faultfs.NewDisk()
+		onDisk := func(d *Deps) { d.FS = disk }
+		cfg := testConfig(t)
+		r := startWith(t, cfg, onDisk)
+		r.groups.Find("New")
+		r.noError(r.topics.Flush())
+		r.join(r.dial(nil), "client", "New", protocol.Clustering)
+
+		disk = disk.AfterPowerCut(1)
+		r.stop()
+		if startWith(t, cfg, onDisk).groups.Get("New") == nil {
+			t.Error("the group is lost, although its heartbeat succeeded")
+		}
+	})
+}
+
+func TestUnsavedGroupFailsOnlyItsOwnHeartbeats(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		disk := faultfs.NewDisk()
+		r := startWith(t, testConfig(t), func(d *Deps) { d.FS = disk })
+		conn := r.dial(nil)
+		succeeds := func(group string) bool {
+			beat := protocol.HeartbeatData{ClientID: "client", ConsumerDataSet: []protocol.ConsumerData{{
+				GroupName: group, ConsumeType: protocol.ConsumePassively, MessageModel: protocol.Clustering,
+			}}}
+			return r.ask(conn, protocol.HeartBeat, nil, javajson.Marshal(&beat, javajson.Bare)...).Code == protocol.Success
+		}
+		saved := r.group()
+		disk.FailWrites(func(op faultfs.Op) error {
+			if strings.Contains(op.Path, "subscriptionGroup.json") {
+				return fs.ErrPermission
+			}
+			return nil
+		})
+		for attempt := range 2 {
+			if succeeds("New") {
+				t.Errorf("heartbeat %d succeeded, although the group cannot be saved", attempt+1)
+			}
+		}
+		if !succeeds(saved) {
+			t.Error("the heartbeat of a saved group failed")
+		}
+		disk.FailWrites(nil)
+		r.until("the new group is saved", func() bool { return succeeds("New") })
+	})
 }

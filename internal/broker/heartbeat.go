@@ -96,10 +96,17 @@ func (h *heartbeatHandler) serve(x *remoting.Exchange, inline bool) (*remoting.C
 	}, nil
 }
 
+// unsavedGroup is a consumer group that is not on disk yet, or whose retry topic is not. Groups and topics have
+// separate journals, so either can reach the disk first.
+type unsavedGroup struct {
+	name  string
+	retry *topic.Config
+}
+
 // findGroups returns the settings of the consumer groups in a heartbeat, nil for groups that do not exist or are not allowed. It
-// creates missing groups and retry topics in memory. created are the retry topics that are not on disk yet. full is an error if a
+// creates missing groups and retry topics in memory. created are the groups that are not on disk yet. full is an error if a
 // group was not created because there are too many.
-func (h *heartbeatHandler) findGroups(cfg *Config, client *remoting.Conn, hb *protocol.HeartbeatData) (settings []*group.Config, created []*topic.Config, full error) {
+func (h *heartbeatHandler) findGroups(cfg *Config, client *remoting.Conn, hb *protocol.HeartbeatData) (settings []*group.Config, created []unsavedGroup, full error) {
 	settings = make([]*group.Config, len(hb.ConsumerDataSet))
 	for i := range hb.ConsumerDataSet {
 		c := &hb.ConsumerDataSet[i]
@@ -129,24 +136,24 @@ func (h *heartbeatHandler) findGroups(cfg *Config, client *remoting.Conn, hb *pr
 			continue
 		}
 		settings[i] = g
-		if !h.topics.Durable(retry) {
-			created = append(created, retry)
+		if !h.topics.Durable(retry) || !h.groups.Durable(c.GroupName) {
+			created = append(created, unsavedGroup{name: c.GroupName, retry: retry})
 		}
 	}
 	return settings, created, full
 }
 
 // waitDurable blocks until new groups and their retry topics are on disk. Concurrent heartbeats share the fsync calls.
-func (h *heartbeatHandler) waitDurable(created []*topic.Config) error {
-	if len(created) == 0 {
-		return nil
-	}
-	for _, t := range created {
-		if err := h.topics.WaitDurable(t); err != nil {
+func (h *heartbeatHandler) waitDurable(created []unsavedGroup) error {
+	for _, g := range created {
+		if err := h.topics.WaitDurable(g.retry); err != nil {
+			return err
+		}
+		if err := h.groups.WaitDurable(g.name); err != nil {
 			return err
 		}
 	}
-	return h.groups.Flush()
+	return nil
 }
 
 // join adds the client to a consumer group. It returns false if the client has to send its subscriptions again.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/nametable"
@@ -86,6 +87,9 @@ type Table struct {
 	// on that topic. The inner maps are never modified.
 	forbidden *nametable.Table[map[string]int32]
 	full      faultlog.Fault // limits the log messages about reaching Options.Limit
+	// creations maps the name of each consumer group that was created since the start to the sequence number (uint64)
+	// of its creation in the journal. It is changed with mu held.
+	creations sync.Map
 }
 
 // Open reads the groups from o.Path, and adds missing predefined groups. The caller must close the table.
@@ -155,7 +159,7 @@ func (t *Table) isLMQ(name string) bool {
 
 // Find returns the settings of a consumer group. If the group is missing and auto-creation is allowed, Find creates it
 // with default settings. If the group is missing and cannot be auto-created, Find returns nil. Find does not wait until
-// a new group is on disk. To wait for that, call Flush. Find corresponds to RocketMQ's method
+// a new group is on disk. To wait for that, call WaitDurable. Find corresponds to RocketMQ's method
 // findSubscriptionGroupConfig.
 func (t *Table) Find(name string) *Config {
 	if c := t.Get(name); c != nil {
@@ -304,17 +308,25 @@ func (t *Table) Delete(name string) (bool, error) {
 // sequence number of this change, with which the caller can wait until the change is on disk.
 func (t *Table) putLocked(c *Config) uint64 {
 	before := t.names.Get(c.GroupName)
+	if before == nil {
+		t.creations.Store(c.GroupName, notAppended) // before lookups can find the group
+	}
 	t.names.Put(c.GroupName, c)
 	if t.o.Replaced != nil {
 		t.o.Replaced(before, c)
 	}
-	return t.appendLocked(change{Group: c})
+	n := t.appendLocked(change{Group: c})
+	if before == nil {
+		t.creations.Store(c.GroupName, n)
+	}
+	return n
 }
 
 // deleteLocked removes a consumer group, and the list of topics that the group may not read. It returns the sequence
 // number of this change in the journal, with which the caller can wait until the change is on disk.
 func (t *Table) deleteLocked(name string) uint64 {
 	t.names.Delete(name)
+	t.creations.Delete(name)
 	t.setForbiddenLocked(name, nil)
 	return t.appendLocked(change{Deleted: name})
 }
