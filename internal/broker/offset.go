@@ -138,6 +138,8 @@ func (h *offsetHandler) update(x *remoting.Exchange) (*remoting.Command, error) 
 		return nil, errSharedOffsets(string(req.ConsumerGroup))
 	case req.Kept && protocol.IsMemberGroup(string(req.ConsumerGroup)):
 		return nil, protocol.CheckGroup(string(req.ConsumerGroup))
+	case req.Kept && h.role.FollowsElectedMaster():
+		return nil, role.ErrFollower // the sender keeps the offset for the real master
 	case req.Kept && req.HasQueueID && req.HasOffset:
 		h.state.CommitKept(&offset.Kept{
 			Topic:      string(req.Topic),
@@ -191,8 +193,14 @@ func hasAmbiguousKey(topic string, group []byte) bool {
 //
 // A master writes offset changes to the commit log once a slave has asked for its state, or after State.StartRecording.
 // On such a master, whenCommitted returns nil, and the response is sent after the change is stored and replicated.
+// A slave of an elected master also responds later, when the master has the offset, because the next owner of the queue
+// asks the master where to begin.
 // On other brokers, whenCommitted returns the response at once. A oneway request gets no response.
 func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
+	if h.role.FollowsElectedMaster() && !x.ReplyTo().Oneway() {
+		h.state.WhenMasterHasKept(answerUnless(x, okEmpty))
+		return nil
+	}
 	if !h.state.Recording() {
 		return okEmpty
 	}

@@ -349,6 +349,12 @@ func (r *Role) LacksTables() bool {
 	return r.d.Config().Controller && !r.IsMaster() && !r.state.Copied()
 }
 
+// FollowsElectedMaster reports whether the broker is a slave in a group whose master the controllers elect. It reports
+// false while the broker copies another cluster as a mirror.
+func (r *Role) FollowsElectedMaster() bool {
+	return !r.IsMaster() && r.d.Config().Controller && !r.mirroring.Load()
+}
+
 // Registration returns the description of the broker that is sent to the name servers.
 func (r *Role) Registration() registration.Broker {
 	b := r.d.Broker()

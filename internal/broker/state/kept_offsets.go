@@ -133,6 +133,7 @@ func (s *State) sendOffsets(ctx context.Context, m Master) error {
 			return nil
 		case <-s.kept.wake:
 		}
+		waiting := s.keptCommits.list()
 		left := s.kept.take()
 		for _, q := range ascending(left) {
 			if err := sendOffset(ctx, m, &q, left[q]); err != nil {
@@ -146,6 +147,7 @@ func (s *State) sendOffsets(ctx context.Context, m Master) error {
 			background.Wait(ctx, s.d.CopyPause, nil)
 			continue
 		}
+		s.keptCommits.finish(nil, waiting...)
 		failed.Resolved(s.log, "the master has all consumer offsets")
 	}
 }

@@ -75,13 +75,14 @@ type State struct {
 	replayed atomic.Bool // the next start applies the records that are written now: see StartRecording
 	known    atomic.Bool // all undelivered messages in the store are known
 
-	lost     atomic.Pointer[[]inventory.Fault] // see lostFiles
-	newTypes newTypes
-	mover    *move.Mover
-	progress progress
-	copier   copier
-	kept     *keptOffsets
-	commits  commits
+	lost        atomic.Pointer[[]inventory.Fault] // see lostFiles
+	newTypes    newTypes
+	mover       *move.Mover
+	progress    progress
+	copier      copier
+	kept        *keptOffsets
+	keptCommits keptCommits
+	commits     commits
 
 	journalWanted chan struct{} // has an element if AllowJournal has refused
 

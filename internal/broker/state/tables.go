@@ -51,7 +51,7 @@ func (s *State) builtIn() []Table {
 		Name: "consumer offsets", Kind: statelog.Offsets, Apply: anywhere(d.Offsets.Apply), copy: s.copyOffsets,
 		Files: []string{"consumerOffset.json", "lmqConsumerOffset.json"}, Journaled: true,
 		Lead: func() error {
-			s.CommitAllKept()
+			s.leadWithKept()
 			s.limitOffsets(d.Replica)
 			EnsureRetryTopics(d.Topics, d.Groups)
 			return nil
