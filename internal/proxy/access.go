@@ -198,8 +198,8 @@ func (s *service) admit(ctx context.Context, method string, req any, lasting aut
 	if err := k.End(); err != nil {
 		return "", unauthorized(err)
 	}
-	// Refuse a caller who uses the client id of another user's client. The id selects a session, so the caller would
-	// otherwise get access to that client's receipt handles and telemetry stream.
+	// The client id in the request selects a session. Refuse the call if that session belongs to another user.
+	// Otherwise one user could get access to the receipt handles and the telemetry stream of another.
 	session := s.sessions.find(headerOf(ctx, headerClientID))
 	if session != nil && session.client().user != user && !s.guard.LogOnly() {
 		return "", refuse(pb.Code_UNAUTHORIZED, "another user has a client with this id")
@@ -208,8 +208,8 @@ func (s *service) admit(ctx context.Context, method string, req any, lasting aut
 	return user, nil
 }
 
-// errLoadingUsers refuses a call that arrives while the server is still loading its users, and so cannot check the
-// caller yet. It has the text of auth.ErrLoading, and a status code that makes gRPC clients retry.
+// errLoadingUsers is the error for a call that arrives before the server has loaded its users. The server cannot check
+// the caller yet. The error has the text of auth.ErrLoading, and a status code that makes gRPC clients retry.
 var errLoadingUsers = refuse(pb.Code_INTERNAL_SERVER_ERROR, "%s", auth.ErrLoading.Remark)
 
 // unauthorized converts a failed access check to a refusal with the code UNAUTHORIZED. Like RocketMQ's proxy, it uses
@@ -259,8 +259,8 @@ func refusedUnary(method string, req any, err error) proto.Message {
 	return refusedResponse(method, err)
 }
 
-// guardedStream is a gRPC stream that checks the caller's rights for each request. If the caller later loses one of the
-// checked rights, auth.Guard ends the stream by calling its Close method.
+// guardedStream is a gRPC stream that checks the caller's rights for each request. If the caller later loses one of
+// these rights, auth.Guard calls guardedStream.Close to end the stream.
 type guardedStream struct {
 	grpc.ServerStream
 	service *service

@@ -42,19 +42,19 @@ type masterCalls struct {
 	// last holds the broker name and the topic of the latest request. checkMaster looks up the route of that topic
 	// to learn whether this broker is still the master.
 	last atomic.Pointer[remote]
-	// abandoned counts how often the proxy has closed its connections to this master because the master hung and was
-	// replaced. If the count has changed during a failed request, the proxy knows that it has interrupted that request
-	// itself.
+	// abandoned is the number of times that checkMaster has closed the connections to this master. checkMaster does
+	// that when the master hangs and has been replaced. If the number changes during a request that fails, the proxy
+	// knows that checkMaster has interrupted the request.
 	abandoned atomic.Uint32
 	// wake is signaled when this master gets a request after being idle. The goroutine in followMasters then starts to
 	// check whether the master hangs. All masters share this channel.
 	wake chan<- struct{}
 }
 
-// begin records that a request to this master has started. m may be nil.
+// begin is called before each request to this master, and counts the request as in progress. m may be nil.
 //
-// begin returns the current value of the counter m.abandoned. When the request is over, the caller must pass that value
-// to m.end, which uses it to detect that the proxy has closed its connections to this master during the request.
+// The result is the number of times that checkMaster has closed the connections to this master so far. Pass it to
+// m.end, which checks whether the number has changed during the request.
 func (m *masterCalls) begin(r *remote) (abandoned uint32) {
 	if m == nil {
 		return 0
@@ -69,10 +69,10 @@ func (m *masterCalls) begin(r *remote) (abandoned uint32) {
 	return m.abandoned.Load()
 }
 
-// end records that a request to this master is over. It reports whether checkMaster has closed the connections to this
-// master during the request, because the master hung and was replaced.
+// end is called after each request to this master, with the value that m.begin returned for the request. m may be nil.
 //
-// The argument is the value that m.begin returned for the request. m may be nil.
+// It reports whether checkMaster has closed the connections during the request, because the master hung and was
+// replaced.
 func (m *masterCalls) end(abandoned uint32) bool {
 	if m == nil {
 		return false

@@ -35,8 +35,8 @@ const headerNamespace = "x-mq-namespace"
 type namespaceKey struct{}
 
 // withNamespace returns a context that holds the namespace from the call's headers, or ctx itself if there is no
-// namespace. The header is read here because looking it up later, with headerOf, would cost an allocation in every
-// call.
+// namespace. Later code reads the namespace from that context. Using headerOf instead would add an allocation to every
+// gRPC call.
 func withNamespace(ctx context.Context, headers metadata.MD) context.Context {
 	if values := headers[headerNamespace]; len(values) > 0 && values[0] != "" {
 		return context.WithValue(ctx, namespaceKey{}, values[0])
@@ -142,8 +142,8 @@ func leaveNamespace(name string, resp any) any {
 // enterNamespace adds the client's namespace to the topic and group names in a request of the stream. It remembers the
 // namespace, so that SendMsg can remove it from the responses.
 //
-// On a telemetry stream, only the command with the client's settings has such names. Other commands are skipped, so the
-// namespace of the settings stays in effect.
+// On a telemetry stream, only the command with the client's settings has such names. For any other command,
+// enterNamespace does nothing. So SendMsg continues to remove the namespace that came with the settings.
 func (r *readingStream) enterNamespace(req any) error {
 	if command, ok := req.(*pb.TelemetryCommand); ok && command.GetSettings() == nil {
 		return nil
@@ -157,8 +157,8 @@ func (r *readingStream) enterNamespace(req any) error {
 	return err
 }
 
-// SendMsg sends a response. If a namespace was added to the topic and group names of the stream's request, SendMsg
-// first removes that namespace from the names in the response.
+// SendMsg sends a response. If the proxy has added a namespace to the names in the request, SendMsg first removes it
+// from the response. For example, "test%orders" becomes "orders" again.
 func (r *readingStream) SendMsg(resp any) error {
 	if name := r.namespace.Load(); name != nil {
 		resp = leaveNamespace(*name, resp)
@@ -202,8 +202,9 @@ func (c *cluster) fetchNamespaces(ctx context.Context, _ struct{}) (bool, error)
 // namespacesAtNameServer asks a name server whether namespaces are turned on. The name server knows this because the
 // brokers report their setting enableNamespaces to it. The request needs no access rights.
 //
-// The request is a route query with one extra field. A name server without support for namespaces ignores that field
-// and answers as for any route query. The result is then false.
+// The request is a route query with the extra field namespace.QueryField. The result is true if the response has the
+// same field with the value "true". A name server without support for namespaces ignores the field, so the result is
+// false.
 func (c *cluster) namespacesAtNameServer(ctx context.Context) (bool, error) {
 	req := &remoting.Command{Code: protocol.GetRouteInfoByTopic}
 	req.Fields.Add("topic", protocol.TopicDefault)
@@ -235,9 +236,14 @@ func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d deliver
 	if err != nil {
 		return err
 	}
-	// If the message is stored in exactly the topic that the request refers to, accept it without comparing namespaces.
-	// The comparison could go wrong for a retry topic, whose name can be ambiguous. For example, %RETRY%a_b%c may
-	// belong to the group c in the namespace a_b, or to the group a that reads the topic b%c.
+	// Accept the message in two cases:
+	//   - It is stored in the request's topic, or in the group's retry topic for that topic. This is safe, because it
+	//     is the topic that the client consumes.
+	//   - namespace.Holds finds that the message is in the request's namespace.
+	//
+	// The second test alone could refuse a valid handle, because the name of a retry topic is ambiguous. The name is
+	// %RETRY%<group> or %RETRY%<group>_<topic>, and a group or topic may start with "<namespace>%". So %RETRY%a_b%c can
+	// mean group c in namespace a_b, or group a with topic c in namespace b.
 	if string(record.Topic) != d.StoredTopic(d.group, d.topic) && !namespace.Holds(name, record) {
 		return errHandleSyntax
 	}

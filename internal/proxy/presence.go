@@ -35,7 +35,7 @@ type presence struct {
 	wake     chan struct{}
 	failing  faultlog.Fault
 
-	// told holds the topics and clients that the proxy last reported to each broker, by broker address. It lets the
+	// told is a map from a broker's address to the topics and clients that the proxy last reported there. It lets the
 	// next report contain only the changes. Only the goroutine of presence.run uses it.
 	told map[string]*announcement
 }
@@ -44,9 +44,9 @@ type presence struct {
 type announcement struct {
 	broker *remote
 	topics []string // the topics that clients send to, sorted
-	// consumers holds the clients that subscribe to a topic of this broker, by client id.
+	// consumers holds the clients that subscribe to a topic of this broker. The key is the client id.
 	consumers map[string]*consumer
-	// producers holds the clients that send to a topic of this broker, by client id.
+	// producers holds the clients that send to a topic of this broker. The key is the client id.
 	producers map[string]producer
 
 	// conn is the connection on which the broker got this list of topics and clients, or nil if the list was not sent.

@@ -10,9 +10,10 @@ package proxy
 // renews the lease while the consumer works, and needs the message's receipt handle to do so. But after a restart or a
 // move, the consumer's server does not know these handles.
 //
-// To solve this, a server can also renew a lease if it knows only the consumer's client id. Each renewal stores that id
-// in the lease, on the broker. Every server regularly sends the ids of its push consumers to the brokers. The brokers
-// look up the leases with these ids, and renew the ones that will expire soon.
+// So a server can also renew a lease without the handle, by using the consumer's client id:
+//  1. Each renewal stores the client id in the lease, on the broker.
+//  2. Every server regularly sends the ids of its push consumers to the brokers.
+//  3. The brokers find the leases with these ids, and renew the ones that will expire soon.
 
 import (
 	"context"
@@ -29,8 +30,8 @@ import (
 const handOverTime = 2 * time.Second
 
 // noteRenewing records that a client reads a topic as a push consumer. The server then keeps the client's
-// unacknowledged messages invisible. If the client has just moved here from another server, this server also keeps the
-// messages invisible that the client received through the other server.
+// unacknowledged messages invisible. This includes messages that the client received through another server before it
+// moved here.
 //
 // The proxy calls noteRenewing when the client asks for messages or for its queue assignment. It does not wait for the
 // client's telemetry settings, which have the same information. Some clients take minutes to send their settings to a
@@ -45,10 +46,11 @@ func (all *sessions) noteRenewing(id string, k groupKey) {
 
 // noteSubscription records a subscription that was named in a ReceiveMessage call, and reports whether it was added.
 //
-// A consumer normally lists its subscriptions in its telemetry settings, so noteSubscription adds one only if these
-// settings have not arrived yet. The proxy needs the subscription even then, because it reports a consumer only to the
-// brokers that have one of the consumer's topics. Without a known topic, no broker would list the consumer as a member
-// of its group.
+// A consumer normally lists its subscriptions in its telemetry settings. noteSubscription does nothing after these
+// settings have arrived.
+//
+// Until they arrive, the proxy learns the consumer's topics here. It needs the topics to choose the brokers to which it
+// reports the consumer. Without a known topic, no broker would list the consumer as a member of its group.
 func (all *sessions) noteSubscription(id, group string, subscription *protocol.SubscriptionData) bool {
 	old, _ := all.consumer(id)
 	if old == nil || !old.withoutSettings || old.group != group {
@@ -71,8 +73,8 @@ func (all *sessions) noteSubscription(id, group string, subscription *protocol.S
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	s := all.byID[id]
-	// Give up if a concurrent call has changed the consumer since it was read above. The client's next ReceiveMessage
-	// call will add the subscription.
+	// all.mu was not held during the checks above, so another goroutine may have replaced s.consumer. In that case,
+	// give up. The client's next ReceiveMessage call will add the subscription.
 	if s == nil || s.consumer != old {
 		return false
 	}
@@ -102,10 +104,9 @@ func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {
 // This server has no receipt handles for inherited messages. So it sends the ids of its clients to the brokers, and
 // each broker looks up these clients' messages and renews them.
 //
-// The brokers must skip a message that some server is still renewing by its receipt handle. They recognize this from
-// the remaining invisible time. A server with the handle renews when half of the time remains, by default 30 of 60 s.
-// If only a third (20 s) remains, evidently no server is renewing the message. So the request tells the brokers to
-// renew only the messages that have at most a third left.
+// The brokers renew only messages that have at most a third of their invisible time left, by default 20 of 60 s. This
+// rule selects the messages that no server is renewing. A server with the receipt handle would already have renewed the
+// message when half of the time (30 s) was left.
 //
 // Errors are ignored, because this method is called again periodically.
 func (s *service) renewInherited(ctx context.Context) {

@@ -25,9 +25,11 @@ type remote struct {
 	bulk       *bulk
 	stopping   context.Context
 	name, addr string
-	// The code in failover.go uses the next two fields to notice that this master has been replaced. While requests to
-	// the master are in progress, the proxy regularly checks that the master is still in the route of remote.topic.
-	// Both fields are set only for a master that was found in a route.
+	// topic is the topic in whose route the proxy found this master, and the field "calls" counts the requests in
+	// progress. Both fields are set only for a master that was found in a route.
+	//
+	// While requests are in progress, the proxy regularly reads that route again to see whether the master has been
+	// replaced (failover.go).
 	topic string
 	calls *masterCalls
 }

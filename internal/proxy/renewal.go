@@ -73,9 +73,10 @@ func (h *handles) resume(text string, r *renewal) {
 // take makes the proxy stop extending the invisible time of a message. The string argument is the receipt handle that
 // the client knows.
 //
-// The first result identifies the message by its newest receipt handle, which may differ from the one that the client
-// knows. The second result is the entry that was removed from h. Passing that entry to h.resume undoes the call. If h
-// has no entry for the message, take returns the argument "given" and nil.
+// The results depend on whether h has an entry for the message:
+//   - If so, take removes the entry. It returns a delivery with the newest receipt handle, and the removed entry. The
+//     newest handle may differ from the client's handle. To undo the call, pass the entry to h.resume.
+//   - If not, take returns its delivery argument unchanged, and a nil entry.
 func (h *handles) take(text string, given delivery) (delivery, *renewal) {
 	h.mu.Lock()
 	r := h.renewed[text]
@@ -117,12 +118,12 @@ func (s *session) deliveredBefore(t time.Time) (list []dueRenewal) {
 func (s *service) renewAll(ctx context.Context, now time.Time) {
 	alive, silent := s.sessions.expire(now.Add(-s.cfg.Timings.Expiry))
 	for _, session := range silent {
-		// This client no longer calls this server, so releaseAll below makes its messages visible again. That is unsafe
-		// for ordered messages: the client may have moved to another server and still be processing them, and a second
-		// consumer would break the order.
+		// This client no longer calls this server. releaseAll below makes all messages in its session visible again.
+		// Remove the ordered messages from the session, so that releaseAll does not find them.
 		//
-		// So remove the ordered messages from the session first. If no other server renews them, they become visible
-		// when their invisible time ends.
+		// The client may have moved to another server and still be processing these messages. A second consumer would
+		// then break the order. If no other server renews the messages, they become visible when their invisible time
+		// ends.
 		for _, r := range session.deliveredBefore(now) {
 			if r.ordered {
 				session.handles.take(r.text, delivery{})
@@ -140,8 +141,8 @@ func (s *service) renewAll(ctx context.Context, now time.Time) {
 //   - The message was delivered no later than the time in the argument "before".
 //   - Its remaining invisible time is at most the duration in the argument "within".
 //
-// An ordered message that has never been renewed needs only the first condition. Its early renewal tells the broker
-// which client has the message, so that another server can keep the message invisible if this server crashes.
+// The first renewal of an ordered message needs only the first condition. This protects the order if this server
+// crashes; see service.renew. Other messages have no order that a second delivery could break.
 func (s *service) renewDelivered(ctx context.Context, clients []*session, before time.Time, within time.Duration) {
 	// Each broker gets its own goroutines, so that a broker that hangs does not delay the renewals at the others.
 	byBroker := map[string][]dueRenewal{}
@@ -168,12 +169,14 @@ func (s *service) renewDelivered(ctx context.Context, clients []*session, before
 // renew extends the invisible time of a message if that time will end within the given duration. It returns false if
 // the message no longer belongs to this client, for example because its receipt handle has expired.
 //
-// Every renewal also stores the consumer's client id at the broker. That matters if this server crashes: the consumer
-// then connects to another server, which does not know the receipt handle, and can renew the message only by the client
-// id (reconnect.go). Without a stored id, a second consumer could get the message while the first still processes it.
+// An ordered message gets its first renewal early, even if most of its invisible time remains. This protects the order
+// in a crash:
+//  1. Like every renewal, the early renewal stores the consumer's client id at the broker.
+//  2. This server crashes, and the consumer connects to another server.
+//  3. That server does not know the receipt handle. It uses the client id to renew the message (reconnect.go).
 //
-// For an ordered message, that would break the order. So an ordered message gets its first renewal early, however much
-// invisible time remains.
+// Without the stored id, step 3 would fail. A second consumer could then get the message while the first still
+// processes it.
 func (s *service) renew(ctx context.Context, from caller, r *renewal, within time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

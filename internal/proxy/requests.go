@@ -27,7 +27,7 @@ import (
 // description returns the gRPC service description, with handlers that authenticate, read and check each request. A
 // grpc.Server normally does this work in interceptors. The proxy cannot, for two reasons:
 //   - An interceptor runs after the request is decoded, which is too late to limit the request's memory.
-//   - An interceptor would also apply to health checks.
+//   - An interceptor would also apply to the gRPC health service, whose callers need no credentials.
 func (s *service) description(c *calls) *grpc.ServiceDesc {
 	desc := pb.MessagingService_ServiceDesc
 	desc.Methods = slices.Clone(desc.Methods)
@@ -72,8 +72,11 @@ func reserve(ctx context.Context, size int) error {
 	return intakeRefusal(ctx.Value(readerKey{}).(*intake.Reader).Reserve(ctx, size))
 }
 
-// intakeRefusal converts an error from reading a request into an error with a RocketMQ status code for the client. It
-// does so if the server is short of memory, or if the request has too many entries. It returns other errors unchanged.
+// intakeRefusal adds a RocketMQ status code for the client to an error of intake.Reader, in two cases:
+//   - The server is short of memory.
+//   - The request has too many nested protobuf messages or field values.
+//
+// It returns other errors unchanged.
 func intakeRefusal(err error) error {
 	switch {
 	case errors.Is(err, intake.ErrBusy):
@@ -107,9 +110,10 @@ func (s *service) serveUnary(ctx context.Context, method string, handle grpc.Met
 		// Normally, authenticate the caller first, so that no memory is spent on decoding the request of an unknown
 		// caller.
 		//
-		// The exception is a small ChangeInvisibleDuration request. Its response must repeat the request's receipt
-		// handle even if the caller is refused, so the request must be decoded in any case. guardUnary authenticates
-		// the caller after the decoding.
+		// A small ChangeInvisibleDuration request (uncompressed, up to 2 KiB) is decoded first. guardUnary
+		// authenticates its caller afterwards. The reason is that even a refusal must repeat the request's receipt
+		// handle (see refusedUnary). A larger request follows the normal order, so an unknown caller gets no handle
+		// back.
 		if _, isChange := req.(*pb.ChangeInvisibleDurationRequest); !isChange || !reader.Small() {
 			if err := s.authenticate(ctx, method); err != nil {
 				return err

@@ -149,7 +149,11 @@ func (s *Server) serve(l net.Listener) error {
 // (see package listener). It blocks until Run has started. After Shutdown, Adopt closes conn instead.
 func (s *Server) Adopt(conn net.Conn) { s.adopted.add(conn) }
 
-// Evict closes the connections that were opened before the given time, so that their clients move to another server.
+// Evict closes the connections that were opened before the given time. It is called when this server is cut off from
+// its cluster or has a slow link.
+//
+// A load balancer, or a client's own list of addresses, can then take each client to another server. Evict does not
+// prevent a client from reconnecting here, because the other servers may have failed.
 func (s *Server) Evict(openedBefore time.Time) { s.conns.closeOpenedBefore(openedBefore) }
 
 // Run does the background work: it extends the invisible time of the messages that push consumers are processing, tells

@@ -24,9 +24,9 @@ import (
 const (
 	maxWatches = 100_000
 	maxCredit  = 256
-	// watchUnused is how long the proxy keeps a watch after the last ReceiveMessage call began to use it. A watch holds
-	// the long polls that the calls of one subscription share. Every call ends within this time, so a watch is never
-	// removed while it is in use.
+	// watchUnused is how long the proxy keeps an unused watch (see the type watch). The time starts again whenever a
+	// ReceiveMessage call joins the watch. No call lasts longer than watchUnused, so a watch is never removed while it
+	// is in use.
 	watchUnused = time.Minute
 )
 
@@ -36,18 +36,18 @@ type watchKey struct {
 	// liteClient is the client id if the ReceiveMessage calls read lite topics, otherwise "". Each client subscribes to
 	// its own set of lite topics, so such clients cannot share their long polls.
 	liteClient string
-	// member is usually zero, so that all clients with the same subscription have the same key and share their long
-	// polls. In two cases, a client needs long polls of its own, and member identifies that client:
-	//   - Delivery to this client has been paused, while the other members of its group may still get messages.
-	//   - The client's consumer group delivers every message to all members (deliver.to=all).
-	//
-	// The field "since" is the time when the client first asked for messages of the topic. It is set only in a group
-	// with deliver.to=all.
+	// member is set only for a client that needs long polls of its own, and identifies that client. There are two
+	// cases:
+	//   - The settings of the consumer group pause delivery to this client. Other clients may still get messages.
+	//   - The consumer group delivers every message to all its clients (deliver.to=all).
 	member caller
-	since  time.Time
-	// filter is a checksum of the consumer's filter expression, or 0 if all messages match. ReceiveMessage calls with
-	// the same watchKey share their long polls at the brokers, and so get the same errors. The checksum is part of the
-	// key so that one consumer's invalid filter cannot fail the calls of consumers with other filters.
+	// since is the time when that client first asked for messages of the topic. It is set only with deliver.to=all. A
+	// broker that does not know the client yet starts the client's delivery from this time.
+	since time.Time
+	// filter is a checksum of the consumer's filter expression, or 0 if all messages match.
+	//
+	// Consumers with different filters need different keys, because calls with the same key get the same errors.
+	// Otherwise one consumer's invalid filter would make the calls of other consumers fail.
 	filter  uint32
 	ordered bool
 }
@@ -62,8 +62,8 @@ type watchKey struct {
 type watch struct {
 	watchKey
 	notify notifier
-	// changed wakes one of the waiting ReceiveMessage calls, so that the call checks again whether a broker may have
-	// messages.
+	// changed is a channel on which ReceiveMessage calls wait. Each send wakes one call, which then checks again
+	// whether a broker may have messages.
 	changed chan struct{}
 	// used is the last time that a ReceiveMessage call began to use this watch. A watch that stays unused for a minute
 	// is removed. watches.mu guards this field.
@@ -104,7 +104,8 @@ type source struct {
 	// asked is true if at least one request has been sent to this master.
 	asked   bool
 	watched bool // a notification request is in progress
-	// slow is true if a pop at this master is taking too long. It is cleared when any pop there ends.
+	// slow is true if a pop at this master has had no response for Timings.Stall, by default 300 ms. It becomes false
+	// when any pop of this source ends, even if the slow pop still runs.
 	slow bool
 	// misses counts the consecutive requests to this master that have failed or found no message.
 	misses   int
@@ -178,8 +179,7 @@ func (w *watch) signal() {
 
 // followLocked updates w.sources, the list of masters that are asked for messages, to match the given route.
 //
-// Normally, the proxy sends a pop request to a master only after the master has reported that it has messages. But
-// followLocked allows one pop to each newly added master without such a report, by setting its credit to 1. If the
+// A newly added master may get one pop at once, before it has reported any messages (see source.credit). If the
 // consumer group is new, that pop makes the master set the offsets at which the group starts to read.
 func (w *watch) followLocked(route *topicRoute) {
 	if route == w.route {
@@ -298,11 +298,13 @@ func (w *watch) failure(since time.Time) error {
 	return w.sources[0].err
 }
 
-// popped records the result of a request for messages (a pop) to the master s, and wakes a waiting ReceiveMessage call.
+// popped is called when a pop (a request for messages) to the given master has ended. It stores the result, and wakes a
+// waiting ReceiveMessage call.
 //
-// The proxy limits how many pops it may send to each master, in s.credit. If this pop has found messages, the master
-// may have a backlog. So the limit rises by two, and two pops can take the place of this one. If the pop has found
-// nothing, the calls wait until that master reports a new message.
+// The result changes s.credit, the number of pops that the proxy may still send to this master:
+//   - If the pop found messages, the master may have a backlog. The pop has cost 1 and now earns 2, so two pops can
+//     follow it.
+//   - If the pop found nothing, the credit becomes 0. The calls wait until the master reports a new message.
 func (w *watch) popped(s *source, found bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -318,8 +320,8 @@ func (w *watch) popped(s *source, found bool, err error) {
 	w.signal()
 }
 
-// missed records that a request to this master has brought no message. err is the error of a failed request, or nil if
-// a pop has succeeded but found nothing.
+// missed is called when a request to this master has brought no message. It stops further pops for now. err is the
+// error of the request, or nil if a pop has succeeded but found nothing.
 func (s *source) missed(err error) {
 	s.credit = 0
 	s.misses++
@@ -327,8 +329,8 @@ func (s *source) missed(err error) {
 	s.failedAt = time.Now()
 }
 
-// stalled records that a pop at the master s is taking too long. No new pop is sent to that master until one of its
-// pops has ended.
+// stalled is called when a pop at the given master takes too long. The watch then sends no new pop to that master until
+// one of the running pops there has ended.
 func (w *watch) stalled(s *source) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -338,8 +340,11 @@ func (w *watch) stalled(s *source) {
 	}
 }
 
-// notified records the result of a notification request to a master. That request is a long poll that asks whether the
-// master has messages. err is nil if the master has responded.
+// notified is called when a notification request to the given master has ended. That request is a long poll that asks
+// whether the master has messages.
+//
+// err is nil after any response, even an error response. The next pop then gets the messages, or the master's reason
+// for refusing.
 func (w *watch) notified(s *source, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -71,9 +71,11 @@ func (a *appender) Commit() { a.log.Commit() }
 // was already reported as successful is on disk when Sync returns without an error.
 func (a *appender) Sync() error { return a.log.SyncTo(a.log.Max()) }
 
-// AppendTogether is like Append for several messages, which may be in different topics. The messages are stored next to
-// each other in one file, so a crash keeps all of them, only the first few, or none. If one message is refused, all are
-// refused.
+// AppendTogether is like Append for several messages, which may be in different topics. If one message is refused, all
+// are refused.
+//
+// The messages are stored next to each other in one file. A crash may lose some or all of them. But if a message
+// survives, all messages before it survive too.
 //
 // The waiter w gets one result, which has the offsets of the first message. The NoWait field of the first message
 // applies to all messages.
@@ -234,9 +236,9 @@ func (a *appender) checkMessage(m *Message) error {
 
 // draft copies the fields of a message into the record d. The commit log adds the offsets and the store time later.
 func (a *appender) draft(d *commitlog.Draft, q *queue, m *Message, body, properties []byte, flag int32) {
-	// If the properties end with a zero byte, append the property separator 0x02. The properties are the last part of a
-	// record, and unwritten parts of a log file are zeros. So recovery would mistake a record that ends with a zero
-	// byte for one that a crash has cut short.
+	// A record must not end with a zero byte. Unwritten parts of a log file are zeros, so recovery would think that the
+	// record's end was never written. The properties are the last part of a record. If they end with a zero byte,
+	// append the property separator 0x02.
 	if n := len(properties); n > 0 && properties[n-1] == 0 {
 		properties = append(properties[:n:n], 0x02)
 	}
@@ -261,9 +263,8 @@ func (a *appender) draft(d *commitlog.Draft, q *queue, m *Message, body, propert
 type draftList struct {
 	list       []commitlog.Draft
 	properties []byte
-	// ordered is scratch space in which lmqProperties arranges the properties of one message as a Java broker would
-	// write them, that is, in the iteration order of a Java HashMap. It is kept here to avoid allocating a map for each
-	// message.
+	// ordered is a map that the method lmqProperties reuses, to avoid an allocation for each message. The map sorts a
+	// message's properties like a Java HashMap, so that Goddard stores the same bytes as a Java broker.
 	ordered message.PropertyMap
 }
 
@@ -327,8 +328,8 @@ func (a *appender) draftItem(
 		// old array, which is not changed.
 		from := len(b.properties)
 		if _, sealed := message.FindProperty(own, commitlog.RecordCRCName); sealed {
-			// The properties already contain a checksum, so the message is a copy of a stored record. That checksum
-			// would be wrong for the new record, so leave it out.
+			// Leave out the old checksum property, which would be wrong for the new record. The store adds this
+			// property when it stores a message, so a copy of a stored message may already have it.
 			b.properties = message.NormalizeProperties(b.properties, own, commitlog.RecordCRCName)
 		} else {
 			b.properties = append(b.properties, own...)

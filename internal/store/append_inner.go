@@ -52,12 +52,16 @@ func (a *appender) draftInner(b *draftList, q *queue, m *Message, seal bool) (St
 	return OK, nil
 }
 
-// innerProperties returns the encoded properties of an inner batch, which is a batch that is stored as one record. The
-// properties are in the order in which a Java broker writes them.
+// innerProperties returns the encoded properties of an inner batch, which is a batch that is stored as one record. It
+// takes the sender's properties from the argument "own", and adds INNER_NUM and INNER_BASE. The properties are in the
+// order in which a Java broker writes them.
 //
-// The property INNER_BASE must hold the queue offset of the batch, which is not known yet. So its value is a
-// placeholder with the given number of digits, such as "000" for three digits. The second result is the part of the
-// first result that holds this placeholder. The commit log later writes the real offset into it.
+// INNER_BASE must hold the queue offset of the batch, which is not assigned yet. It is filled in as follows:
+//  1. The caller predicts the number of digits from the queue's next offset, for example 3 for offset 998.
+//  2. innerProperties writes the placeholder "000". The result "offset" is the subslice of "properties" with these
+//     bytes.
+//  3. The commit log writes the real offset into that subslice. If the prediction was wrong, it returns ErrDigits
+//     instead, and the append starts again.
 func (b *draftList) innerProperties(own []byte, count, digits int, seal bool) (properties, offset []byte) {
 	var number [20]byte
 	all := append(make([]byte, 0, len(own)+64), own...)

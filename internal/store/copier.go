@@ -136,9 +136,9 @@ func (c *Copier) appendAgain(from, end int64, damaged []int64) error {
 func (c *Copier) AppendReplicated(offset int64, data []byte) (size int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// Check the offset before parsing the records, because parsing can remove queues. Suppose that the master sends the
-	// first message of a queue (queue offset 0) a second time. parseCopies would conclude that the master has
-	// re-created the queue, and would remove the local queue.
+	// Check that the piece starts at the end of the local log. Do this before parsing, because parsing can remove
+	// queues. Suppose that the master sends the first message of a queue (queue offset 0) a second time. parseCopies
+	// would conclude that the master has re-created the queue, and would remove the local queue.
 	begin, end := c.log.Min(), c.log.Max()
 	startsEmptyLog := begin == end && offset > end
 	if offset != end && !startsEmptyLog {
@@ -182,9 +182,11 @@ func (c *Copier) beginAt(offset int64) error {
 // parseCopies validates the complete records in a piece of the master's log. It describes each record in
 // Copier.entries, and returns the total size of these records.
 //
-// parseCopies may stop early: at an invalid record, or at a record that may be the first message of a queue that the
-// master has deleted and created again. The caller appends the records before that point, and then calls parseCopies
-// again for the rest.
+// parseCopies stops early at two kinds of records, because the earlier records must be appended first:
+//   - An invalid record.
+//   - A record that may be the first message of a re-created queue (see Copier.startsAgain).
+//
+// The caller appends the earlier records, and then calls parseCopies again for the rest.
 func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 	c.entries = c.entries[:0]
 	fileSize := c.cfg.Load().LogFileBytes
@@ -252,10 +254,12 @@ func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size i
 // startsAgain reports whether a record from the master may be the first message of a re-created queue. That is the case
 // if the record has queue offset 0, and its queue already exists at this follower.
 //
-// If the result is true, the caller must append all earlier records before it handles rec. For example, one piece of
-// the master's log may hold both the only message of an old queue and the first message of its replacement. Until the
-// old message is appended, the old queue looks unused, and Copier.restartedQueue would keep that queue instead of
-// replacing it.
+// If the result is true, the caller must append all earlier records before it handles rec. Otherwise this could happen:
+//  1. The master stores message A at queue offset 0, re-creates the queue, and stores message B at queue offset 0.
+//  2. The follower gets both in one piece of the log. It parses B before it has appended A.
+//  3. The local queue is still empty, so offset 0 looks correct for B. Copier.restartedQueue does not replace the
+//     queue.
+//  4. A takes offset 0 in that queue, and B cannot be added there.
 func (c *Copier) startsAgain(rec *message.Record) bool {
 	if c.cfg.Load().dispatchesLMQs() {
 		names, offsets := storedLMQs(rec)
@@ -363,9 +367,9 @@ func (c *Copier) copiedLMQs(rec *message.Record) (*commitlog.LMQs, error) {
 // the log position at which it was deleted. A queue with messages after that position stays, because it belongs to a
 // new topic with the same name.
 //
-// Call RemoveOldQueues even if the master has created the topic again. Without the call, a follower replaces an old
-// queue only when the first message of the new queue arrives. A queue that never gets a new message would keep the
-// messages of the deleted topic.
+// Call RemoveOldQueues even if the master has created the topic again. Without the call, a follower replaces each queue
+// only when a new message for that queue arrives. For example, if nobody sends to queue 3 again, the follower's queue 3
+// would keep the messages of the deleted topic.
 func (c *Copier) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	for topics := range slices.Chunk(slices.Collect(maps.Keys(physicalOffsets)), c.deleter.removedTogether()) {
 		if err := c.removeOldQueuesOf(topics, physicalOffsets); err != nil {
@@ -389,8 +393,8 @@ func (c *Copier) removeOldQueuesOf(topics []string, physicalOffsets map[string]i
 		}
 		return old
 	}
-	// Return without locking c.mu if there is no queue to remove, because that lock pauses the copying from the master.
-	// Usually there is none, and a starting slave may make this check for thousands of old topic deletions in its log.
+	// Usually there is no queue to remove. Check that without c.mu, because holding the lock pauses the copying from
+	// the master. A starting slave may make this check for thousands of old topic deletions in its log.
 	if len(find()) == 0 {
 		return nil
 	}
@@ -440,9 +444,9 @@ func (c *Copier) Continue(topic string, queueID int32, next int64) error {
 	c.checkpoints.mu.Lock()
 	defer c.checkpoints.mu.Unlock()
 	c.dispatched.mu.Lock()
-	// A queue continues after its last entry. So add one dummy entry just before the requested queue offset. The next
-	// real message then gets the requested offset. The dummy points before the start of the log, so readers treat it as
-	// an expired message.
+	// Add one dummy entry just before the requested queue offset. For example, after a dummy at offset 499, the next
+	// real message gets offset 500. The dummy points before the start of the log, so readers treat it as an expired
+	// message.
 	place, pending := q.put(&queueRecord{physicalOffset: begin - 1, size: 1, queueOffset: next - 1, messages: 1})
 	if place == consumequeue.Appended {
 		c.dispatched.addUnsavedLocked(q, pending)

@@ -33,18 +33,18 @@ type dispatched struct {
 	saveBytes int
 }
 
-// A queue buffers its new entries in memory. When the buffer reaches dispatched.saveBytes bytes, it is due to be
-// written to the queue's file. These constants are the highest and the lowest value of saveBytes.
+// These constants are the upper and the lower limit of dispatched.saveBytes. A queue buffers its new entries in memory.
+// When the buffer reaches that size, background work (checkpointer.go) writes it to the queue's file.
 //
-// Normally saveBytes is maxSaveBytes. If the buffers of all queues together would then exceed maxUnsavedBytes, the
-// checkpointer lowers saveBytes, but not below minSaveBytes.
+// The size varies to limit memory use. It is 8 MiB (maxUnsavedBytes) divided by the number of queues with buffered
+// entries. For example, it is 4 KiB for 2,048 such queues.
 const (
 	maxSaveBytes = 8 << 10
 	minSaveBytes = 24 * consumequeue.UnitSize
 )
 
-// scanBack makes recovery start its scan of the log early: about this many bytes before the last checkpoint. The
-// records in that range are already in their queues. Recovery reads them again to detect damage.
+// scanBack is the approximate number of bytes before the last checkpoint that recovery also scans. The records in that
+// range are already in their queues. Recovery reads them again to detect damage.
 const scanBack = 16 << 20
 
 // dispatcher adds records that have become readable to their queues, and reports the new messages to the broker.
@@ -90,8 +90,9 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	}
 	begin := p.end
 	p.end = end
-	// Remember the position and the store time of the newest record. Skip this if the last entry has no store time:
-	// such an entry stands for a message that was lost in a damaged part of the master's log.
+	// Remember the position and the store time of the newest record. The checkpoint saves them as a pair, so update
+	// both or neither. On a follower, the last entry may have no store time. It then stands for a message that was lost
+	// in a damaged part of the master's log.
 	if n := len(entries); n > 0 && entries[n-1].StoreTimestamp > 0 {
 		p.lastRecord = entries[n-1].PhysicalOffset
 		p.lastTime = entries[n-1].StoreTimestamp
@@ -129,12 +130,12 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	}
 }
 
-// findSuperseded finds the new messages for which waiting consumers need not be woken. A message is superseded if a
-// later message in the given list has the same queue and the same tag, because the later message wakes the same
-// consumers. The result has one value for each entry, for Arrival.Superseded.
+// findSuperseded finds the new messages for which waiting consumers need not be woken. Element i of the result is true
+// if the message entries[i] is superseded: a later message in the list has the same queue and tag. That later message
+// wakes the same consumers.
 //
-// findSuperseded may miss some superseded messages, for example if two tags alternate in a queue. That only causes
-// needless wake-ups.
+// findSuperseded may miss some superseded messages, which only causes needless wake-ups. For example, it compares each
+// message only with the next one of its queue. With the tags A, B, A, it therefore misses the first A.
 func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 	d.superseded = slices.Grow(d.superseded[:0], len(entries))[:len(entries)]
 	var following [32]*commitlog.Entry // holds the nearest later entry of each queue, indexed by queue ID % 32
@@ -154,9 +155,9 @@ func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 
 // putLocked adds a new record to its queue. The caller holds dispatched.mu.
 //
-// A follower cannot add a record to a queue if the record was damaged in the master's log. The next record of that
-// queue then leaves a gap in the queue offsets. putLocked fills the gap with placeholders, so that each record has the
-// same queue offset as at the master.
+// On a follower, a queue may lack records that were damaged in the master's log. For example, if offset 7 was damaged,
+// offset 8 arrives right after offset 6. putLocked then adds a placeholder for 7, so that each record has the same
+// queue offset as at the master.
 func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	result, pending := q.put(r)
 	if result == consumequeue.Gap && (q.Layout() == consumequeue.Batch || q.canLack(r.physicalOffset, r.queueOffset)) {
@@ -167,8 +168,8 @@ func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	case consumequeue.Appended:
 		d.dispatched.addUnsavedLocked(q, pending)
 	case consumequeue.Duplicate:
-		// Ignore the record, because its queue was removed after the record was appended to the log. A removed queue
-		// reports every record as a duplicate. A new record cannot be a real duplicate.
+		// The record is new, so it cannot really be a duplicate. But q.put also returns Duplicate if the queue has been
+		// removed. That must have happened after the record was appended to the log, so ignore the record.
 	default:
 		d.logger.Error("message does not follow the last one of its queue and cannot be read there; 'goddard verify "+
 			"--rebuild' of the stopped store adds it",

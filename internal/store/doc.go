@@ -57,9 +57,9 @@
 //     topic is configured for.
 //   - scanFrom chooses where to start reading the log.
 //   - scan reads the log, adds missing entries to the consume queues, and finds the end of the log.
-//   - truncate removes everything after the end of the log. It also writes the newest records to disk again, because
-//     their sync may have failed before the crash.
-//   - fillGaps adds missing queue entries for records that lie before the start of that scan.
+//   - truncate removes everything after the end of the log. It also writes the newest records again, because their sync
+//     may have failed before the crash. Another sync alone would not help: the kernel skips the data of a failed sync.
+//   - fillGaps adds missing queue entries for the records before the position that scanFrom has chosen.
 //   - restoreIndex returns the key index to its last consistent state.
 //   - finish sets the next offset of each queue, and writes a checkpoint if the old checkpoint is no longer valid.
 //
@@ -74,17 +74,18 @@
 // which is called the field checksum. The code in log_checksums.go keeps these checksums in files beside the log. Every
 // read from the log files verifies both checksums.
 //
-// The checksum of a record's fields is written right after the record itself, without waiting for a checkpoint. So
-// after a crash, recovery can check even the newest records for damage outside their bodies.
+// The store writes a field checksum to its file as soon as the record is stored, without waiting for a checkpoint. So
+// after a crash, recovery can verify both checksums even for the newest records.
 //
-// A crash can leave the last write incomplete, so recovery normally takes the first invalid record as the end of the
-// log. But if the record is known to have been complete once, it was damaged later, and the scan continues after it.
-// Recovery knows this in two cases (recovery.wasStored):
+// Recovery normally takes the first invalid record as the end of the log, because a crash can leave the last write
+// incomplete. But sometimes there is proof that the record was written completely. The damage must then have happened
+// later, so recovery skips the record and reads on. There are two kinds of proof (recovery.wasStored):
 //
 //   - The log was synced beyond the record.
-//   - The checksum files beside the log have an entry for the record. Such an entry is added only after the record has
-//     been written. But with ASYNC_FLUSH, a power cut can keep the entry and lose the record. So in that mode, the
-//     entry is no proof if the machine has rebooted.
+//   - The record has a field checksum. The store adds that checksum only after it has written the record.
+//
+// With ASYNC_FLUSH, a power cut can keep the checksum and lose the record. So in that mode, recovery accepts only the
+// first kind of proof after a reboot.
 //
 // # Rules for callers
 //
@@ -112,9 +113,11 @@
 // file records, as checkpointer.removeExpired does. Otherwise the next start finds too few entries, assumes damage, and
 // rebuilds all queues.
 //
-// Code that reads messages must tell permanent read errors from temporary ones, with vfs.DataLost. After a permanent
-// error, skip the message. After a temporary error, fail the read, so that it is tried again later. Treating a
-// temporary error as permanent loses messages. Treating a permanent error as temporary stops a consumer forever.
+// Code that reads messages must call vfs.DataLost(err) after a read error:
+//
+//   - If the result is true, the error is permanent. Skip the message, or the consumer would be stuck forever.
+//   - If the result is false, the error is temporary. Fail the read, so that it is tried again later. Skipping would
+//     lose the message.
 //
 // Remove a topic from the broker's topic settings before you call Deleter.DeleteTopic. The topic's records stay in the
 // log, and recovery would rebuild their queues if the settings still listed the topic.
@@ -127,9 +130,11 @@
 // than the log, and its expired messages are hidden until their log file is removed. So to find the first readable
 // message of a queue, use QueueRange, not Log.Min.
 //
-// The machine's clock can be changed, so a later record may have an earlier store time, and a store time may be in the
-// future. Code that computes the age of a message must use Store.Now, not time.Now, because Store.Now ignores a sudden
-// forward jump of the clock for a while.
+// The machine's clock can jump in both directions:
+//
+//   - After a jump back, a later record may have an earlier store time, and a store time may be in the future.
+//   - After a jump forward, all messages look older, and could expire at once. So compute the age of a message with
+//     Store.Now, not time.Now. Store.Now ignores such a jump for 12 hours (retention.JumpAcceptedAfter).
 //
 // Never delete consume queue files or index files of a running broker. If they are deleted while the broker is stopped,
 // the next start rebuilds them.
@@ -141,9 +146,9 @@
 //
 //	checkpointer.mu > Log.writing > indexer.adding > Log.syncing > Log.mu
 //	Log.writing > Log.syncing > Log.reserving > Log.mu
-//	Copier.mu > checkpointer.mu                         (slaves)
-//	Log.writing > releaser.releasing > all other locks that follow Log.writing
-//	Log.writing, Log.syncing > group.notifying          (commitlog)
+//	Copier.mu > checkpointer.mu
+//	Log.writing > releaser.releasing
+//	Log.writing, Log.syncing > group.notifying
 //	indexer.syncing > indexer.adding > keyindex.Index.mu
 //	checkpointer.mu, Log.writing > dispatched.mu > queueTable.mu > consumequeue.Queue.mu > bufferPool.mu
 //	checkpointer.mu > unitRepairer.busy > consumequeue.Set.writing > consumequeue.Queue.mu
@@ -151,6 +156,10 @@
 //	Repairer.restoring > segment.Handles.mu
 //	checkpointer.mu, Log.writing, Repairer.restoring > checksums.frame.mu > checksums.Table.mu > segment.Handles.mu
 //	checkpointer.mu, Log.writing > checksums.Table.saving > checksums.frame.mu
+//
+// The lock releaser.releasing comes directly after Log.writing. For example, "Log.writing > Log.syncing" also means
+// "releaser.releasing > Log.syncing". The types Log, releaser and group are in package commitlog. Slaves hold Copier.mu
+// while they copy from their master.
 //
 // # Decisions
 //
@@ -170,10 +179,9 @@
 // Before the store writes a checkpoint, it must sync the queue files that have changed. If there are many,
 // checkpointer.syncFileSystems syncs their whole file system instead. That takes one system call instead of thousands.
 //
-// The checkpoint file has two sections. The first is RocketMQ's checkpoint of 48 bytes. The second is Goddard's own
-// data, which lets recovery read only the end of the log. The second section also repeats the 48 bytes. A Java broker
-// updates only the first section. So if the first section differs from its copy in the second section, a Java broker
-// has used the store since Goddard last ran.
+// The checkpoint file shows whether a Java broker has used the store since Goddard last ran. The file starts with
+// RocketMQ's checkpoint of 48 bytes. Goddard's own data follows, which lets recovery read only the end of the log. That
+// data includes a copy of the 48 bytes. A Java broker updates the original but not the copy, so the two then differ.
 //
 // If recovery finds a damaged record in the middle of the log, it skips that record and reads on. It does not truncate
 // the log there, because one wrong bit would then remove all later messages.
@@ -197,7 +205,9 @@
 // until the topic's pending messages are written, and then writes a checkpoint.
 //
 // After a replicated store restarts, it does not know whether the followers have its newest records. So it must hide
-// these records from consumers until the followers confirm them. The log already does that for every newly appended
-// record. To reuse this mechanism, Copier.appendAgain appends the unconfirmed records a second time, with the same
-// bytes at the same offsets.
+// these records from consumers until the followers confirm them:
+//
+//  1. The store starts the log as if it ended before these records. Their bytes stay in the files.
+//  2. Copier.appendAgain reads the records and appends them, which writes the same bytes to the same offsets.
+//  3. The log treats them like any new records, and hides them until the followers confirm them.
 package store

@@ -9,8 +9,9 @@
 //
 //	log.Info("master elected", "group", name, events.Election.Attr())
 //
-// The slog handler from Log.Handler copies each event to a Log, regardless of the server's log level. Package
-// node/diagnostics saves the Log and serves it to tools.
+// The type Log is a list of the newest events in memory, separate from the server's ordinary log output. Log.Handler
+// returns a slog handler that adds each event to this list, regardless of the log level. Package node/diagnostics saves
+// the list and serves it to tools.
 //
 // Events must not contain secrets, because every user with the right to describe the cluster can read them.
 package events

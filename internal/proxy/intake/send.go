@@ -23,15 +23,15 @@ import (
 
 const (
 	// maxUsualBytes is the size of the largest SendMessage request that decodeUsualSend accepts. Larger requests go to
-	// protobuf's generated decoder. It is hardly slower for them, because most of the time is spent on the message
-	// body.
+	// protobuf's generated decoder. For a large request, the two decoders are almost equally fast, because both spend
+	// most of their time on the message body.
 	maxUsualBytes = 32 << 10
 	// maxUsualEntries is the maximum number of keys that decodeUsualSend accepts in a message, and also the maximum
 	// number of user properties.
 	//
-	// Normally, the proxy scans a request before decoding it, to find out how much memory to reserve. This limit lets
-	// decodeUsualSend skip that scan. The proxy reserves 4 KiB for every request in addition to the request's size, and
-	// that is enough for this number of keys and properties.
+	// For every request, the proxy reserves 4 KiB of memory in addition to the request's size. That is enough for
+	// maxUsualEntries keys and properties. So decodeUsualSend can skip the scan that normally estimates how much memory
+	// decoding will need.
 	maxUsualEntries = 24
 )
 
@@ -198,16 +198,19 @@ func decodeTimestamp(encoded []byte, t *timestamppb.Timestamp) bool {
 	return !f.unusual
 }
 
-// fields reads the fields of one encoded protobuf message. For each field, call f.next to get the field number, and
-// then f.number, f.bytes or f.text to get the value. These methods return no errors. If the input is malformed, they
-// set f.unusual, and their results have no meaning.
+// fields is a reader for one encoded protobuf message. Read each field in two steps:
+//  1. Call f.next to learn which field follows.
+//  2. Get the value with f.number for an integer, f.text for a string, or f.bytes for bytes or a nested message.
+//
+// These methods return no errors. If the input is malformed, their results have no meaning, and they set f.unusual.
+// That flag marks any input that this decoder cannot handle, whether malformed or only unsupported.
 type fields struct {
 	rest    []byte
 	kind    protowire.Type // the wire type of the field that next has found
 	unusual bool           // whether the message must be left to the generated decoder
 }
 
-// more reports whether another field can be read.
+// more returns true if another field can be read.
 func (f *fields) more() bool { return len(f.rest) > 0 && !f.unusual }
 
 // require marks the input as unsupported if ok is false. decodeUsualSend then gives up, and the request is decoded by

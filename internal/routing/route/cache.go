@@ -129,8 +129,8 @@ func (c *Cache) fetchOrTemplate(ctx context.Context, topic, template string, que
 	}
 	data, templateErr := Fetch(ctx, c.servers, template)
 	if protocol.CodeOf(templateErr) == protocol.TopicNotExist {
-		// Brokers auto-create a topic from a template topic (normally TBW102), but the template does not exist either.
-		// Return the first error, because it names the topic that the caller has asked for.
+		// Neither the topic nor the template for auto-created topics (normally TBW102) exists. Return the error about
+		// the topic, because the caller has asked for that name.
 		return nil, err
 	}
 	if templateErr != nil {

@@ -131,8 +131,9 @@ func (l *Log) Append(c *Counter, drafts []Draft, w Waiter, noWait bool) (Status,
 	return OK, nil
 }
 
-// checkOffsetsLocked checks that a draft (a record without offsets) can get its queue offsets now. It returns
-// ErrQueueRemoved if one of the draft's queues was removed.
+// checkOffsetsLocked checks that a draft (a record without offsets) can get its queue offsets now. A record needs an
+// offset in its own queue, and one in each light message queue (LMQ) that it is also sent to. The error is
+// ErrQueueRemoved if one of these queues was removed.
 //
 // Some drafts store an offset as text in their properties, and have reserved a fixed number of digits for it. If the
 // actual offset has a different number of digits, the error is ErrDigits.
@@ -160,9 +161,8 @@ func checkOffsetsLocked(d *Draft, c *Counter) error {
 	return nil
 }
 
-// assignLocked takes the next queue offset from each queue in l, which lists the light message queues (LMQs) of one new
-// record. It also writes each offset, as decimal text, into the space that is reserved for it in the record's
-// properties.
+// assignLocked gives a new record an offset in each of its light message queues (LMQs), and advances the counters of
+// these queues. It also writes each offset as decimal text into the reserved space in the record's properties.
 func (l *LMQs) assignLocked() {
 	for i := range *l {
 		light := &(*l)[i]

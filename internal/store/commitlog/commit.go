@@ -65,8 +65,9 @@ func (l *Log) writeAndSettle(g *group) error {
 	return nil
 }
 
-// stored passes a batch of records to the callback Config.Stored, in which package store saves their checksums. It is
-// called after the batch has been written, and with sync flush also synced. The caller holds Log.writing.
+// stored is called after a batch of records has been written, and with sync flush also synced. It runs the callback
+// Config.Stored. The message store uses that callback to save the checksums of the records. The caller holds
+// Log.writing.
 func (l *Log) stored(g *group) {
 	if l.cfg.Stored != nil {
 		l.cfg.Stored(g.entries)
@@ -110,8 +111,9 @@ func (l *Log) write(g *group) error {
 		s.chunk.readable.Store(int64(s.to))
 	}
 	l.written.Store(g.end)
-	// Remember the store time of the newest record, if it has one. On a follower, the last entry may be only a
-	// placeholder for a message that was lost in a damaged part of the master's log. A placeholder has no store time.
+	// Remember the store time of the newest record. Each element of g.entries normally describes one record. But on a
+	// follower, an element may stand for a message that was lost in a damaged part of the master's log. Such an element
+	// may have no store time.
 	if n := len(g.entries); n > 0 && g.entries[n-1].StoreTimestamp > 0 {
 		l.lastTime.Store(g.entries[n-1].StoreTimestamp)
 	}
@@ -151,9 +153,9 @@ func (l *Log) writeFailed(g *group, err error) {
 	l.mu.Unlock()
 	// Erase the bytes that the failed write may have left in the file.
 	//
-	// The exception is a batch that ends at or below the offset Log.kept. Such a batch holds old records, which the
-	// store has read from the file after a restart and is appending again at the same offsets. Erasing these bytes
-	// would lose messages that were stored before the restart.
+	// Do not erase a batch of old records, because that would lose stored messages. After a restart, the store may read
+	// its newest records from the file and append them again at the same offsets. The field l.kept is the physical
+	// offset at which these old records end.
 	nothingWritten := errors.As(err, new(prepareError))
 	if !nothingWritten && g.end > l.kept {
 		l.rest = g.end

@@ -3,10 +3,13 @@
 
 // Package commitlog implements the log that every message is appended to.
 //
-// Append encodes a record into memory, and assigns its queue offset, its physical offset and its store time. The log
-// writes records in batches. The code calls a batch a "group", which has nothing to do with consumer groups or broker
-// groups. The records that were appended since the last write form the pending group. Commit writes them with one
-// pwrite system call for each chunk of memory that they occupy. Which goroutine writes depends on the settings:
+// Append encodes a record into memory, and assigns its queue offset, its physical offset and its store time.
+//
+// The log writes records in batches. The code calls a batch a "group", which has nothing to do with consumer groups or
+// broker groups. The "pending" records are those that still wait to be written.
+//
+// The records wait in large memory buffers, called chunks. A write takes one pwrite system call for each chunk that has
+// pending records. Commit starts the write. Which goroutine does it depends on the settings:
 //
 //   - With async flush, the caller of Commit writes the pending records. If another goroutine is already writing, that
 //     goroutine writes them next.
@@ -18,9 +21,9 @@
 // The last step for a batch of written records is called its release. The log first makes the records readable by
 // calling Config.Dispatch. It then gives each sender the result, through a callback that is called a waiter.
 //
-// In a log without followers, a batch of records becomes readable as soon as it is written, or with sync flush as soon
-// as it is synced. Notifying the senders of a large batch takes a while. So with sync flush, a separate goroutine may
-// do that work while the next batch is being synced.
+// A log without followers releases a batch right after the write, or with sync flush right after the sync. The release
+// of a large batch is slow, because many senders must be notified. So with sync flush, a separate goroutine may do the
+// whole release while the next batch is being synced.
 //
 // So each record goes through these steps:
 //
@@ -62,10 +65,14 @@
 // an error. Trying again would not be safe: the kernel may discard the data of a failed sync, so a later sync can
 // succeed although that data is not on disk.
 //
-// The log can recover from some write failures without a restart. One is a full disk. Another is any failure before the
-// first byte is written, for example if the next file cannot be created for lack of file descriptors, memory or
-// permission. The log then discards the unwritten records, and their senders get an error. It accepts new records again
-// once a call of Log.Retry has succeeded.
+// The log can recover from some write failures without a restart:
+//
+//   - The disk is full, or the write fails for lack of memory.
+//   - The failure happens before any byte of the batch is written. For example, the next file cannot be created for
+//     lack of file descriptors, memory or permission.
+//
+// The log then discards the unwritten records, and their senders get an error. Package store calls Log.Retry every
+// second. When such a call succeeds, the log accepts new records again.
 //
 // # Waiters
 //
@@ -79,15 +86,18 @@
 // The code in reserve.go creates log files and reserves their disk space before they are needed. So a write that a
 // client waits for normally does not have to allocate space, and does not fail because the disk is full.
 //
-// With sync flush, the log speeds up its syncs by writing zeros to the 256 KiB after its last record. The first sync of
-// a preallocated disk block takes twice as long as later ones, because the file system must also record that the block
-// is now in use. With the zeros, one slow sync covers all these blocks, and the syncs of the records that later
-// overwrite them are fast. Log.writeZeros does this only while the recent writes are small.
+// With sync flush, Log.writeZeros fills the 256 KiB after the last record with zeros, to speed up later syncs. The
+// first sync of a preallocated disk block takes twice as long as later ones. The reason is that the file system must
+// also mark the block as used. With the zeros, one slow sync marks the whole 256 KiB, and the following syncs in that
+// range are fast.
+//
+// The zeros are left out if a recent batch was large. Large batches fill 256 KiB in very few syncs, so writing the
+// range twice would cost more than it saves.
 //
 // With replication, each write is expensive: the master sends a network frame to each slave, and each slave writes the
 // records and reports back. So Log.writeLoop pauses between writes, to collect more records for each write. Package
-// linger chooses the length of the pause. Even a short pause collects many records, because senders usually send their
-// next message as soon as they have a response.
+// linger chooses the length of the pause. A short pause is enough: the senders of a batch get their responses together,
+// and most send their next message at once.
 //
 // On a slave, Log.evictCopies tells the kernel to drop the log from the page cache, except for the newest part. Usually
 // nobody reads a slave's log, and masters on the same machine need the memory.

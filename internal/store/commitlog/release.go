@@ -54,9 +54,8 @@ type releaser struct {
 	// direct is true if a newly written group of records has nothing to wait for. The group then becomes readable at
 	// once, without passing through the list releaser.groups.
 	//
-	// direct becomes false when the log is told to wait for followers (Release.Wait). When that waiting is switched off
-	// again, direct stays false until all waiting groups are readable. Otherwise a new group could become readable
-	// before an older group.
+	// direct becomes false when Release.Wait is set. When Release.Wait is cleared again, older groups may still be in
+	// the list. direct stays false until they are all readable, so that a new group cannot become readable before them.
 	direct   atomic.Bool
 	bytes    atomic.Int64 // is the total size in bytes of the waiting groups of records
 	requests atomic.Int32 // is the number of requests whose records are in the waiting groups
@@ -120,16 +119,16 @@ func (l *Log) Confirm(offset int64) {
 	}
 }
 
-// ReleaseTo tells the log that the messages below a physical offset no longer have to wait for followers. It blocks
-// until these messages are readable and their senders are notified. Confirm has the same effect, but may return before
-// the work is done.
+// ReleaseTo tells the log that the messages below a physical offset no longer have to wait for followers. Unlike
+// Log.Confirm, it always blocks until these messages are readable and their senders are notified.
 func (l *Log) ReleaseTo(offset int64) {
 	l.Confirm(offset)
 	l.Drain()
 	l.releaser.releasing.Lock()
 	l.releaseLocked()
 	l.releaser.releasing.Unlock()
-	// A concurrent Confirm leaves its messages to the goroutine that holds the lock, so look for such messages now.
+	// Check once more for confirmed messages. Another goroutine may have called Log.Confirm while this goroutine held
+	// l.releaser.releasing. That call could not get the lock, and returned without making its messages readable.
 	l.release()
 }
 
@@ -138,8 +137,10 @@ func (l *Log) ReleaseTo(offset int64) {
 // master loses its lease (its time-limited right to act as master). The log calls the function just before it makes
 // messages readable, so it never uses an outdated offset.
 //
-// The function passed to ConfirmWith must not call methods of the log. The log does not poll that function, so call
-// ConfirmWith again whenever the confirmed offset has increased.
+// The log calls the function only when it checks the waiting messages, for example after a write or during ConfirmWith.
+// It does not notice by itself that the offset has increased. So call ConfirmWith again after each increase.
+//
+// The function must not call methods of the log.
 func (l *Log) ConfirmWith(current func() int64) {
 	r := &l.releaser
 	r.mu.Lock()
@@ -402,9 +403,9 @@ func (l *Log) Cut(off int64) error {
 	if err == nil {
 		return nil
 	}
-	// Erasing has failed, so the removed records may still be in the file. Refuse all new records from now on. They
-	// might overwrite only some of the removed records, and recovery after a restart could then mistake the others for
-	// valid records.
+	// Erasing has failed, so refuse all new records from now on. The removed records may still be in the file, and new
+	// records must not be mixed with them. For example, suppose that A and B were removed, and a new record C
+	// overwrites only A. Recovery could then take B for the record that follows C.
 	l.refusal = err
 	return err
 }

@@ -104,12 +104,10 @@ func (l *Log) syncGroup(g *group) error {
 	return nil
 }
 
-// delivery is a task for the goroutine deliverLoop. Usually the field g holds a batch of records that has just been
-// synced. deliverLoop makes these records readable. If the followers must confirm them first, it queues them to wait
-// for that confirmation instead (Log.settled).
-//
-// awaitDeliveries sends a special delivery that has no records, only a channel in the field "reached". deliverLoop
-// closes that channel, which tells awaitDeliveries that all earlier deliveries have been handled.
+// delivery is a task for the goroutine deliverLoop. Exactly one of its fields is set:
+//   - g is a batch of records that has just been synced. deliverLoop makes the records readable, or adds them to the
+//     list of records that wait for followers.
+//   - reached is a channel that deliverLoop closes. This tells awaitDeliveries that all earlier tasks are done.
 type delivery struct {
 	g       *group
 	reached chan struct{}
@@ -120,16 +118,17 @@ type delivery struct {
 // next sync at once.
 const largeGroup = 256
 
-// passOn passes a batch of records that has just been synced to Log.settled. Log.settled makes the records readable and
-// notifies their senders, or first lets the records wait for the followers. The caller holds Log.writing, which keeps
-// the batches in log order.
+// passOn is called after a batch of records has been synced. It chooses the goroutine that runs Log.settled for the
+// batch. Log.settled makes the records readable and notifies their senders, or first lets the records wait for the
+// followers.
 //
-// Usually passOn calls Log.settled directly, and the next sync starts only afterwards. This short delay is useful,
-// because more records then share that sync.
+//   - Usually the calling goroutine runs Log.settled, so the next sync must wait until that work is done. This short
+//     wait is useful: more records arrive meanwhile, and share the next sync.
+//   - If the batch is large and other records wait for a sync, the goroutine deliverLoop runs Log.settled. Otherwise
+//     the disk would be idle while the many senders are notified.
+//   - While deliverLoop is busy, it gets all later batches too, so that they cannot overtake the large batch.
 //
-// For a large batch, Log.settled takes so long that the disk would be idle. So if other records are waiting for a sync,
-// passOn lets the goroutine deliverLoop make the call. While deliverLoop is busy, it gets all later batches too, so
-// that they cannot overtake the large batch.
+// The caller holds Log.writing, which keeps the batches in log order.
 func (l *Log) passOn(g *group) {
 	if l.undelivered.Load() == 0 && (l.waiting.Load() == 0 || len(g.entries) < largeGroup) {
 		l.settled(g)
@@ -213,9 +212,9 @@ var errNotWritten = errors.New("the disk is too slow: the message was not writte
 //     consumers will receive it.
 //   - If the record is not written yet, the sender gets an error, because the write may still fail.
 //
-// Some senders append their message again after any error. If the slow write then succeeded, the message would be
-// stored twice. To prevent that, such a sender embeds the type Patient in its Waiter. expire sends no error to a
-// Patient waiter, which keeps waiting until the write ends.
+// A Waiter that embeds the type Patient does not get this error, and keeps waiting until the write ends. Patient is for
+// code inside the broker that appends its message again after any error. If the slow write then succeeded too, the
+// message would be stored twice.
 func (l *Log) expire() {
 	select {
 	case <-l.done:
@@ -258,9 +257,9 @@ func (l *Log) expire() {
 	}
 }
 
-// With async flush, flushLoop checks the log flushSteps times in each FlushInterval. If at least flushEarly bytes are
-// not synced at a check, it syncs them without waiting for the end of the interval. Several short syncs delay senders
-// less than one long sync.
+// With async flush, the log checks how much data is not yet synced, 5 times (flushSteps) in each FlushInterval. If it
+// finds at least 1 MiB (flushEarly), it syncs without waiting for the end of the interval. Several short syncs delay
+// senders less than one long sync.
 const (
 	flushEarly = 1 << 20
 	flushSteps = 5

@@ -3,7 +3,8 @@
 
 // Package sentence describes events in English and Chinese sentences, for the command line and the console.
 //
-// A sentence is built when the event is shown. So the events that an earlier release has recorded get sentences, too.
+// Sentences are not stored. They are built each time an event is shown, so this also works for events from an earlier
+// release.
 //
 // The file events.txt has an entry for each event. An entry has three lines, and an empty line follows it:
 //
@@ -11,9 +12,11 @@
 //	The in-sync brokers of group {group} are now {in_sync:list}.[ Broker {left} has left.]
 //	(the same in Chinese)
 //
-// The first line of an entry in events.txt is a pattern for the event's log message. In this pattern, {name} matches
-// any text, which the sentences can then use as the field "name". A final "..." matches the rest of the message. The
-// first entry that matches is used.
+// The first line of an entry is a pattern for the event's log message. The first entry that matches is used. A pattern
+// may have two kinds of wildcards:
+//   - {name} matches any text. That text becomes a field of the event, so the entry's other two lines can show it with
+//     {name}.
+//   - A final "..." matches the rest of the message.
 //
 // The English and the Chinese sentence of an entry in events.txt may contain these placeholders:
 //
