@@ -79,8 +79,8 @@ func (a *Admin) Close() error {
 	return nil
 }
 
-// some returns the cluster to which changes apply: the cluster named by the option Cluster. Without that option,
-// changes are possible only if the name servers know a single cluster.
+// some is a method that returns the cluster to which changes apply. The option Cluster names that cluster. Without that
+// option, changes are possible only if the name servers know a single cluster.
 func (a *Admin) some() admin.Target { return admin.Target{Cluster: a.cfg.target} }
 
 // any returns the clusters that a query searches: the cluster named by the option Cluster, or all clusters if that
@@ -93,8 +93,8 @@ func (a *Admin) any() admin.Target {
 }
 
 // CreateTopic creates a topic with the given number of queues on each broker, and blocks until clients can use the
-// topic. If the topic already exists with that number of queues, CreateTopic returns nil. It never changes an
-// existing topic.
+// topic. If the topic already exists with the same number of queues, CreateTopic returns nil. With a different number,
+// it returns an error. It never changes the topic on a broker that already has it.
 func (a *Admin) CreateTopic(ctx context.Context, topic string, queues int) error {
 	op := "create topic " + topic
 	if err := between("queues", queues, 1, 1<<16); err != nil {

@@ -48,7 +48,8 @@ func renameAttributes(attributes Attributes, rename func(string) string) Attribu
 	return renamed
 }
 
-// groupRequest returns the request that applies the settings s to a group that has the settings old.
+// groupRequest returns the request that changes a group's settings. The request is a copy of the current settings (the
+// first argument), with the changes from s.
 func (a *Admin) groupRequest(
 	old *protocol.SubscriptionGroupConfig, s GroupSettings,
 ) (*protocol.SubscriptionGroupConfig, error) {
@@ -71,9 +72,10 @@ func (a *Admin) groupRequest(
 
 // CreateGroup creates a consumer group on all brokers. If the group already exists, the error wraps [ErrExists].
 //
-// To create a consumer lane, set the attribute "lane.of" to the name of an existing group, the base group. A lane is a
-// consumer group that takes over some of the base group's messages, for example for a canary release. By default, the
-// lane gets the base group's settings for retries and for ordered consumption.
+// A consumer lane is a group that takes over some messages of another group, for example for a canary release. To
+// create one, set the attribute "lane.of" to the name of an existing group, the base group. Select the lane's messages
+// with "lane.filter" (an SQL92 expression) or "lane.percent" (a percentage). By default, the lane gets the base group's
+// settings for retries and for ordered consumption.
 func (a *Admin) CreateGroup(ctx context.Context, group string, settings GroupSettings) (err error) {
 	op := "create group " + group
 	group = a.cfg.cluster.fullName(group)

@@ -73,8 +73,8 @@ func (a *Admin) resetOffsets(
 	return a.setOffsets(ctx, op, plan)
 }
 
-// CopyOffsets copies the offsets in a topic from the source consumer group to the target consumer group. Both groups
-// must exist. Like [Admin.ResetOffsets], it returns the changes of the offsets.
+// CopyOffsets gives the target consumer group the same consumer offsets as the source group, for the queues of one
+// topic. Both groups must exist. Like [Admin.ResetOffsets], it returns the changes of the offsets.
 func (a *Admin) CopyOffsets(ctx context.Context, source, target, topic string) ([]OffsetChange, error) {
 	op := "copy offsets of group " + source + " to group " + target
 	full := a.cfg.cluster.fullName

@@ -10,9 +10,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 )
 
-// PurgeTopic removes all messages of a topic, and returns their number. The topic and its consumer groups stay. Dead
-// letters, retries of pull consumers, timed messages that are not due, and open transactions also stay. Queue offsets
-// do not start again at 0. Compacted topics, lite topics and system topics cannot be purged.
+// PurgeTopic removes all messages of a topic, and returns their number. Retries of these messages for POP consumers,
+// such as [SimpleConsumer], are removed too. The following stay:
+//   - The topic and its consumer groups.
+//   - Retries for pull consumers, such as [Consumer].
+//   - Dead letters, timed messages that are not due, and open transactions.
+//
+// Queue offsets do not start again at 0. Compacted topics, lite topics and system topics cannot be purged.
 //
 // After an error, some broker groups may have removed their messages. If the topic does not exist, the error has the
 // code [CodeTopicNotExist]. PurgeTopic needs brokers of Goddard 1.1 or later.

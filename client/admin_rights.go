@@ -63,8 +63,9 @@ func (a *Admin) Grant(ctx context.Context, user string, rights ...Right) error {
 	return err
 }
 
-// Revoke takes the given rights away from a user. The user must hold at least one action of each right. Otherwise
-// nothing changes, and the error has the code [CodeNotFound].
+// Revoke takes the given rights away from a user. Each given right must match one of the user's rights in at least one
+// action. For example, revoking ActionPub and ActionSub on a topic succeeds if the user was granted only ActionPub
+// there. If a right has no match, nothing changes, and the error has the code [CodeNotFound].
 //
 // Only the listed actions are removed, and only from rights with exactly the same [Right.Resource]. The client
 // addresses in [Right.Sources] are not compared. For example, revoking [ActionPub] on "Topic:orders" does not change a
@@ -90,7 +91,7 @@ func (a *Admin) Revoke(ctx context.Context, user string, rights ...Right) error 
 	return err
 }
 
-// overlaps reports whether revoking r would change held, which is a right that the user has.
+// overlaps reports whether revoking r would change the given right, which is one that the user has now.
 func (r Right) overlaps(held Right) bool {
 	isHeld := func(action Action) bool {
 		return action == ActionAll || slices.Contains(held.Actions, action) || slices.Contains(held.Actions, ActionAll)

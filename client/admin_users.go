@@ -48,9 +48,11 @@ func (a *Admin) Users(ctx context.Context) ([]User, error) {
 	return users, nil
 }
 
-// CreateUser creates a user with a random secret key, and returns the user's credentials. If the user already has a
-// key, the error has the code [CodeInvalidParameter]. If only some brokers have made the change, CreateUser returns the
-// credentials together with an error.
+// CreateUser creates a user with a random secret key, and returns the user's credentials. There are three special
+// cases:
+//   - If the user exists and has a key, the error has the code [CodeInvalidParameter].
+//   - If the user exists without a key, as a user of the console can, it gets the new key and the given role.
+//   - If only some brokers have made the change, CreateUser returns the credentials together with an error.
 func (a *Admin) CreateUser(ctx context.Context, name string, role Role) (Credentials, error) {
 	return a.changeUser(ctx, userrequest.Command{Op: "create", Name: name, Role: new(string(role)), Secret: rand.Text()})
 }
@@ -80,8 +82,8 @@ func (a *Admin) DeleteUser(ctx context.Context, user string) error {
 	return err
 }
 
-// changeUser asks the brokers to create, change or delete a user. If c carries a new secret key and at least one broker
-// has stored it, changeUser returns the user's new credentials, even together with an error.
+// changeUser asks the brokers to create, change or delete a user. It returns credentials if at least one broker has
+// stored a new secret key from c. If other brokers have failed, it returns both the credentials and their error.
 func (a *Admin) changeUser(ctx context.Context, c userrequest.Command) (keys Credentials, err error) {
 	op := fmt.Sprintf("change user %s (%s)", c.Name, c.Op)
 	if c.Role != nil && !slices.Contains([]Role{RoleNone, RoleViewer, RoleOperator, RoleAdmin}, Role(*c.Role)) {

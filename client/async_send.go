@@ -14,8 +14,10 @@ package client
 // Some brokers accept merged requests, which carry the messages of several sends. For these brokers, the code in
 // merge.go combines and writes the messages in place of steps 1 and 2.
 //
-// Either way, the broker checks, counts and answers each message like a message of Send. If a message has to wait for a
-// route, a connection or a retry, it gets a goroutine, which runs the same code as Send.
+// In both cases, the broker treats each message as if it came from Send. It checks the message, counts it in quotas and
+// metrics, and returns a result for it.
+//
+// If a message has to wait for a route, a connection or a retry, it gets a goroutine, which runs the same code as Send.
 
 import (
 	"context"
@@ -127,9 +129,9 @@ type asyncSend struct {
 
 var asyncSends sync.Pool
 
-// sendUnbatched starts the asynchronous send of one message at once. Unlike a send with the option Linger, it does not
-// wait for other messages to fill a batch. It does not block. If it returns nil, the result of the send is passed to
-// Producer.complete later.
+// sendUnbatched immediately starts to send m, and does not block. Unlike a send with the option Linger, it does not
+// wait for other messages to fill a batch. If it returns nil, the result of the send is passed to Producer.complete
+// later.
 func (p *Producer) sendUnbatched(c *asyncCall, m *Message) *Error {
 	a, _ := asyncSends.Get().(*asyncSend)
 	if a == nil {
@@ -209,8 +211,11 @@ func (a *asyncSend) begin(now time.Time) bool {
 	return true
 }
 
-// write adds a request with only this message to the write buffer of the connection. The caller must flush the
-// connection, and must not use this asyncSend after write has returned.
+// write is the method that sends this message in a request of its own. It only adds the request to the connection's
+// write buffer, so the caller must flush the connection.
+//
+// The caller must not use this asyncSend afterwards. The send can finish at any moment, and the asyncSend is then
+// reused for another message.
 func (a *asyncSend) write() {
 	ctx := a.call.ctx
 	conn := a.trip.conn
@@ -227,7 +232,7 @@ func (a *asyncSend) write() {
 	a.leave()
 }
 
-// message converts this send into an entry of a merged request, which carries several sends to a broker at once.
+// message is a method that returns this send as one entry of a merged request.
 func (a *asyncSend) message() multisend.Message {
 	h := &a.out.header
 	return multisend.Message{
@@ -240,8 +245,8 @@ func (a *asyncSend) message() multisend.Message {
 	}
 }
 
-// answered is called with the response to the message, or with the error of its request. It must not block. resp is
-// valid only until answered returns.
+// answered is the callback that receives the response to the message, or the error of its request. It must not block.
+// resp is valid only during the call.
 func (a *asyncSend) answered(resp *remoting.Command, err error) {
 	defer a.leave()
 	a.trip.err = err
@@ -259,8 +264,9 @@ func (a *asyncSend) answered(resp *remoting.Command, err error) {
 	a.p.merger.noteOffer(a.out.topic, a.queue, a.trip.conn, resp)
 }
 
-// succeed sets the result of a message that the broker has stored. It takes the broker's whole response, and the part
-// of the response that concerns this message. If that part is malformed, the method does nothing and returns false.
+// succeed sets the result of a message that the broker has stored. resp is the whole response, which covers several
+// messages if the request was merged. h is the broker's result for this message. If h is malformed, the method returns
+// false, and the send does not count as successful.
 func (a *asyncSend) succeed(resp *remoting.Command, h *protocol.SendResponse, now time.Time) bool {
 	p := a.p
 	var err error
@@ -273,19 +279,21 @@ func (a *asyncSend) succeed(resp *remoting.Command, h *protocol.SendResponse, no
 	return true
 }
 
-// decline handles a broker's refusal to accept this message in a request shared with other messages. It is called in
-// place of asyncSend.answered, and causes the message to be written again in a request of its own. The broker has not
-// stored the message, so the second write is part of the same attempt, and uses up no retry.
+// decline arranges for the message to be written again, in a request of its own. It is called if the broker has refused
+// to take the message in a merged request. The broker has not stored the message, so the second write belongs to the
+// same attempt and uses up no retry.
+//
+// For each request, call either this method or asyncSend.answered, which handles all other outcomes.
 func (a *asyncSend) decline() {
 	a.declined = true
 	a.leave()
 }
 
 // leave ends the first attempt of a send. It is called twice, in any order: when the request has been written, and when
-// the response or an error has arrived. Only the second call acts, according to the outcome:
+// the response or an error has arrived. Only the second call acts:
 //   - If the broker has stored the message, the send is complete.
-//   - If the broker wants the message in a separate request, the message is sent again on its own.
-//   - Otherwise the send continues on a new goroutine.
+//   - If the broker has refused to take it in a merged request, the message is sent again in a request of its own.
+//   - After any other outcome, a new goroutine retries the send or reports the error.
 func (a *asyncSend) leave() {
 	if a.users.Add(-1) > 0 {
 		return

@@ -19,12 +19,15 @@ import (
 // SendBatch sends several messages in as few requests as possible, and blocks until brokers have stored them. It
 // returns one result per message, in the same order. It refuses delayed messages.
 //
-// Messages with the same topic and sharding key are sent in one request and stored consecutively in one queue. If they
-// exceed [MaxMessageBytes] together, they are split into several requests. For messages without a sharding key, each of
-// these requests may go to a different queue.
+// Messages with the same topic and sharding key are sent in one request and stored consecutively in one queue. The
+// messages of a topic that have no sharding key also share a request. A request that would exceed [MaxMessageBytes] is
+// split into several. Without a sharding key, each of them may go to a different queue.
 //
-// If a request fails, SendBatch returns the error of that request. Messages that were not stored have a zero
-// result, see [SendResult.Stored]. The error wraps [ErrNotDurable] only if all messages are stored.
+// If a request fails, SendBatch returns the error of that request. Messages that were not stored have a zero result,
+// see [SendResult.Stored].
+//
+// If the error wraps [ErrNotDurable], all messages are stored, but some were not flushed to disk or not replicated in
+// time.
 func (p *Producer) SendBatch(ctx context.Context, batch []*Message) ([]SendResult, error) {
 	const op = "send batch"
 	if len(batch) == 0 {
@@ -82,10 +85,11 @@ func (p *Producer) sendBatch(ctx context.Context, batch []*Message) ([]SendResul
 // joinBatchErrors combines the errors of a batch that was sent in several requests into one error.
 //
 // The result wraps ErrNotDurable only if no request has failed in another way. ErrNotDurable tells the application that
-// all its messages are stored, so the application would not resend the messages of a failed request.
+// all its messages are stored. If the result held both kinds of error, the application might not resend the messages
+// that failed.
 //
-// Errors with MaybeStored come first in the result, because errors.As finds only the first *Error, and the application
-// must learn that some messages may be stored.
+// Errors with MaybeStored come first in the result, because errors.As finds only the first *Error. The application must
+// learn that a broker has possibly stored some of the failed messages.
 func joinBatchErrors(parts []*Error) error {
 	var failed, notDurable []error
 	for _, err := range parts {
@@ -175,9 +179,9 @@ func (p *Producer) sendPart(ctx context.Context, deadline time.Time, part batchP
 	return notDurable
 }
 
-// sendRequests sends the messages listed in part, which all have the same destination, and stores the result for
-// batch[i] in results[i]. It uses one request, or several in turn if the messages together exceed MaxMessageBytes. It
-// stops at the first error other than ErrNotDurable.
+// sendRequests sends batch[i] for each index i in part.messages, and stores the result in results[i]. All these
+// messages have the same destination. It uses one request, or several in turn if the messages together exceed
+// MaxMessageBytes. It stops at the first error other than ErrNotDurable.
 func (p *Producer) sendRequests(ctx context.Context, deadline time.Time, part batchPart, batch []*Message, results []SendResult) *Error {
 	var notDurable *Error
 	for left := part.messages; len(left) > 0; {
@@ -202,9 +206,10 @@ func (p *Producer) sendRequests(ctx context.Context, deadline time.Time, part ba
 	return notDurable
 }
 
-// outgoingBatch encodes the messages at the given indexes of the batch as one request. It takes messages in order while
-// they fit into MaxMessageBytes, and returns their number n, which is at least 1. If n is 1, the request is an ordinary
-// send and not a batch. The caller must have validated the messages.
+// outgoingBatch encodes one request with as many messages as fit into MaxMessageBytes, but at least one. It returns
+// their number n. The request holds the messages at indexes[:n], and the caller must call again for indexes[n:].
+//
+// If n is 1, the request is an ordinary send and not a batch. The caller must have validated the messages.
 func (c *producerConfig) outgoingBatch(batch []*Message, indexes []int, now time.Time) (o *outgoing, n int, err error) {
 	size := 0
 	for _, i := range indexes {

@@ -8,10 +8,11 @@ import "sync"
 // callbackQueue runs the callbacks that the application has passed to SendAsync. It needs only a few goroutines, but a
 // callback that blocks does not delay the other callbacks.
 //
-// Each goroutine runs one callback after another until the queue is empty. Whenever a callback waits in the queue,
-// there is also a spare goroutine, which has been started but has not looked at the queue yet. If the callbacks return
-// quickly, the spare goroutine finds the queue empty and ends. If a callback blocks, the spare goroutine takes the next
-// callback. If more callbacks are waiting, it first starts a new spare goroutine.
+// Each goroutine runs one callback after another until the queue is empty. Nothing detects that a callback blocks.
+// Instead, one spare goroutine is started in advance whenever callbacks are waiting. For example:
+//  1. Goroutine A takes a callback. More are waiting, so A starts the spare goroutine B, and then runs the callback.
+//  2. The Go scheduler needs a moment to run B. If A has emptied the queue by then, B ends.
+//  3. Otherwise B takes the next callback, and acts like A in step 1.
 type callbackQueue struct {
 	report func(*asyncCall)
 
@@ -21,7 +22,7 @@ type callbackQueue struct {
 	spare       bool // a goroutine was started and has not looked at the queue yet
 }
 
-// add queues the callback of a send that has finished. It does not block.
+// add appends the callback of a finished send to the queue. It does not block.
 func (q *callbackQueue) add(c *asyncCall) {
 	q.mu.Lock()
 	if q.first == nil {
@@ -33,9 +34,9 @@ func (q *callbackQueue) add(c *asyncCall) {
 	q.unlock()
 }
 
-// unlock releases q.mu. If callbacks are waiting, it also starts a goroutine to run them, because the existing
-// goroutines may be blocked in other callbacks. It starts none if q.spare shows that a new goroutine is already about
-// to look at the queue.
+// unlock releases q.mu. If callbacks are waiting, it also starts a goroutine for them, because the existing goroutines
+// may be blocked in other callbacks. One new goroutine at a time is enough. So no other is started until that goroutine
+// has begun to run and has set q.spare to false.
 func (q *callbackQueue) unlock() {
 	start := q.first != nil && !q.spare
 	q.spare = q.spare || start

@@ -83,8 +83,8 @@ type Consumer struct {
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// subscriptions holds the subscription of each topic, including the consumer group's retry topic. The values are
-	// never modified.
+	// subscriptions is a map with the subscription of each topic, including the consumer group's retry topic. Neither
+	// the map nor its values change after NewConsumer has returned.
 	subscriptions map[string]*protocol.SubscriptionData
 	// queues holds the queues that are assigned to this member.
 	queues map[Queue]*groupQueue
@@ -178,9 +178,9 @@ func (c *Consumer) Run(ctx context.Context) error {
 	return errors.Join(err, c.Close())
 }
 
-// Start joins the consumer group and starts to consume. It blocks until the first rebalance, which assigns this member
-// its share of the queues, has finished. If a broker does not respond, or if ctx ends during the assignment, the
-// remaining queues are assigned in the background.
+// Start joins the consumer group and starts to consume. It blocks until the first rebalance has assigned this member
+// its share of the queues. That rebalance stays incomplete if a broker does not respond, or if ctx ends during it.
+// Start then still returns nil, and the remaining queues are assigned in the background.
 //
 // A topic that does not exist is not an error: the consumer begins to consume it once it has been created. After an
 // error, for example if no name server responds, Start may be called again.
@@ -221,7 +221,8 @@ func (c *Consumer) Start(ctx context.Context) error {
 	return nil
 }
 
-// findQueues requests the routes of the topics and stores their queues in queuesAtStart.
+// findQueues records in c.queuesAtStart which queues the subscribed topics have now. The consumer uses that set to
+// recognize queues that appear later, because they get a different start position, see [StartAt].
 func (c *Consumer) findQueues(ctx context.Context, op string) error {
 	c.queuesAtStart = map[Queue]bool{}
 	for topic := range c.handlers {

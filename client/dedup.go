@@ -27,12 +27,12 @@ import (
 // send methods return no error for a duplicate, but set [SendResult.Duplicate].
 var ErrDuplicate = errors.New("the deduplication window of the topic has a message with the same keys")
 
-// refuseDuplicate returns an error that wraps ErrDuplicate if the broker has dropped the message o because an earlier
-// message had the same keys. The argument consequence is appended to the error text, to say what this means for the
-// application.
+// refuseDuplicate checks whether the broker has dropped the outgoing message o, because an earlier message had the same
+// keys. If so, it returns an error that wraps ErrDuplicate. The error text ends with the last argument, which explains
+// the effect on the application.
 //
-// If the earlier message also has the same id as o, a previous attempt of this same send has stored it. The send has
-// then succeeded, and refuseDuplicate returns nil.
+// refuseDuplicate returns nil if both messages also have the same id. They are then one message, which an earlier
+// attempt of this send has stored successfully.
 func refuseDuplicate(op string, o *outgoing, res SendResult, consequence string) *Error {
 	if !res.Duplicate || res.ID == o.id {
 		return nil
@@ -40,9 +40,9 @@ func refuseDuplicate(op string, o *outgoing, res SendResult, consequence string)
 	return &Error{Code: CodeClient, Op: op, Err: fmt.Errorf("%w, %s: %s", ErrDuplicate, res.ID, consequence)}
 }
 
-// homeOf returns the name of the broker group that must receive a message, so that duplicates of the message reach the
-// same brokers. The keys determine the broker group if the topic deduplicates by key and the message has keys.
-// Otherwise the id determines it. homeOf returns "" if no broker group accepts messages.
+// homeOf returns the name of the broker group that must receive a message, so that its duplicates reach the same
+// brokers. If the topic deduplicates by key and the message has keys, these message keys select the group. Otherwise
+// the message id selects it. homeOf returns "" if no broker group accepts messages.
 func (p *Producer) homeOf(r *route.Route, keys []string, id string) string {
 	return p.homes.Of(r, r.Identity(id, strings.Join(keys, message.KeySeparator)), time.Now())
 }
@@ -53,9 +53,10 @@ func (p *Producer) homeFor(r *route.Route, o *outgoing) string {
 	return cmp.Or(o.home, p.homeOf(r, o.keys, o.id), r.Write[0].BrokerName)
 }
 
-// repeatDeadline returns the deadline for one attempt to send to a topic with a deduplication window. If retries are
-// left and TryTimeout is set, the attempt ends after TryTimeout, to leave time for a retry at the same broker group.
-// The result is never later than the given deadline of the whole send.
+// repeatDeadline returns the deadline for one attempt to send to a topic whose brokers drop duplicates. If TryTimeout
+// is set and retries remain, the attempt ends after TryTimeout, to leave time for a retry. The retry goes to the same
+// broker group, because only that group can recognize the duplicate. The result is never later than the given deadline
+// of the whole send.
 func (p *Producer) repeatDeadline(deadline time.Time, retries int) time.Time {
 	if try := time.Now().Add(p.cfg.tryTimeout); p.cfg.tryTimeout > 0 && retries > 0 && try.Before(deadline) {
 		return try
@@ -63,11 +64,12 @@ func (p *Producer) repeatDeadline(deadline time.Time, retries int) time.Time {
 	return deadline
 }
 
-// homeQueue chooses a writable queue, by round robin, in the broker group whose name is home. It never chooses another
-// group, because only the group that has stored a message can recognize a retry as a duplicate.
+// homeQueue chooses a writable queue of the given broker group, by round robin. It never chooses another group, because
+// only the group that has stored a message can recognize a retry as a duplicate.
 //
-// If the route has no writable queue in that group, for example during a failover, the result has the queue id
-// protocol.AnyQueue. A send to that queue fails while the group has no master.
+// The route may have no writable queue in that group, for example during a failover. The result then has the special
+// queue id protocol.AnyQueue, which lets the broker choose the queue. The send fails as long as the group has no
+// master.
 func (p *Producer) homeQueue(r *route.Route, home string) Queue {
 	q := p.rotation.next(r.Topic, r.Write, func(broker string) bool { return broker == home })
 	if q.BrokerName != home {
@@ -76,8 +78,8 @@ func (p *Producer) homeQueue(r *route.Route, home string) Queue {
 	return queueOf(q)
 }
 
-// sendDeduplicated sends o to the queue q of a topic that has a deduplication window. If q is the zero Queue, the id or
-// the keys of the message determine a broker group, and any queue of that broker group is used.
+// sendDeduplicated sends o to the queue q of a topic whose brokers drop duplicates. If q is the zero Queue, it uses any
+// queue of the broker group that Producer.homeFor selects for the message.
 //
 // All retries go to the same broker group, which drops duplicates. So the send is retried even if a failed attempt may
 // have stored the message. While the broker group cannot be reached or has no master, the retries continue until the
@@ -99,16 +101,17 @@ func (p *Producer) sendDeduplicated(ctx context.Context, deadline time.Time, o *
 		}
 		attempts++
 		maybeStored = maybeStored || err.MaybeStored
-		// Remember the most recent error. The exception is a timeout before the request was sent. It only says that no
-		// time was left to connect, so keep the previous attempt's error, which shows the real cause.
+		// Remember the most recent error, but do not replace an earlier error with a timeout of an unsent request. Such
+		// a timeout only means that no time was left to connect. The earlier error shows the real cause.
 		if last == nil || err.Code != CodeTimeout || err.MaybeStored {
 			last = err
 		}
 		if !err.retryable() || retries == 0 || !waitForMaster(ctx, deadline) {
 			break
 		}
-		// An attempt at an unreachable or unavailable broker does not use up a retry, because the election of a new
-		// master may last longer than all retries.
+		// An attempt at an unreachable or unavailable broker does not use up a retry. The send must wait for this
+		// group's new master, because no other group could recognize a duplicate. The election may last longer than all
+		// retries.
 		if !err.isNetwork() && !err.unreachable() && int32(err.Code) != protocol.ServiceNotAvailable {
 			retries--
 		}
@@ -120,8 +123,8 @@ func (p *Producer) sendDeduplicated(ctx context.Context, deadline time.Time, o *
 	return SendResult{}, last
 }
 
-// splitByHome divides the messages listed in part by the broker group to which each must go. In a topic that
-// deduplicates by key, messages with the same keys must reach the same broker group, so that it can drop duplicates.
+// splitByHome divides part.messages into one batchPart for each broker group that must receive some of them. If a topic
+// deduplicates by key, messages with the same keys must reach the same group, so that it can drop duplicates.
 //
 // The messages stay together if the topic does not deduplicate by key, or if their queue has already been chosen.
 func (p *Producer) splitByHome(r *route.Route, part batchPart, batch []*Message) []batchPart {
@@ -131,7 +134,7 @@ func (p *Producer) splitByHome(r *route.Route, part batchPart, batch []*Message)
 	var parts []batchPart
 	index := map[string]int{}
 	for _, i := range part.messages {
-		// For messages without keys, home stays empty. Their broker group is chosen later, from their ids.
+		// Messages without keys get no broker group yet (""). Their group is chosen later, from their message ids.
 		home := ""
 		if len(batch[i].Keys) > 0 {
 			home = p.homeOf(r, batch[i].Keys, "")
@@ -146,9 +149,11 @@ func (p *Producer) splitByHome(r *route.Route, part batchPart, batch []*Message)
 	return parts
 }
 
-// setPlace copies the queue and the offset that the broker has reported for a message from p to r. Brokers report them
-// for each message if a request contained duplicates. For a duplicate, r then describes the original message, which
-// was stored first. If the original message has an id, that id replaces r.ID.
+// setPlace updates r with the queue and the offset in p. If a request contained duplicates, the broker reports these
+// values for each of its messages.
+//
+// For a duplicate, r then describes the original message, which was stored first. If the original message has an id,
+// that id replaces r.ID.
 func (r *SendResult) setPlace(p protocol.SentPlace) {
 	r.ID, r.Queue.ID, r.Offset, r.Duplicate = cmp.Or(p.FirstID, r.ID), int(p.QueueID), p.QueueOffset, p.Duplicate
 }
@@ -156,8 +161,8 @@ func (r *SendResult) setPlace(p protocol.SentPlace) {
 // setPlaces corrects the results of a batch in which the broker has found duplicates. The messages of a batch normally
 // have consecutive offsets, but a duplicate has the queue and the offset of the message that was stored first.
 //
-// places[i] is the broker's report for results[indexes[i]]. For a batch without duplicates, the list places is empty,
-// and setPlaces does nothing.
+// Each element places[i] holds the queue and the offset for results[indexes[i]]. For a batch without duplicates, the
+// broker reports no such elements, and setPlaces does nothing.
 func setPlaces(results []SendResult, indexes []int, places []protocol.SentPlace) {
 	if len(places) != len(indexes) {
 		return

@@ -158,8 +158,9 @@ func (m *Message) checkDelivery() error {
 	return nil
 }
 
-// setDeprecated copies one property of the message into the deprecated fields that expose it: System and, depending on
-// the name, DelayLevel, DeliverAt or NoWait. It ignores the application's own properties.
+// setDeprecated copies one message property into the deprecated fields of r. Every property that RocketMQ reserves goes
+// into the map r.System. Three of them also set a field of their own: DelayLevel, DeliverAt or NoWait. The
+// application's own properties are ignored.
 func (r *Received) setDeprecated(name, value string) {
 	if !message.IsReserved(name) {
 		return

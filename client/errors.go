@@ -119,8 +119,8 @@ type Error struct {
 	// broker did not respond or did not know the outcome. If the message is sent again, consumers may
 	// receive it twice.
 	MaybeStored bool
-	// Result describes where the message is stored if the error wraps ErrNotDurable. Otherwise it is
-	// nil.
+	// Result is nil unless the error wraps ErrNotDurable. In that case, it describes where the broker has stored the
+	// message.
 	Result *SendResult
 
 	// explained is true if the text of Err already says what Code means. The error text then leaves out the code.
@@ -142,7 +142,8 @@ func (e *Error) describe() string {
 		text += " at " + e.Addr
 	}
 	switch {
-	// Leave out the code, because it adds nothing to the cause. For example, a nested *Error prints its own code.
+	// Print e.Err without e.Code in the cases where e.Code adds no information. For example, if e.Err is another
+	// *Error, its text already includes a code.
 	case e.Err != nil && (e.Code == CodeClient || e.explained || errors.As(e.Err, new(*Error))):
 		return text + ": " + e.Err.Error()
 	case e.Remark != "":
@@ -165,8 +166,9 @@ func (e *Error) Unwrap() error { return e.Err }
 // Is reports whether its argument is the [Code] of e. This makes errors.Is(err, CodeTimeout) work.
 func (e *Error) Is(target error) bool {
 	c, ok := target.(Code)
-	// Also match a protocol.Cause: a reason for a refusal that has no code of its own, and appears only in the server's
-	// error message. The command-line tools test for these causes with errors.Is.
+	// The target may also be a protocol.Cause, such as protocol.ErrBadSignature. Servers have no separate response code
+	// for such a cause, so look for its text in the server's error message. The command-line tools test for these
+	// causes with errors.Is.
 	return ok && c == e.Code || (&protocol.Error{Remark: e.Remark}).Is(target)
 }
 
@@ -228,15 +230,17 @@ func (e *Error) isPermanent() bool {
 	return e.Code == CodeNoRoute
 }
 
-// invalid converts err to an *Error of the operation op. It is meant for failures that the application has to correct,
-// such as an invalid option. If err wraps an *Error, the result has the code of that *Error. Otherwise the code is
-// CodeClient. If err is itself an *Error, it is returned unchanged.
+// invalid returns an *Error for a failure of the operation op that the application must correct, such as a bad option.
+// The first matching case applies:
+//   - If err is itself an *Error, it is returned unchanged.
+//   - If err wraps an *Error, the result has the code of that *Error.
+//   - Otherwise the result has the code CodeClient.
 func invalid(op string, err error) *Error {
 	if own, ok := err.(*Error); ok {
 		return own
 	}
-	// The client shares validation code with the broker, and that code returns errors in the form of a broker's
-	// response. Keep only the error message, without the response code.
+	// The client uses some of the broker's validation functions, whose errors look like a broker's response. No broker
+	// has responded here, so drop the response code and keep only the text.
 	if answer, ok := err.(*protocol.Error); ok {
 		err = errors.New(answer.Remark)
 	}

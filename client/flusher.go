@@ -10,7 +10,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
-// flusher writes to the network the requests that SendAsync has put into the write buffers of connections.
+// flusher flushes the write buffers of connections in the background. SendAsync only puts a request into such a buffer,
+// and the flusher then writes it to the network.
 //
 // The flusher never waits for more requests. But requests collect in a buffer while the flusher's goroutine is starting
 // or busy, and those requests are written together. A write does not block, so a slow broker does not delay the

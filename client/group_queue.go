@@ -46,9 +46,9 @@ type groupQueue struct {
 	handlerCtx     context.Context
 	cancelHandlers context.CancelFunc
 
-	// committing is held while the progress is stored. Otherwise an older offset could overtake a newer offset on its
-	// way to the broker, and the stored progress would move backwards. The mutex guards the fields "waiting" and
-	// "stored".
+	// committing is a mutex that lets only one goroutine store the progress at a time. Without it, an older offset
+	// could reach the broker after a newer one, and move the progress backwards. The mutex guards the fields "waiting"
+	// and "stored".
 	committing vsync.QueuedMutex
 	// waiting is true just after a rebalance, while this member gives the queue's previous consumer time to store its
 	// last consumer offset. It becomes false when this member has loaded that offset.
@@ -65,8 +65,8 @@ type groupQueue struct {
 	blocked  bool  // whether pulling has paused because too many messages wait
 	dropped  bool
 	released bool
-	// final is true once returning handlers must no longer advance the consumer offset, because another member of the
-	// group may have taken over the queue.
+	// final is true if the consumer offset is frozen, because another member of the group may have taken over the
+	// queue. A handler that finishes after this point does not advance the offset.
 	final bool
 	// lost is true if this orderly consumer no longer holds the queue's lock at the broker. The progress must not be
 	// stored then, because it could overwrite the progress of the member that has the lock now.
@@ -121,9 +121,9 @@ func newGroupQueue(c *Consumer, q Queue, subscription *protocol.SubscriptionData
 
 // drop begins to give up the queue: it stops pulling, and discards the messages that wait for a handler.
 //
-// If drop returns true, the caller must finish giving up the queue by calling Consumer.release, which stores the
-// consumer offset. If drop returns false, another goroutine calls Consumer.release, for example a worker that still
-// runs a handler of this queue.
+// The result says who must call Consumer.release, which stores the consumer offset:
+//   - True: the caller of drop must call it now.
+//   - False: another goroutine is responsible. For example, a worker calls it later, when its handler has returned.
 //
 // A running handler may finish its message after drop has returned. In that case:
 //   - An orderly consumer advances the consumer offset, because it still has the queue locked at the broker.
@@ -160,9 +160,11 @@ func (q *groupQueue) abandon() bool {
 func (q *groupQueue) dropAt(offset int64) bool {
 	q.committing.Lock()
 	q.waiting = false
-	// Force the next commit to send the new offset to the broker. A commit is normally skipped if the offset equals
-	// q.stored. But q.stored may differ from the broker's offset: each pull request also stores an offset at the
-	// broker, and does not update q.stored. That includes a pull that the broker answers with an offset reset.
+	// Force the next commit to send the new offset, even if that offset equals q.stored. The broker may have another
+	// offset, because pull requests also store offsets and do not update q.stored. Without this line:
+	//  1. q.stored is 10, and a pull stores the offset 20 at the broker.
+	//  2. The broker answers that pull with a reset to 10.
+	//  3. The commit of 10 is skipped as unchanged, so the broker keeps 20.
 	q.stored = -1
 	q.mu.Lock()
 	q.finalizeLocked()
@@ -180,9 +182,11 @@ func (q *groupQueue) finalizeLocked() {
 	q.addBytesLocked(-q.bytes)
 }
 
-// finalize cancels the queue's handlers and freezes the consumer offset, so that handlers that return later do not
-// advance it. It returns false if the consumer has lost the queue's lock at the broker. The caller must then not unlock
-// the queue.
+// finalize freezes the consumer offset, so that handlers that finish later do not advance it. In an orderly consumer,
+// it also cancels the queue's handlers.
+//
+// It returns false if the consumer has lost the queue's lock at the broker. The caller must not unlock such a queue,
+// because the lock may belong to another member now. For a consumer that uses no locks, the result is always true.
 func (q *groupQueue) finalize() (locked bool) {
 	q.cancelHandlers()
 	q.mu.Lock()
@@ -191,9 +195,9 @@ func (q *groupQueue) finalize() (locked bool) {
 	return !q.lost
 }
 
-// releasableLocked reports whether the caller must now call Consumer.release. A consumer gives up a queue in two steps:
-// it first stops consuming the queue, and then releases it. Between these steps, an orderly consumer must wait until
-// the queue's running handler has returned.
+// releasableLocked reports whether the caller must now call Consumer.release, which stores the progress and unlocks and
+// forgets the queue. That is allowed only after groupQueue.drop has stopped the consumption. An orderly consumer must
+// also wait until the queue's running handler has returned.
 //
 // releasableLocked returns true at most once for a queue, so that Consumer.release is not called twice.
 func (q *groupQueue) releasableLocked() bool {
@@ -270,7 +274,8 @@ func (q *groupQueue) pullLoop() {
 		}
 		began := time.Now()
 		a, err := q.c.s.pull(q.ctx, &q.c.cfg.pull, req)
-		// Update the statistics of the subscription. s is nil for the retry topic, which has no handler of its own.
+		// Count the pull in the statistics of the topic's subscription. The map q.c.handlers holds only the
+		// application's subscriptions, so s is nil for the retry topic.
 		if s := q.c.handlers[q.queue.Topic]; err == nil && s != nil {
 			now := time.Now()
 			s.rates.addPull(now, len(a.messages), now.Sub(began))
@@ -313,8 +318,8 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	q.committing.Lock()
 	defer q.committing.Unlock()
 	if q.ctx.Err() != nil {
-		// This member is giving up the queue before it has learned the final progress of the previous owner. Leave
-		// q.waiting true, so that commit does not overwrite that progress with an older offset.
+		// This member is giving up the queue, and its offset may be older than the previous owner's final progress.
+		// Leave q.waiting true. The method commit then stores nothing, so it cannot overwrite that progress.
 		return false
 	}
 	q.mu.Lock()
@@ -351,9 +356,9 @@ func (q *groupQueue) pullFailed(err *Error) {
 	case protocol.SubscriptionNotExist, protocol.SubscriptionNotLatest:
 		// The broker has restarted and lost the subscription. A heartbeat registers the subscription again.
 		q.c.s.requestHeartbeat()
-		// Refresh this topic's route, so that the heartbeat goes to the same address as the failed pull. A heartbeat
-		// takes the broker's address from the route that was fetched last. Without the refresh, that could be the route
-		// of another topic, with a different address for the same broker.
+		// Refresh this topic's route, so that the heartbeat reaches the broker that lacks the subscription. A pull
+		// takes the broker's address from its topic's route. A heartbeat takes it from the most recently fetched route
+		// of any topic. The two can differ if the address changed between the fetches.
 		q.c.s.refreshSoon(q.queue.Topic)
 	}
 	if err.Code == Code(protocol.FlowControl) {
@@ -374,9 +379,10 @@ func (q *groupQueue) pullFailed(err *Error) {
 // waitForRoom blocks until the handlers have finished enough of this queue's messages, so that there is room for the
 // messages of another pull.
 //
-// waitForRoom returns after pullFullDelay at the latest, so that the caller can check again whether it may pull. This
-// polling is needed because two events allow pulling without waking waitForRoom: the application calls Consumer.Resume,
-// or other queues free enough of the consumer's total memory.
+// waitForRoom returns after pullFullDelay at the latest, so that the caller can check again whether it may pull. The
+// timeout is needed because q.room gets no signal in these two cases:
+//   - The application calls Consumer.Resume.
+//   - Other queues free enough of the consumer's total memory.
 func (q *groupQueue) waitForRoom() {
 	timer := time.NewTimer(pullFullDelay)
 	defer timer.Stop()
@@ -439,9 +445,8 @@ func (q *groupQueue) add(a *pullResult) {
 	q.c.pool.add(q.tasks, tasks...)
 }
 
-// finish marks the message of a task as done, and advances the consumer's progress to the first unfinished message. It
-// does nothing once the consumer has given up the queue and set q.final, because another member of the group may have
-// taken over the queue.
+// finish marks the message of a task as done, and advances the progress to the first unfinished message. It does
+// nothing if the progress is frozen (q.final), because another member may have taken over the queue.
 func (q *groupQueue) finish(t *task) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -488,9 +493,10 @@ func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	lost := q.lost
 	q.mu.Unlock()
 	p := q.progress()
-	// Skip an unchanged offset, unless this is the last commit for the queue: the broker may have lost the offset in a
-	// crash. That exception applies only if the consumer group already had a stored offset when this member got the
-	// queue.
+	// An unchanged offset is stored again only if both of these are true:
+	//   - This is the last commit for the queue, and so the last chance to restore an offset that the broker has lost.
+	//   - The group already had a stored offset when this member got the queue. Otherwise Consumer.addQueue has stored
+	//     the start offset for this member.
 	storeAgain := last && q.found
 	if lost || q.waiting || (p == q.stored && !storeAgain) {
 		return nil
@@ -502,9 +508,11 @@ func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	return nil
 }
 
-// reset stores the given offset as the consumer group's progress, and gives up the queue. The next rebalance assigns
-// the queue again, and consumption then starts at that offset. The method is called if the offset of a pull is outside
-// the queue, or if the broker requests an offset reset.
+// reset restarts the consumption of the queue at the given offset. It is called if the offset of a pull is outside the
+// queue, or if the broker requests an offset reset.
+//
+// The method stores the offset and gives up the queue. This discards the messages from the old position, and keeps
+// running handlers from changing the new offset. The next rebalance creates a new groupQueue that starts there.
 func (q *groupQueue) reset(offset int64) {
 	q.c.s.cfg.logger.Warn("offset reset", "topic", q.queue.Topic, "broker", q.queue.Broker, "queue", q.queue.ID,
 		"group", q.c.cfg.group, "from", q.progress(), "offset", offset)

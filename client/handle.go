@@ -17,8 +17,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/trace"
 )
 
-// run calls the handler for the tasks and processes the results. It runs on a worker of the pool. All tasks belong
-// to the same queue and the same topic.
+// run calls the handler for the tasks and processes the results. It runs on a worker of the pool. All tasks come from
+// the same queue. They also have the same original topic, even in a retry queue, which mixes messages of several
+// topics.
 func (c *Consumer) run(tasks []*task) {
 	q := tasks[0].q
 	if c.locksQueues() && q.lockExpired() {
@@ -42,9 +43,10 @@ func (c *Consumer) run(tasks []*task) {
 		}
 		if q.end() && c.handlerCtx.Err() == nil {
 			c.release(q)
-			// Request a rebalance, in case this queue has been assigned to this member again while its last handler was
-			// still running. The consumer could not start to consume the queue again until it had released it, which
-			// has happened only now.
+			// Request a rebalance, because this member may have to consume the queue again:
+			//  1. A rebalance takes the queue from this member while the handler is running.
+			//  2. A second rebalance gives the queue back, but cannot start it while q is still in c.queues.
+			//  3. The call above removes q from c.queues, so a third rebalance can start the queue.
 			c.rebalanceSoon()
 		}
 	}()
@@ -135,19 +137,21 @@ func (c *Consumer) call(ctx context.Context, s *subscription, batch []*Received)
 	return batchResult(s.handler(traced, batch), len(batch))
 }
 
-// canceled reports whether a handler was interrupted, so that its error does not count as a failure of the message.
-// That is the case if Close has canceled the handlers, or if the handler returned ErrUnfinished. The message is then
-// neither retried nor marked as done, so the consumer offset does not move past it.
+// canceled reports whether a handler was interrupted: either Close has canceled the handlers, or the handler returned
+// ErrUnfinished. An interruption does not count as a failure of the message. The message is neither retried nor marked
+// as done, so the consumer offset does not move past it.
 func (c *Consumer) canceled(result error) bool {
 	return errors.Is(result, ErrUnfinished) || c.handlerCtx.Err() != nil
 }
 
-// logFailed logs the error of a handler. For each topic, at most one failure a second is logged as a warning, and the
-// others are logged at the debug level. If a handler only asks for a later retry and gives no reason, its error is
+// logFailed logs the error of a handler. For each topic, at most one failure a second is logged as a warning. The
+// others are logged at the debug level. The results RetryAfter(d, nil) and DeadLetter(nil) name no cause, and are
 // always logged at the debug level.
 func (c *Consumer) logFailed(t *task) {
-	// Skip the failures that other code logs. Panics and unreadable messages are logged where they occur. In a
-	// broadcast consumer that is not orderly, Consumer.sendBack logs every failure.
+	// Do not log a failure twice:
+	//   - Panics and unreadable messages are logged where they occur.
+	//   - A broadcast consumer that is not orderly passes each failure to Consumer.sendBack. In broadcast mode, that
+	//     method logs the failure and sends nothing.
 	loggedElsewhere := (c.cfg.broadcast && !c.cfg.orderly) ||
 		errors.Is(t.result, errPanic) || errors.Is(t.result, ErrUnreadable)
 	if loggedElsewhere {

@@ -34,8 +34,9 @@ func (c *handlerContext) end() {
 	}
 }
 
-// current returns c.timed if Done has created it, and c.parent otherwise. It also reports whether the handler has
-// returned.
+// current returns the standard context to which Err and Value pass their calls. At first that is the parent. After the
+// first call of Done, it is c.timed, which adds the deadline's timer to the parent. The second result reports whether
+// the handler has returned.
 func (c *handlerContext) current() (ctx context.Context, ended bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -75,9 +76,13 @@ func (c *handlerContext) Err() error {
 	return nil
 }
 
-// Value returns the parent's value for key. If Done has created c.timed, the standard context that holds the timer,
-// Value asks that context. This makes child contexts cheaper: package context finds c.timed through Value, and then
-// needs no extra goroutine to pass a cancellation on to a child.
+// Value returns the parent's value for key. The lookup goes through c.timed if that exists, which saves a goroutine
+// when a handler calls, for example, context.WithCancel(c):
+//  1. WithCancel calls c.Done, which creates c.timed.
+//  2. WithCancel calls c.Value with a private key, to look for a context of the standard library. It gets c.timed.
+//  3. WithCancel registers the new context with c.timed, which will cancel it directly.
+//
+// If step 2 did not find c.timed, WithCancel would start a goroutine to wait for c.Done.
 func (c *handlerContext) Value(key any) any {
 	ctx, _ := c.current()
 	return ctx.Value(key)

@@ -71,8 +71,8 @@ type packedBody struct {
 // unpacked returns the message with its body decompressed. The error wraps ErrUnreadable if the body is damaged, or if
 // its decompressed size in bytes exceeds the given limit.
 //
-// If the body is compressed, the result is a copy of m. The original may stay in memory for a long time, so it keeps
-// only the smaller, compressed body.
+// If the body is compressed, the result is a copy of m with the decompressed body. m itself keeps only the compressed
+// body, to save memory: the client may hold m for a long time, for example until a retry.
 func (m *Received) unpacked(limit int) (*Received, error) {
 	if m.packed == nil {
 		return m, nil
@@ -96,7 +96,8 @@ func (m *Received) unpacked(limit int) (*Received, error) {
 // first message has the offset of the record, and the others have the following offsets.
 //
 // If the record is damaged, the result holds the messages before the damage, and one placeholder for all the others.
-// Unpacking the placeholder fails with ErrUnreadable, which is how the damage is reported.
+// The damage is reported later, when the client calls Received.unpacked to prepare each message for the application.
+// For the placeholder, that call returns ErrUnreadable.
 func readInnerBatch(r *message.Record, topic, broker string, limit int) []*Received {
 	var messages []*Received
 	body, err := message.Decompress(r.Body, r.SysFlag, limit)

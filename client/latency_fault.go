@@ -56,8 +56,8 @@ var penalties = []struct{ took, out time.Duration }{
 	{550 * time.Millisecond, 2 * time.Second},
 }
 
-// failureLatency determines how long a producer avoids a broker after a failed send. The failure is looked up in the
-// table penalties as if it were a response that took at least this long.
+// failureLatency is the minimum response time that is assumed for a failed send. By the table above, the producer then
+// avoids the broker for 10 seconds, or longer if the send really took 15 seconds or more.
 const failureLatency = 10 * time.Second
 
 func newFaults() *faults {

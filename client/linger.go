@@ -53,16 +53,17 @@ var lingerings = sync.Pool{New: func() any { return new(lingering) }}
 type lingeringCall struct {
 	call  *asyncCall
 	index int
-	// unwatch cancels the context.AfterFunc that fails the call when its context ends. If unwatch returns false, that
-	// function has already started and reports an error to the application, so the batch must not report a second
-	// result. The field is nil if the context can never be canceled.
+	// unwatch is the function that openBatches.watch returned for this send, or nil if the send's context can never be
+	// canceled. The batch calls it before reporting the result. If it returns false, the context has already ended, and
+	// the application gets the context's error. The batch must not report a second result.
 	unwatch func() bool
 }
 
 // keep adds a deep copy of m to the messages of the batch, and returns the copy's index in l.copies.
 func (l *lingering) keep(m *Message) int {
 	if cap(l.bodies)-len(l.bodies) < len(m.Body) {
-		// Begin a larger buffer without copying. The earlier messages keep their bodies in the old buffer.
+		// Allocate a new buffer for this body and later ones. The bodies of earlier messages stay in the old buffer, so
+		// they need not be copied.
 		l.bodies = make([]byte, 0, max(min(2*cap(l.bodies), maxPooledBytes), len(m.Body)))
 	}
 	i, from := len(l.copies), len(l.bodies)
@@ -89,13 +90,15 @@ func emptied[T any](s []T) []T {
 	return s[:0]
 }
 
-// add appends a copy of m to a batch, and returns the batch and the index of the copy in it. The copy is needed because
-// the send ends early if ctx is canceled. The application may then change m while the batch is still waiting.
+// add appends a copy of m to a batch, and returns the batch and the index of the copy in it. If ctx is canceled, the
+// application gets an error immediately, but the message is still sent with the batch. The copy is needed because the
+// application may change m after that error.
 //
-// SendAsync passes its call as c, which is completed when the message has a result. Send passes nil, and then calls
-// openBatch.wait.
+// For SendAsync, c holds the application's callback, which runs when the message has a result. For Send, c is nil, and
+// the caller gets the result from openBatch.wait.
 //
-// add blocks only if m needs a particular queue and the topic's route has to be requested from a name server.
+// The method blocks only to request the topic's route from a name server. It needs the route only if m has a sharding
+// key, or if the option SelectQueue is set.
 func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openBatch, int, *Error) {
 	if err := ctx.Err(); err != nil {
 		return nil, 0, wrap(opSend(m), "", err)
@@ -133,8 +136,8 @@ func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openB
 	return b, i, nil
 }
 
-// watch makes the SendAsync call c fail as soon as its context ends. The returned function undoes this, like the stop
-// function of context.AfterFunc. It is nil if the context can never be canceled.
+// watch arranges for the callback in c to get an error as soon as c.ctx ends. It returns the stop function of
+// context.AfterFunc, which ends the watching. It returns nil if the context can never be canceled.
 func (o *openBatches) watch(b *openBatch, c *asyncCall) (unwatch func() bool) {
 	if c.ctx.Done() == nil {
 		return nil

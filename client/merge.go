@@ -36,16 +36,17 @@ type merger struct {
 	outboxes map[string]*outbox // by topic
 	ready    []*outbox          // the outboxes that have sends
 	running  bool               // whether a goroutine executes merger.run
-	// written lets awaitWritten wait for the sends that are queued now. merger.run closes the channel after it has
-	// added those sends to the write buffers of their connections. It is nil if no goroutine is waiting.
+	// written is a channel on which awaitWritten waits. merger.run closes it when the sends that are queued now are in
+	// the write buffers of their connections. The field is nil until awaitWritten needs the channel.
 	written chan struct{}
 }
 
 // outbox holds the sends for one topic that wait to be combined into shared (merged) requests.
 //
-// A topic gets its outbox when one of its brokers first announces that it accepts merged requests. From then on, the
-// sends to the topic's other brokers pass through the outbox too. A send that was written directly could otherwise
-// overtake an earlier send that still waits in the outbox.
+// A topic gets its outbox when one of its brokers first announces that it accepts merged requests. From then on, even
+// sends that cannot be merged pass through the outbox. This keeps the sends to each broker in order. For example, a
+// broker may stop accepting merged requests while sends to it still wait here. The next send to that broker must not
+// overtake them.
 type outbox struct {
 	// These fields are guarded by merger.mu.
 	offers  map[string]uint64 // for each broker group, the id of the connection that accepts merged requests
@@ -56,14 +57,18 @@ type outbox struct {
 	shares  queueShares
 }
 
-// maxOutboxes limits the number of topics for which a producer keeps an outbox, which is a list of sends that wait to
-// be combined into one request. If another topic would exceed the limit while no sends are waiting, all outboxes are
-// deleted. Without this limit, the memory of a producer that keeps sending to new topics would grow without end.
+// maxOutboxes is the number of outboxes (one for each topic) at which a producer deletes them all. Otherwise a producer
+// that keeps sending to new topics would use more and more memory.
+//
+// The limit is checked when a new topic needs an outbox. If merger.run is running at that moment, nothing is deleted,
+// and the number exceeds the limit until a later check.
 const maxOutboxes = 4096
 
-// noteOffer remembers that a broker accepts several sends in one request. The broker announces this with a header field
-// in its response to an ordinary send. If resp has that field, later sends for the same topic and broker may be merged,
-// as long as they use the same connection. If conn is nil, noteOffer does nothing.
+// noteOffer remembers that a broker accepts merged requests, if resp has the header field multisend.FieldOffer. resp is
+// the response to an ordinary send. Later sends for the same topic and broker may then be merged, as long as they use
+// the connection conn.
+//
+// conn is nil if the connection has closed since the response arrived. noteOffer then does nothing.
 func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *remoting.Command) {
 	if _, offers := resp.Fields.Get(multisend.FieldOffer); !offers || conn == nil || !multisend.MergeableTopic(topic) {
 		return
@@ -77,9 +82,9 @@ func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *rem
 	box := m.outboxes[topic]
 	if box == nil {
 		if len(m.outboxes) >= maxOutboxes && !m.running {
-			// Too many topics have an outbox (a list of waiting sends), so delete all outboxes. No send is lost: the
-			// merger's goroutine is not running, and it stops only when all outboxes are empty. A topic that is still
-			// in use gets a new outbox the next time that a broker announces that it accepts merged requests.
+			// Delete all outboxes, because there are too many. No send is lost: whenever m.running is false, all
+			// outboxes are empty. A topic that is still in use gets a new outbox when a broker next announces that it
+			// accepts merged requests.
 			clear(m.outboxes)
 		}
 		box = &outbox{offers: map[string]uint64{}}
@@ -97,8 +102,9 @@ func (m *merger) withdrawOffer(box *outbox, broker string) {
 	delete(box.offers, broker)
 }
 
-// add queues a send so that it can share a request with other sends to the same topic. It does not block. It returns
-// false if no broker of the topic is known to accept such requests. The caller must then write the send itself.
+// add puts a send into its topic's outbox, so that it can share a request with other sends. It does not block. It
+// returns false if no broker of the topic is known to accept merged requests. The caller must then write the send
+// itself.
 func (m *merger) add(a *asyncSend) bool {
 	if !m.offered.Load() {
 		return false
@@ -130,11 +136,12 @@ func (m *merger) busy() bool {
 	return m.running
 }
 
-// awaitWritten blocks until all sends that now wait to be merged are in the write buffers of their connections. A send
-// that is written directly must call awaitWritten first, so that it does not overtake an earlier SendAsync.
+// awaitWritten blocks until all sends that are now in outboxes are in the write buffers of their connections. Call it
+// before writing a send that does not pass through an outbox. Otherwise that send could overtake an earlier SendAsync.
 //
-// The wait needs no deadline, because merger.run never waits for the network. At most, its loop has to finish the
-// current iteration and one more.
+// The wait needs no deadline, because merger.run never waits for the network. It lasts at most two iterations of the
+// loop in merger.run. The current iteration writes the sends that it has already taken, and the next one writes the
+// rest.
 func (m *merger) awaitWritten() {
 	if !m.offered.Load() {
 		return
@@ -174,12 +181,12 @@ func (m *merger) run() {
 	}
 }
 
-// takeReady collects the messages that the merger's goroutine must write next. The messages wait in outboxes, one for
-// each topic. takeReady appends every outbox with waiting messages to the given slice, and moves the messages to
-// outbox.writing. If no message is waiting, takeReady marks the merger as stopped, and the goroutine must end.
+// takeReady collects the messages that merger.run must write next. It appends each outbox with waiting messages to the
+// given slice, and moves those messages to outbox.writing. If no message is waiting, it sets m.running to false, and
+// merger.run must return.
 //
-// If the returned channel is not nil, the caller must close it after writing the messages. That wakes the goroutines
-// that are blocked in awaitWritten.
+// The second result is the channel on which calls of awaitWritten are blocked, or nil if there are none. The caller
+// must close that channel after writing the messages.
 func (m *merger) takeReady(boxes []*outbox) (ready []*outbox, written chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -224,8 +231,8 @@ func mergeable(sends []*asyncSend) int {
 		size += m.Size()
 		fits := n < multisend.MaxMessages && size <= multisend.MaxBytes
 		sameWay := a.trip.conn == first.trip.conn && a.queue.Broker == first.queue.Broker
-		// All messages of a request share one response. Keep messages with NoWait apart from the others, whose response
-		// may be delayed until the broker has flushed them to disk.
+		// Do not mix messages with and without NoWait, because all messages of a request share one response. A message
+		// without NoWait can delay that response until the broker has flushed it to disk.
 		similar := sameWay && a.noWait == first.noWait
 		if !fits || !similar || a.alone || !m.Mergeable() {
 			return max(n, 1)

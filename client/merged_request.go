@@ -24,9 +24,9 @@ type mergedRequest struct {
 	box    *outbox
 	addr   string
 	header multisend.Header
-	// sends holds the state of each message of the request, or nil once that message has an outcome. Three events
-	// compete to set the outcome: the broker responds, the caller's context ends, or the message times out. Only the
-	// first may take effect. So the code for each event swaps the element for nil, and does nothing if it was already
+	// sends is a list with one element for each message of the request. An element becomes nil when its message has an
+	// outcome. Three events can set the outcome: the broker responds, the caller's context ends, or the message times
+	// out. Only the first may take effect. So each event calls Swap(nil), and does nothing if the element was already
 	// nil.
 	sends []atomic.Pointer[asyncSend]
 }
@@ -79,14 +79,17 @@ func writeMerged(box *outbox, sends []*asyncSend) {
 	}
 }
 
-// deadlineSlack is how long after its deadline a message may time out if it shares a request with other messages. This
-// tolerance saves timers. The request has one timeout, at the latest deadline of its messages, and a message gets its
-// own timer only if its deadline is more than deadlineSlack earlier.
+// deadlineSlack is the longest delay that is accepted in the timeout of a merged message. Accepting a delay saves
+// timers.
+//
+// A merged request times out at the latest deadline of its messages, for example after 1000 ms. A message whose
+// deadline is at 995 ms uses that timeout, and fails 5 ms late. A message whose deadline is at 900 ms gets its own
+// timer.
 const deadlineSlack = 10 * time.Millisecond
 
-// watch makes message i of the request fail if the caller's context ends or the message times out. The whole request
-// times out at the given deadline, so watch starts a separate timer only if the message's own deadline is more than
-// deadlineSlack earlier.
+// watch arranges for message i of the request to fail if the caller's context ends or the message times out. The given
+// deadline is that of the whole request. The message gets its own timer only if waiting for that deadline would delay
+// its timeout by more than deadlineSlack.
 func (r *mergedRequest) watch(i int, a *asyncSend, deadline time.Time) {
 	if ctx := a.call.ctx; ctx.Done() != nil {
 		a.unwatch = context.AfterFunc(ctx, func() { r.fail(i, ctx.Err()) })
@@ -96,24 +99,27 @@ func (r *mergedRequest) watch(i int, a *asyncSend, deadline time.Time) {
 	}
 }
 
-// fail ends the attempt of message i with an error, unless it has ended already. The broker may still store the
-// message.
+// fail reports an error for the attempt to send message i, unless that attempt already has an outcome. The broker may
+// still store the message.
 func (r *mergedRequest) fail(i int, cause error) {
 	if a := r.sends[i].Swap(nil); a != nil {
 		a.answered(nil, fmt.Errorf("%s: %w", r.addr, cause))
 	}
 }
 
-// answered is called with the response to the request, or with its error. It must not block. resp is valid only until
-// answered returns.
+// answered is the callback that receives the response to the request, or its error. It must not block. resp is valid
+// only during the call.
 func (r *mergedRequest) answered(resp *remoting.Command, err error) {
 	switch {
 	case err == nil && resp.Code == protocol.Success:
 		r.passResults(resp)
 	case err == nil && resp.Code == multisend.Declined:
-		// Send each message again in a request of its own, because the broker no longer accepts several sends in one
-		// request. This can happen if the connection leads to a server that forwards requests to the master, and after
-		// a failover the new master runs an earlier release.
+		// The broker has declined the merged request, so send each message again in a request of its own. This can
+		// happen on a connection that has accepted merged requests before. For example:
+		//  1. The client is connected to a Goddard server that is not the master, and that forwards sends to the
+		//     master.
+		//  2. A failover elects a new master.
+		//  3. The new master runs an earlier release, which has no merged requests.
 		r.p.merger.withdrawOffer(r.box, string(r.header.BrokerName))
 		r.each(func(_ int, a *asyncSend) { a.decline() })
 	default:
@@ -121,9 +127,10 @@ func (r *mergedRequest) answered(resp *remoting.Command, err error) {
 	}
 }
 
-// each removes from r all sends that still wait for an outcome, and calls f with each of them and its index in the
-// request. f must pass an outcome to the send. Otherwise the send would wait forever, because a timeout or a canceled
-// context affects only sends that are still in r.
+// each is a method that calls f for every send that has no outcome yet, with the send's index in the request. It
+// removes the send from r first, so a timeout or a canceled context can no longer end the send.
+//
+// f must therefore end the attempt, for example by calling a.answered or a.decline. Otherwise the send waits forever.
 func (r *mergedRequest) each(f func(i int, a *asyncSend)) {
 	for i := range r.sends {
 		if a := r.sends[i].Swap(nil); a != nil {

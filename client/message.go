@@ -24,9 +24,9 @@ type Message struct {
 	// Keys are optional business keys, such as an order number. Brokers index the message by these keys, so that it
 	// can be found later. A key must not contain spaces.
 	Keys []string
-	// ShardingKey is an optional key that selects the queue. Messages with the same key go to the same queue and
-	// keep their order there, as long as the number of queues does not change. If the broker of that queue has been
-	// missing from the route for [RouteRefresh], the key moves to another queue.
+	// ShardingKey is an optional key that selects the queue. Messages with the same key go to the same queue and keep
+	// their order there, as long as the number of queues does not change. The key moves to another queue if its broker
+	// is missing from the route for too long. The limit is the [RouteRefresh] interval, 30 seconds by default.
 	ShardingKey string
 	// Properties are the application's own key-value pairs. Names that RocketMQ reserves are refused. Names and
 	// values must not be empty, and must not contain the bytes 0x01 or 0x02.

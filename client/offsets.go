@@ -53,9 +53,9 @@ func (s *session) offsetByTime(ctx context.Context, q Queue, ms int64) (int64, e
 
 // committed returns the stored offset of a consumer group in the queue q. found is false if the group has none.
 //
-// Java clients let the broker return offset 0 for a group without a stored offset, if the queue still has its first
-// message (setZeroIfNotFound). This client turns that off. Otherwise a new group with the start position Latest would
-// take the 0 for its stored offset, and start at the oldest message.
+// The request turns off setZeroIfNotFound, which Java clients leave on. With that flag, the broker answers 0 for a
+// group without an offset, if the queue still has its first message. That answer looks like a stored offset. So a new
+// group would start at the oldest message, even with the start position Latest.
 func (s *session) committed(ctx context.Context, group string, q Queue) (offset int64, found bool, err error) {
 	op := "progress of group " + group + " in queue " + q.String()
 	b, _ := s.broker(q)

@@ -175,17 +175,29 @@ func CallTimeout(d time.Duration) Option {
 // this position in every queue, and its default is [Beginning]. A [Consumer] starts at this position only in queues for
 // which its group has no stored progress, and its default is [Latest].
 //
-// A queue can appear while the client is running, because the queue is new or because its broker was down. The
-// client reads such a queue from its first message, or with [AtTime] from the given time. With Latest, it skips the
-// messages that were stored more than an hour before the client started.
+// A queue can appear while the client is running, because the queue is new or because its broker was down. Where the
+// client starts in such a queue depends on the position:
+//   - With [AtTime], it starts at the given time.
+//   - With Latest, it starts one hour before the client's own start. So it skips old messages, but misses no new ones,
+//     even if the broker's clock is up to an hour behind.
+//   - Otherwise it starts at the first message.
 //
-// If queues are added while no member of a group is running, the group has no progress in them. With Latest, the group
-// then misses the messages that these queues receive before it starts. So give the consumers of existing groups the
-// option StartAt(Beginning()) before you add queues or brokers.
+// With Latest, a group can miss messages:
+//  1. Queues are added while no member of the group is running, so the group has no progress in them.
+//  2. The new queues receive messages.
+//  3. A member starts, and begins after those messages.
+//
+// To prevent this, give the consumers of existing groups StartAt(Beginning()) before you add queues or brokers. Queues
+// in which the group has progress are not read again.
 //
 // A [SimpleConsumer] accepts only Beginning and Latest, and its default is Latest. With Latest, the broker chooses
-// where to start in a queue in which the group has no progress. It normally chooses the last message. But by default it
-// chooses offset 0 if the message at that offset is still recent (broker setting initPopOffsetByCheckMsgInMem).
+// where to start in a queue in which the group has no progress:
+//   - If the message at offset 0 still exists and is recent, the group starts there. Setting
+//     initPopOffsetByCheckMsgInMem to false at the broker turns this rule off.
+//   - Otherwise the group starts at the last message.
+//
+// A message is recent while the log written after it fits into 40% of the memory of the broker's machine or container.
+// The broker setting accessMessageInMemoryMaxRatio changes that percentage.
 func StartAt(s Start) PullOption {
 	return pullOption(func(c *pullConfig) { c.start = s })
 }

@@ -60,9 +60,9 @@ func Orderly(retryDelay time.Duration) ConsumerOption {
 // Broadcast delivers each message to every consumer of the group, instead of to only one consumer. RocketMQ calls this
 // mode MessageModel.BROADCASTING.
 //
-// Each consumer stores its own progress in a local file, see [OffsetDir]. The path of the file contains the client
-// id. So that the consumer finds the file after a restart, [Instance] defaults to the fixed name DEFAULT. If
-// several consumers of a group run on one machine, give each a different Instance.
+// Each consumer stores its own progress in a local file, see [OffsetDir]. The path of the file contains the client id,
+// and the client id contains the [Instance] name. With Broadcast, that name defaults to DEFAULT, so the path stays the
+// same after a restart. If several consumers of a group run on one machine, give each a different Instance.
 //
 // A message whose handler fails is logged and not delivered again, unless the consumer is [Orderly].
 func Broadcast() ConsumerOption {
@@ -79,9 +79,11 @@ func OffsetDir(dir string) ConsumerOption {
 // Concurrency sets the maximum number of handlers that run at the same time. The default is 20. RocketMQ calls this
 // setting consumeThreadMax.
 //
-// Topics and queues that have waiting messages get equal shares of the n handlers. Up to a quarter of n is reserved
-// for queues without a running handler, so that slow messages in one queue do not block the other queues. So if a
-// consumer has many queues and only one of them has messages, only three quarters of the n handlers run.
+// The n handlers are divided equally among the topics that have waiting messages. Each topic's share is divided equally
+// among its queues that have waiting messages.
+//
+// Up to a quarter of n is reserved for queues without a running handler, so that one slow queue does not block the
+// others. For example, if n is 20 and only one of many queues has messages, 15 handlers run.
 func Concurrency(n int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.concurrency = n })
 }
@@ -136,8 +138,8 @@ func CachedSpan(n int) ConsumerOption {
 // is reached. Each limit must be at least 1 MiB. The defaults are 100 MiB and 512 MiB. RocketMQ's closest settings are
 // pullThresholdSizeForQueue and pullThresholdSizeForTopic.
 //
-// A queue that has no waiting messages is pulled even if the limit for all queues is exceeded, so that other queues
-// cannot block it. Such a pull adds at most 256 KiB, or one larger message.
+// If the consumer holds no messages of a queue in memory, it pulls that queue even when the total limit is exceeded. So
+// other queues cannot block that queue. Such a pull adds at most 256 KiB, or one larger message.
 func CachedBytes(perQueue, total int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.cachedBytes, c.cachedTotal = perQueue, total })
 }

@@ -25,11 +25,13 @@ func SendTimeout(d time.Duration) ProducerOption {
 // whole [SendTimeout]. The default is 1 second, and 0 means no separate timeout. RocketMQ calls this setting
 // sendMsgMaxTimeoutPerRequest, and sets no such timeout by default.
 //
-// The timeout applies while the send can be retried at a broker that has not been tried yet. If the first broker stores
-// the message after the timeout, the message exists twice, with the same ID.
+// The timeout applies only if a retry remains and the topic has another broker that this send has not tried. So with a
+// single broker, an attempt may use the whole SendTimeout. If a broker stores the message after its attempt has timed
+// out, the retry creates a second copy with the same ID.
 //
-// In a topic with a deduplication window, the timeout applies whenever a retry is left. The retry goes to the same
-// broker group, which stores the message only once.
+// The rule differs if the topic has a deduplication window, a period in which brokers drop repeated messages. The
+// timeout then applies until the retries are used up, even with a single broker. Each retry goes to the same broker
+// group, which stores the message only once.
 func TryTimeout(d time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.tryTimeout = d })
 }
@@ -44,9 +46,11 @@ func SendRetries(n int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.retries = n })
 }
 
-// RetryNotDurable makes the producer retry at other brokers after [ErrNotDurable], which means that a message was
-// stored, but was not flushed to disk or not replicated in time. The retries end when a second broker has stored the
-// message, which then exists twice. The option is off by default. RocketMQ calls it retryAnotherBrokerWhenNotStoreOK.
+// RetryNotDurable makes the producer retry at other brokers after [ErrNotDurable]. That error means that a message was
+// stored, but was not flushed to disk or not replicated in time. The retries end when a second copy is stored, even if
+// that copy is not durable either. The message then exists twice.
+//
+// The option is off by default. RocketMQ calls it retryAnotherBrokerWhenNotStoreOK.
 func RetryNotDurable() ProducerOption {
 	return producerOption(func(c *producerConfig) { c.retryNotDurable = true })
 }

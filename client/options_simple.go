@@ -36,9 +36,10 @@ func ReceiveFilter(f Filter) SimpleConsumerOption {
 // [Message.ShardingKey] are in the same queue. Either all members of a group must have this option, or none.
 //
 // After the group has received messages from a queue, it gets no more from that queue until it has acknowledged them.
-// If their invisible time (the time allowed for the acknowledgment) ends first, the unacknowledged messages are
-// delivered again, before any later message. Handle the messages in the order in which Receive returns them, and stop
-// at the first message that fails.
+// Messages that are not acknowledged within their invisible time are delivered again, before any later message.
+//
+// Handle the messages in the order in which Receive returns them. If one fails, do not acknowledge it, and do not
+// handle or acknowledge those after it. They are all delivered again.
 func FIFO() SimpleConsumerOption {
 	return simpleOption(func(c *simpleConfig) { c.fifo = true })
 }

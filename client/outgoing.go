@@ -30,9 +30,9 @@ type outgoing struct {
 	// to a pool, so that later batches can reuse them.
 	memory *batchMemory
 	async  bool // whether SendAsync sends the message
-	// first holds the queue and the outcome of an attempt that SendAsync has begun but could not finish. The blocking
-	// code of Send takes over such a send: Producer.sendOnce continues that attempt instead of starting a new one, and
-	// sets this field to nil.
+	// first is a record of the first attempt, if SendAsync began that attempt and it did not succeed. It holds the
+	// chosen queue, and the response or error if the request was sent. Producer.sendOnce continues from this record
+	// instead of starting a new attempt, and then sets the field to nil.
 	first *firstAttempt
 	half  bool // whether this is a half message: the uncommitted message of a transaction
 	// events holds one trace event for each message. The events are completed and recorded after the send.
@@ -43,12 +43,12 @@ type outgoing struct {
 
 	// keys holds the message keys, such as an order id. It is not set for a batch.
 	keys []string
-	// home is the name of the broker group that receives all attempts to send the message. A retry must go to the same
-	// group, because only the group that has stored a message can recognize its duplicate. If the name is empty, the
-	// producer computes the group from the message's keys or id.
+	// home is the name of the broker group that receives all attempts to send the message. Only the group that has
+	// stored a message can recognize its duplicate. If the name is empty, the producer computes it. It uses the
+	// message's keys if there are any and the topic deduplicates by key. Otherwise it uses the message id.
 	home string
-	// places holds the queue and the offset of each message of this request, taken from the broker's response. The
-	// broker reports them only if it has recognized some of the messages as duplicates. Otherwise the slice is empty.
+	// places is a list with the queue and the offset of each message of this request. The broker reports these values
+	// only if some of the messages are duplicates. Otherwise the list is empty.
 	places []protocol.SentPlace
 }
 
@@ -61,16 +61,16 @@ func (o *outgoing) command(q Queue) *remoting.Command {
 // request returns the request that sends the message to q. It returns a value and not a pointer, to avoid an
 // allocation.
 //
-// The request points to o.header, which the next call of o.request or o.command overwrites. So the request is valid
-// only until then.
+// The result is valid only until the next call of this method or of o.command. All results point to the same o.header,
+// and each call overwrites that header.
 func (o *outgoing) request(q Queue) remoting.Command {
 	o.header.QueueID = int32(q.ID)
 	o.header.BrokerName = readOnly(q.Broker)
 	return remoting.Command{Code: o.code, Flag: multisend.FlagAsk, Header: &o.header, Body: o.body}
 }
 
-// nextQueue returns the queue for the next attempt to send the message. If SendAsync has already begun that attempt,
-// the result is the queue that SendAsync has chosen. Otherwise the given callback chooses the queue.
+// nextQueue returns the queue to pass to Producer.sendOnce. Normally the given function chooses it. If o.first is set,
+// sendOnce must still finish the attempt that SendAsync began, so the result is the queue of that attempt.
 func (o *outgoing) nextQueue(choose func() Queue) Queue {
 	if o.first != nil {
 		return o.first.queue
@@ -126,7 +126,7 @@ func illegal(m *Message, format string, a ...any) error {
 	return &Error{Code: CodeMessageIllegal, Op: opSend(m), Err: fmt.Errorf(format, a...)}
 }
 
-// outgoing checks, compresses and encodes a message.
+// outgoing is a method that returns m in encoded form, ready to send. It validates m, and compresses a large body.
 func (c *producerConfig) outgoing(m *Message, now time.Time) (*outgoing, error) {
 	o := new(outgoing)
 	if err := c.encode(o, m, now); err != nil {
@@ -135,8 +135,8 @@ func (c *producerConfig) outgoing(m *Message, now time.Time) (*outgoing, error) 
 	return o, nil
 }
 
-// encode checks, compresses and encodes the message m, and stores the result in o. The argument o must be empty, apart
-// from buffers for keys and properties, which encode reuses.
+// encode fills o with the encoded form of m. It validates m, and compresses a large body. o must be empty, except that
+// it may hold old buffers for keys and properties. These buffers are reused.
 //
 // Afterwards, o may still refer to m.Body. Later changes to the other fields of m do not affect o.
 func (c *producerConfig) encode(o *outgoing, m *Message, now time.Time) error {

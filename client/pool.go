@@ -14,9 +14,10 @@ import (
 // pool runs the handlers of a consumer on a fixed number of worker goroutines. All queues that are assigned to the
 // consumer share these workers. Each pulled message is one task for a worker.
 //
-// Queues that have few workers are served first. A free worker first looks for a topic that no worker is serving, and
-// then for a queue that no worker is serving. Otherwise it chooses the topic with the fewest workers, and in that topic
-// the queue with the fewest workers.
+// Queues that have few workers are served first. Among the queues with waiting tasks, a free worker prefers:
+//  1. A queue of a topic that has no worker.
+//  2. If there is none, a queue that has no worker, in any topic.
+//  3. If there is none, a queue of the topic with the fewest workers. It takes the queue with the fewest workers there.
 //
 // The pool also keeps some workers free for the topics and queues that have no messages at the moment. Otherwise a
 // queue with slow handlers would take every worker that becomes free, until it has them all. A new message of another
@@ -56,8 +57,8 @@ type pool struct {
 
 // poolTopic is the state shared by the queues of one topic.
 type poolTopic struct {
-	// active counts the topic's queues, except closed queues and retry queues that have never had a message. The pool
-	// normally keeps a worker free for the next message of an idle topic, but not if this count is 0.
+	// active is the number of the topic's queues that are expected to get messages, see taskQueue.active. If it is 0,
+	// the pool keeps no worker free for this topic.
 	active  int
 	workers int
 }
@@ -157,9 +158,9 @@ func (p *pool) workerDone() {
 // newTaskQueue returns an empty taskQueue, which will hold the pulled messages of one queue of the given topic. The
 // caller must close it with closeTaskQueue.
 //
-// The pool keeps a worker free for the new queue, so that its messages do not wait behind the slow handlers of other
-// queues. A queue of a retry topic gets this reserve only after its first message, because most consumer groups never
-// retry a message.
+// The pool keeps a worker free for the new queue, so that its messages do not wait behind slow handlers of other
+// queues. For a queue of a retry topic, no worker is kept free until the first message arrives. Most consumer groups
+// never retry a message.
 func (p *pool) newTaskQueue(topic string) *taskQueue {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -298,8 +299,8 @@ func (p *pool) closeTaskQueue(l *taskQueue) {
 // next blocks until there are tasks for the calling worker, and returns them with their queue. It returns nil tasks if
 // the pool is closed.
 //
-// The argument is the queue whose tasks the calling worker has just finished, or nil for a new worker. The worker stops
-// counting as a worker of that queue before it begins to wait.
+// The argument is the queue whose tasks the calling worker has just finished, or nil for a new worker. The method
+// subtracts 1 from that queue's number of workers before it waits.
 func (p *pool) next(done *taskQueue) (*taskQueue, []*task) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -372,8 +373,9 @@ func (p *pool) reserved(l *taskQueue) int {
 		// No worker serves this queue's topic, so the queue may take even the last free worker.
 		return 0
 	case 1:
-		// This queue has no worker, but another queue of the same topic has one. Topics without any worker come first,
-		// so leave one free worker for each of them, up to 1/8 of the pool in total.
+		// This queue has no worker, but its topic has one. The queue must leave one worker free for each topic that has
+		// none, up to 1/8 of the pool. For example, if the result is 2, the queue gets a worker only while at least 3
+		// are free.
 		return min(p.size/8, p.idleTopics)
 	}
 	// The queue l already has a worker. Leave one worker for each queue that has no worker, up to 1/4 of the pool.
