@@ -25,9 +25,10 @@ func (c *SimpleConsumer) master(broker string) string {
 	return b.Master()
 }
 
-// call sends a request to the master of the named broker group. The timeout is CallTimeout plus hold, the time for
-// which the broker may delay its response. The response codes in "also" count as success. After a retryable error, call
-// refreshes the route, because the group may have a new master.
+// call is a helper that sends a request to the master of the named broker group. The argument "hold" is how long the
+// broker may delay its response. That time is added to CallTimeout. The response codes in "also" count as success.
+//
+// A retryable error triggers a route refresh, because the group may have a new master.
 func (c *SimpleConsumer) call(ctx context.Context, op, broker string, code int32, h header.Encoder, hold time.Duration, also ...int32) (*remoting.Command, error) {
 	if c.ctx.Err() != nil {
 		return nil, wrap(op, "", ErrClosed)
@@ -48,8 +49,9 @@ func (c *SimpleConsumer) member() protocol.MemberFields {
 // awaitMessages sends a NOTIFICATION request to a broker. It blocks until the broker may have messages, or until the
 // time set by the option PullHold has passed.
 //
-// It returns true if the broker has responded, and the consumer then sends a POP request there. It also returns true
-// for an error response, so that the POP request runs into the error and Receive can report it.
+// It returns true if the broker has responded, even with an error. The consumer then sends a POP request to that
+// broker. If the cause of the error remains, such as a missing topic, the POP request fails too. Receive can then
+// report the error.
 func (c *SimpleConsumer) awaitMessages(ctx context.Context, broker, attempt string) bool {
 	resp, err := c.call(ctx, "wait for messages of topic "+c.topic, broker, protocol.Notification, header.Of(&protocol.NotificationHeader{
 		ConsumerGroup: c.group, Topic: c.topic, QueueID: protocol.AnyQueue, PollTime: c.cfg.pull.hold.Milliseconds(),
@@ -117,9 +119,10 @@ func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visib
 	for _, m := range messages {
 		lists, stored := head, m.Property(message.PropPopCK)
 		_, mark := protocol.SplitPopRetryTopic(c.group, m.Topic)
-		// Detect a retried message that still has the name of the retry topic, and build its receipt handle here. A
-		// broker normally restores the original topic, and puts the handle into a message property. It does neither if
-		// the properties have no room for the handle.
+		// The properties of a message are limited to 32,767 bytes. So a retried message arrives in one of two forms:
+		//   - Normally the broker has added the receipt handle as a property, and has restored the original topic.
+		//   - If the handle did not fit, the message is unchanged and still names the retry topic. The consumer must
+		//     then build the handle here.
 		unchanged := m.Topic != c.topic && mark != protocol.NotRetried
 		if unchanged {
 			lists.StartOffsetInfo, lists.OrderCountInfo, stored = "", "", ""
@@ -140,9 +143,12 @@ func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visib
 	return messages, nil
 }
 
-// deliverable returns the messages that the application should receive. It acknowledges and drops messages with an
-// unwanted tag, which brokers let through if the tag has the same hash as a wanted one. It moves unreadable messages to
-// the dead-letter queue. If one of these requests fails, the message is delivered again after its invisible time.
+// deliverable returns the messages that the application should receive. It removes two kinds of messages:
+//   - A message with an unwanted tag is acknowledged. Brokers return such a message if its tag has the same hash as a
+//     wanted tag.
+//   - An unreadable message is moved to the dead-letter queue.
+//
+// If the acknowledgment or the move fails, the broker delivers the message again after its invisible time.
 func (c *SimpleConsumer) deliverable(ctx context.Context, messages []*Received) (good []*Received) {
 	for _, m := range messages {
 		var err error

@@ -14,15 +14,18 @@ import (
 
 // popSources tracks which brokers of a topic may have messages for a SimpleConsumer.
 //
-// Pops never wait at a broker. Waiting pops at several brokers would take more messages than the application has asked
-// for, or take them after it has stopped waiting. Instead, each broker without messages gets a watcher: a goroutine
-// that waits with a NOTIFICATION request, which takes no messages.
+// The consumer's POP requests ("pops") never use long polling. With long polling, several brokers could together hand
+// out more messages than the application has asked for. They could also hand out messages after Receive has returned.
+// Instead, each broker without messages gets a goroutine called a watcher. The watcher waits with a NOTIFICATION
+// request, which takes no messages.
 //
 // A broker that does not respond also gets a watcher instead of pops, so it does not delay the other brokers' messages.
 type popSources struct {
-	// await blocks until a broker may have messages, and then returns true. It returns false if the broker does not
-	// respond. The last argument is the attempt id of a failed POP request for ordered messages that the consumer will
-	// repeat, or "".
+	// await is a function that blocks until a broker may have messages, and then returns true. It returns false if the
+	// broker does not respond.
+	//
+	// The last argument is "", or the attempt id of a failed POP request in ordered mode (see popTurn.attempt). That
+	// request may have locked queues. Without its id, the broker would not report the messages in those queues.
 	await    func(ctx context.Context, broker, attempt string) bool
 	filtered bool // the subscription does not match all messages
 	watchers sync.WaitGroup
@@ -113,8 +116,11 @@ func (s *popSources) watch(ctx context.Context, broker string, misses int, attem
 // the next POP request grows with that count, and this cap keeps the pause at 8 ms or less.
 const maxFilteredMisses = 6
 
-// popped records the result of a POP request to a broker. The argument "found" is true if it has returned messages. If
-// a request for ordered messages has failed, "unheard" is its attempt id, which the next request repeats.
+// popped is called after each POP request, to record the result. The argument "found" is true if the response contained
+// messages.
+//
+// The argument "unheard" is set only if a request in ordered mode has failed, so that its response may be lost. It is
+// the attempt id of that request. The next request uses the same id.
 func (s *popSources) popped(broker string, found bool, err error, unheard string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -125,9 +131,9 @@ func (s *popSources) popped(broker string, found bool, err error, unheard string
 	switch {
 	case found:
 		b.misses = 0
-	// Cap the count of empty responses, because the pause before the next POP request grows with it. With a filter,
-	// empty responses are normal: the broker also notifies the consumer of messages that do not match. A long pause
-	// would delay the next matching message.
+	// With a filter, empty responses are normal, because the broker also announces messages that do not match. So limit
+	// b.misses in this case only. A high count would cause a long pause before the next POP request, and delay the next
+	// matching message.
 	case s.filtered && err == nil:
 		b.idle, b.misses = true, min(b.misses+1, maxFilteredMisses)
 	default:
@@ -149,14 +155,15 @@ func (s *popSources) signalLocked() {
 // close blocks until the goroutines that wait for messages at the brokers have returned. The caller must first cancel
 // the context that it has passed to popSources.next.
 func (s *popSources) close() {
-	// Wait for a concurrent call of popSources.next, which holds s.mu and may be adding a goroutine to s.watchers.
-	// routeChanged is called only because it locks and unlocks s.mu.
+	// Lock and unlock s.mu, which is the only purpose of calling routeChanged here. This lets a running call of
+	// popSources.next finish first. That call could otherwise start a watcher after Wait has returned.
 	s.routeChanged(nil)
 	s.watchers.Wait()
 }
 
 // unlessClosed calls f unless the consumer is being closed. ctx must be the context that SimpleConsumer.Close cancels.
-// f runs while s.mu is held, so it must not block, and closing the consumer waits for it.
+//
+// The function f runs with s.mu held, so f must not block. If f is already running, Close waits until f has returned.
 func (s *popSources) unlessClosed(ctx context.Context, f func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -27,8 +27,9 @@ type Producer struct {
 	// the list of all queues, so a shorter list would move keys to other queues. With the remembered queues, each key
 	// keeps its queue during a short outage of a broker.
 	recent *recentQueues
-	// homes chooses the broker group for each message of a topic that has a deduplication window. All attempts to send
-	// the message go to that broker group, so that it can recognize a duplicate.
+	// homes is used for topics that have a deduplication window. It assigns each message to one broker group, called
+	// the message's home. All attempts to send the message go to that group, so that the group can recognize a
+	// duplicate.
 	homes    route.Homes
 	inFlight *inFlight
 	batches  *openBatches // nil unless the option Linger is set
@@ -37,14 +38,14 @@ type Producer struct {
 	replies  *replies
 
 	// SendAsync uses the next three fields:
-	//   - "merger" combines several sends into one request, for the brokers that support this.
-	//   - "flusher" writes the requests to the other brokers.
+	//   - "merger" combines several sends into one request, if the broker supports such requests.
+	//   - "flusher" writes ordinary send requests to the network, for brokers without that support.
 	//   - "callbacks" calls the application's functions with the results.
 	merger    merger
 	flusher   flusher
 	callbacks callbackQueue
-	// blocked counts the calls of Send that wait for their result. When it reaches mergeSendsFrom, the messages of Send
-	// may be combined into shared requests, like those of SendAsync.
+	// blocked is the number of Send calls that are waiting for their result. With many such calls, the producer may
+	// combine their messages into one request, as it does for SendAsync. The threshold is the constant mergeSendsFrom.
 	blocked atomic.Int32
 
 	// mu guards the field "closed". Each send holds mu for reading while it adds itself to the WaitGroup below. So no
@@ -82,9 +83,11 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 	role := roles{producer: cfg.group, handler: producerRequests{c, waiting}, allBrokers: c != nil}
 	// Use binary request headers if possible, because JSON headers would take a fifth of the CPU time of a send.
 	//
-	// A producer without a template topic (the topic whose settings auto-created topics copy) must use JSON headers.
-	// Its header field for the template's name is empty, and the binary encoding omits empty fields. Brokers refuse a
-	// send in which that field is missing.
+	// Binary headers work only if a template topic is set. (Auto-created topics copy their settings from the template.)
+	// Without a template, sends would fail:
+	//  1. The send request has an empty header field for the name of the template.
+	//  2. The binary encoding leaves out empty fields.
+	//  3. The broker refuses the request, because the field is missing.
 	if cfg.template != "" {
 		role.headers = remoting.Binary
 	}
@@ -174,9 +177,13 @@ func (p *Producer) closedError(m *Message) *Error {
 // A topic may have a deduplication window: a period in which brokers recognize a repeated message and store it only
 // once, see [SendResult.Duplicate].
 //
-// For such a topic, all attempts go to the same broker group, because only the group that has stored a message can
-// recognize its duplicate. If no queue was chosen for the message, its id or its keys determine the group. While that
-// group does not respond or has no master, Send keeps trying until [SendTimeout] has passed.
+// For such a topic, all attempts go to the same broker group. Only the group that has stored a message can recognize
+// its duplicate. The first of these rules that applies selects the group:
+//  1. If a ShardingKey or the [SelectQueue] function selects a queue, Send uses the group of that queue.
+//  2. If the topic deduplicates by key and the message has keys, the keys determine the group.
+//  3. Otherwise the message id determines the group.
+//
+// While that group does not respond or has no master, Send keeps trying until [SendTimeout] has passed.
 //
 // Each call of Send gives the message a new id. So if the application itself calls Send again for a message,
 // brokers recognize the duplicate only if the topic deduplicates by message key.
@@ -186,9 +193,10 @@ func (p *Producer) Send(ctx context.Context, m *Message) (SendResult, error) {
 	return p.sendMessage(ctx, m, Queue{})
 }
 
-// SendTo sends a message to the given queue and blocks until the broker has stored it. While the broker cannot be
-// reached, SendTo keeps trying, at most until [SendTimeout] has passed. Setting [SendRetries] to 0 turns this off.
-// After other failures SendTo does not retry, unless the topic has a deduplication window.
+// SendTo sends a message to the given queue and blocks until the broker has stored it.
+//
+// While the broker cannot be reached, SendTo retries, at most until [SendTimeout] has passed. It makes no such retries
+// if [SendRetries] is 0. After other failures, SendTo retries only if the topic has a deduplication window.
 func (p *Producer) SendTo(ctx context.Context, q Queue, m *Message) (SendResult, error) {
 	if m != nil && q.Topic != "" && q.Topic != m.Topic {
 		return SendResult{}, invalid(opSend(m), fmt.Errorf("queue %s does not belong to topic %s", q, m.Topic))
@@ -383,8 +391,9 @@ func (p *Producer) sendWithRetries(
 		maybeStored = maybeStored || err.MaybeStored
 		// Remember the most recent error, to return it if all attempts fail.
 		//
-		// The exception is a timeout before the request was sent. It only says that no time was left to connect, so
-		// keep the previous attempt's error, which shows the real cause.
+		// But keep the previous error if this attempt timed out before its request was sent (CodeTimeout without
+		// MaybeStored). Such a timeout only means that no time was left to connect. The previous error shows the real
+		// cause.
 		if last == nil || err.Code != CodeTimeout || err.MaybeStored {
 			last = err
 		}
@@ -455,8 +464,8 @@ func hasOther(r *route.Route, tried []string, broker string) bool {
 	return false
 }
 
-// masterPoll is the pause between two attempts to reach the master of a queue. While a send waits for a master, it is
-// also the maximum age of a cached route.
+// masterPoll is the pause between two attempts to reach the master of a queue. Between these attempts, the producer
+// also refreshes the cached route if the route is older than masterPoll.
 const masterPoll = 50 * time.Millisecond
 
 // waitForMaster pauses between two attempts to send, to give a broker time to restart or to become master. It returns
@@ -491,8 +500,8 @@ func (p *Producer) updatedRoute(r *route.Route) *route.Route {
 
 // sendOnce makes one attempt to send the encoded message o to the queue q.
 //
-// If o.first is set, SendAsync has already begun this attempt. sendOnce then finishes the attempt, and does not send
-// the request a second time.
+// SendAsync makes its first attempt without sendOnce, and saves an unsuccessful attempt in o.first. If that request was
+// sent, sendOnce processes the saved response or error instead of starting a new attempt.
 func (p *Producer) sendOnce(
 	ctx context.Context, deadline time.Time, o *outgoing, r *route.Route, q Queue,
 ) (SendResult, *Error) {
@@ -528,8 +537,8 @@ func (p *Producer) sendOnce(
 	return res, failed
 }
 
-// attempted records the outcome of an attempt to send to a broker, so that later messages avoid a broker that has
-// failed.
+// attempted is called after each attempt to send to a broker. It records the outcome, so that later messages avoid a
+// broker that has failed.
 func (p *Producer) attempted(topic, broker, addr string, took time.Duration, failed *Error) {
 	// Do not record a failure of a master that has been replaced in the meantime. Failures are recorded under the name
 	// of the broker group, so the producer would avoid the group's healthy new master.

@@ -10,10 +10,12 @@ import (
 	"time"
 )
 
-// SendAsync sends a message like [Producer.Send], but does not wait for the result. It blocks only while
-// [MaxInFlight] messages have no result yet. Messages that are waiting for the same broker are sent together, but no
-// message is delayed for that purpose. With a Goddard broker, the messages for one topic share a request, and those
-// without a sharding key then go to the same queue.
+// SendAsync sends a message like [Producer.Send], but does not wait for the result. It blocks only while [MaxInFlight]
+// messages have no result yet.
+//
+// If several messages are waiting for the same broker, the producer sends them in one network write. It never delays a
+// message to collect more. With a Goddard broker, it also combines the waiting messages of one topic into a single
+// request. Combined messages without a sharding key go to the same queue.
 //
 // SendAsync calls the callback exactly once, on another goroutine. If the callback is nil, the result is ignored.
 // Callbacks may run concurrently, and one that blocks does not delay the others. A callback must not call Flush or
@@ -39,8 +41,10 @@ func (p *Producer) SendAsync(ctx context.Context, m *Message, done func(SendResu
 // beginAsync begins to send m for the SendAsync call c. If it returns nil, the result of the send is passed to
 // Producer.complete later.
 //
-// Close waits for the send through two WaitGroups. p.sends covers the time until beginAsync returns, and
-// c.generation.calls covers the time until the application's callback has returned.
+// Close waits for the send in two steps:
+//  1. It waits on p.sends until beginAsync has returned. As for every kind of send, the call of p.register also refuses
+//     the message if Close has already begun.
+//  2. It waits on c.generation.calls until the application's callback has returned. Flush uses only this WaitGroup.
 func (p *Producer) beginAsync(c *asyncCall, m *Message) *Error {
 	if !p.register() {
 		return p.closedError(m)

@@ -64,11 +64,12 @@ type pullRequest struct {
 	// from a heartbeat.
 	inline       bool
 	subscription *protocol.SubscriptionData
-	// large is the number of messages to ask for if this pull should fetch more than the usual batch size. Such a pull
-	// is called a large pull. A value up to the usual batch size, pullConfig.batch, has no effect.
+	// large is a message count that lets a pull exceed the usual batch size (pullConfig.batch). For example, with a
+	// batch size of 32, the value 500 asks for 500 messages. That is called a large pull. Any value from 0 to 32 asks
+	// for the usual 32 messages.
 	//
-	// The method grow raises the value with the backlog of the queue, so that a consumer with a lag needs fewer round
-	// trips.
+	// After each pull, pullRequest.grow computes the value from the queue's backlog. A bigger backlog gives bigger
+	// pulls, so the consumer needs fewer round trips to catch up.
 	large int
 	// brokerID selects the master or the slave to pull from. Each pull response suggests the broker for the next
 	// pull.
@@ -103,8 +104,8 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	// A pull that asks for more than the usual batch size expects a big response. Read that response into a reused
 	// buffer, to save allocations.
 	//
-	// Small pulls do not use pullInto, because it writes each request with its own system call. For them, it is faster
-	// to write several requests together.
+	// Small pulls are faster without pullInto. The connection can then write several requests with one system call,
+	// while pullInto makes one system call for each request.
 	if r.large > cfg.batch {
 		var buffer *pullBuffer
 		t, buffer = s.pullInto(ctx, deadline, addr, req)

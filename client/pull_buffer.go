@@ -18,8 +18,12 @@ type pullBuffer struct{ body []byte }
 var pullBuffers = sync.Pool{New: func() any { return new(pullBuffer) }}
 
 // pullInto sends a pull request, waits for the response, and copies its body into a pullBuffer. The result t holds the
-// response or the error. The caller must pass t to finishTrip, which repeats the request if necessary, and must release
-// the buffer after decoding the response. If there is no open connection, pullInto leaves the sending to finishTrip.
+// response or the error. If there is no open connection, pullInto sends nothing.
+//
+// The caller must then:
+//  1. Pass t to finishTrip, which sends the request if it is still unsent or must be repeated.
+//  2. Decode the response.
+//  3. Release the buffer.
 //
 // The buffer is taken only when the response arrives, so a pull that waits at the broker occupies none. Without a
 // response, the buffer is nil.

@@ -16,9 +16,11 @@ func (r *pullRequest) grow(a *pullResult) {
 	r.large = int(min(2*max(a.max-r.offset, 0), maxLargePull))
 }
 
-// pullRoom returns how many more messages the consumer may fetch from this queue. Two limits apply to the messages that
-// are pulled but not yet handled: one to their number, and one to the range of their offsets. The result only restricts
-// pulls that ask for more than the usual batch size.
+// pullRoom returns how many messages a large pull may fetch from this queue. Two limits apply to the messages that are
+// pulled but not yet handled: one to their number, and one to the range of their offsets.
+//
+// A pull never shrinks below the usual batch size, even if the result is smaller. Instead, the consumer stops pulling
+// while groupQueue.full returns true.
 func (q *groupQueue) pullRoom() int {
 	cfg := &q.c.cfg
 	if cfg.pullInterval > 0 { // the application limits its rate by the number of pulls

@@ -116,7 +116,7 @@ func (c *Consumer) renewLocks(ctx context.Context) bool {
 	for _, q := range held {
 		queues = append(queues, q.queue)
 	}
-	// Take the time before the request, so that the consumer never underestimates the age of a lock.
+	// Read the clock before sending the request, so that the consumer never underestimates the age of a lock.
 	begin := time.Now()
 	locked, unknown := c.lockQueuesLocked(queues)
 	c.locking.Unlock()

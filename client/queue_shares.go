@@ -5,12 +5,13 @@ package client
 
 import "github.com/goddard-mq/goddard/internal/wire/multisend"
 
-// queueShares directs messages that are sent to a topic at the same time to a single queue. That takes fewer send
-// requests, appends and pulls than spreading them over several queues. Later bursts go to other queues, so that all
-// queues get an equal share over time. The zero value is ready to use.
+// queueShares chooses a single queue for a burst of messages of one topic. One queue needs fewer send requests, appends
+// and pulls than several queues would. Later bursts go to other queues, so that all queues get an equal share over
+// time. The zero value is ready to use.
 type queueShares struct {
-	// owed holds for each queue the number of messages that the round robin has given to the queue, minus the number of
-	// messages that were really sent there.
+	// owed is the number of messages by which each queue is behind its equal share. For example, round robin assigns
+	// one message each to the queues A, B and C, but moveRun moves all three to A. The values are then -2 for A, and 1
+	// each for B and C.
 	owed map[queueOfTopic]int
 	run  []*asyncSend // the sends that go to the next queue
 }
@@ -21,9 +22,10 @@ type queueOfTopic struct {
 	id     int
 }
 
-// gather assigns the given sends to as few queues as possible, so that they can share requests. It splits them into
-// groups that fit into one request, and gives each group one queue. Sends that need a particular queue or broker, or a
-// request of their own, are left unchanged.
+// gather changes the target queues of messages, so that the messages can share requests. It splits the argument "sends"
+// into groups that each fit into one request. All messages of a group get the same queue.
+//
+// A message keeps its queue if it needs a particular queue or broker, or a request of its own.
 func (s *queueShares) gather(sends []*asyncSend) {
 	size := 0
 	for _, a := range sends {
@@ -43,11 +45,11 @@ func (s *queueShares) gather(sends []*asyncSend) {
 	s.moveRun()
 }
 
-// moveRun assigns all sends in s.run to the same queue, and empties s.run.
+// moveRun gives one target queue to all messages in s.run, and empties s.run. That slice holds the messages that gather
+// has collected for one request.
 //
-// Each send already has a queue, chosen by round robin. moveRun considers only those queues, because the producer has
-// already found their brokers to be connected and usable. To keep the load even, it takes the queue that has so far
-// received the fewest messages compared with what round robin would have given it.
+// Round robin has already assigned a queue to each message. The target is one of these queues, because their brokers
+// are known to be connected and usable. To keep the load even, moveRun picks the one with the highest value in s.owed.
 func (s *queueShares) moveRun() {
 	defer func() { s.run = emptied(s.run) }()
 	if len(s.run) < 2 {

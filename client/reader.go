@@ -39,7 +39,7 @@ type Reader struct {
 
 	startToken chan struct{} // a lock held by start; waiting for it can be canceled
 	// startFailure is the error of the last attempt to start reading, and failedAt is the time when that attempt ended.
-	// Both are guarded by startToken.
+	// The channel startToken is the mutex for both fields: a send locks it, and a receive unlocks it.
 	startFailure error
 	failedAt     time.Time
 
@@ -168,7 +168,7 @@ func (r *Reader) startOnce(ctx context.Context, op string) error {
 	return r.startReading(placed)
 }
 
-// checkQueues returns an error if the topic does not have one of the wanted queues.
+// checkQueues returns an error if any wanted queue is missing from "queues", the list of the topic's queues.
 func checkQueues(wanted, queues []Queue) error {
 	for _, q := range wanted {
 		if !slices.Contains(queues, q) {
@@ -260,9 +260,9 @@ func (r *Reader) addLocked(placed []*readQueue) {
 // followRoute starts to read the queues that appear in the topic's route after reading has begun. It runs until the
 // reader is closed.
 //
-// A queue can appear for two reasons. It may be new, and then all its messages should be read. Or its broker was down
-// when reading began, and then it may hold old messages that the application did not ask for. Start.ofLaterQueues
-// chooses a start position for both cases. With Latest, for example, that is one hour before reading began.
+// Such a queue may be new, or it may be an old queue whose broker was down. The reader cannot tell which, so it uses
+// the same start position in both cases. With Latest, it reads the messages stored since one hour before reading began.
+// It then misses no new message, but may return up to an hour of old messages. See Start.ofLaterQueues.
 func (r *Reader) followRoute() {
 	start := r.cfg.pull.start.ofLaterQueues(time.Now())
 	for {
@@ -346,9 +346,11 @@ func (r *Reader) Messages(ctx context.Context) iter.Seq2[*Received, error] {
 	}
 }
 
-// each passes the messages of d to yield, the body of the application's loop over Messages, and advances the read
-// position for every message. If the application leaves the loop, each saves the remaining messages for the next call
-// of poll, and returns false.
+// each is the inner loop of Reader.Messages. For every message of d, it advances the read position and calls the
+// function "yield". That function is the body of the application's range loop.
+//
+// If the application leaves its loop, the result is false. The remaining messages are saved for the next call of
+// Reader.poll.
 func (r *Reader) each(d delivery, yield func(*Received, error) bool) bool {
 	for i, m := range d.msgs {
 		next := d.next
@@ -371,9 +373,10 @@ func (r *Reader) each(d delivery, yield func(*Received, error) bool) bool {
 	return true
 }
 
-// takeReturned removes and returns messages that were left over when the application broke out of a loop over Messages.
-// It skips messages that Seek, Pause or Assign has discarded since then. If none are left, it returns the zero
-// delivery.
+// takeReturned removes the first valid entry from r.returned, and returns that entry. An entry holds the messages that
+// were still unread when the application left a range loop over Reader.Messages.
+//
+// Entries that Seek, Pause or Assign has made invalid are dropped. If no entry is left, the result has no messages.
 func (r *Reader) takeReturned() delivery {
 	r.mu.Lock()
 	defer r.mu.Unlock()

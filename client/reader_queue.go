@@ -14,8 +14,9 @@ import (
 // readQueue reads one queue for a Reader. Its goroutine pulls messages and waits until Poll has accepted them before it
 // pulls again.
 //
-// Seek, Pause and Assign can stop the goroutine, which increases the counter "epoch". Each delivery carries the epoch
-// of its goroutine, so that Poll can discard the messages of a stopped goroutine.
+// Seek, Pause and Assign can stop the goroutine. When they do, they increase the counter "epoch". The goroutine marks
+// its messages with the epoch at which it started. So Poll can recognize and discard the messages of a stopped
+// goroutine.
 type readQueue struct {
 	r     *Reader
 	queue Queue
@@ -59,8 +60,10 @@ func (q *readQueue) restartLocked(offset int64) {
 // accept is called when Poll receives d from the goroutine that pulls from this queue. It returns false if Seek, Pause
 // or Assign has stopped that goroutine in the meantime, and Poll must then discard d.
 //
-// Otherwise accept records whether the queue has reached its end. It advances the read position only if d has no
-// messages. For messages, moveTo does that when they are passed to the application.
+// If d is still valid, the method records whether the queue has reached its end. The read position changes as follows:
+//   - If d has no messages, the position advances here. For example, a pull may have skipped messages that do not match
+//     the filter.
+//   - If d has messages, moveTo advances the position later, when the application gets them.
 func (q *readQueue) accept(d delivery) bool {
 	q.r.mu.Lock()
 	defer q.r.mu.Unlock()
@@ -151,8 +154,10 @@ func (q *readQueue) run(ctx context.Context, epoch int, offset int64) {
 }
 
 // waitWhileRemoved blocks while the queue is missing from the topic's route, and reports whether it has waited. The
-// read position is kept, because the queue may be added again. A reader with a fixed set of queues (Reader.assigned)
-// does not wait, so that the application gets an error.
+// read position is kept, because the queue may be added again.
+//
+// If the reader has a fixed set of queues (Reader.assigned), the method does not wait. The broker then keeps refusing
+// the pulls with INVALID_PARAMETER, and Poll returns that error to the application.
 func (q *readQueue) waitWhileRemoved(ctx context.Context, epoch int) (waited bool) {
 	_, _ = q.r.s.routes.Refresh(ctx, q.queue.Topic) // after an error the cached route stays in use
 	for ctx.Err() == nil {
@@ -169,16 +174,17 @@ func (q *readQueue) waitWhileRemoved(ctx context.Context, epoch int) (waited boo
 	return waited
 }
 
-// deliverAll decompresses pulled messages and passes them to Poll. It splits them into several deliveries if there are
-// more than the usual batch size, or if the decompressed bodies are large. For a body that cannot be decompressed, it
-// passes an error. It returns false if ctx is canceled.
+// deliverAll decompresses pulled messages and passes them to Poll. It returns false if ctx is canceled.
+//
+// The messages are spread over several calls of Poll if their number exceeds the usual batch size, or if the
+// decompressed bodies are large. If a body cannot be decompressed, Poll gets an error in place of that message.
 func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	limit, bytes := q.r.cfg.pull.maxBody, 0
 	pulled, most := d.msgs, q.r.cfg.pull.batch
 	if q.r.cfg.pull.fixedBatch {
-		// The application has set the number of messages per pull, so do not split the response by message count. It
-		// can exceed that number only if it contains a batch that is stored as one record, which is delivered as a
-		// whole.
+		// With the option PullBatch, pulls do not grow with the backlog, so there is no need to split by message count.
+		// The response has extra messages only if the broker has stored a producer's batch as one record. Such a batch
+		// is delivered as a whole.
 		most = len(pulled)
 	}
 	part := delivery{q: d.q, epoch: d.epoch}

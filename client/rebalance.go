@@ -158,9 +158,11 @@ func (c *Consumer) queryAssignment(ctx context.Context, r *route.Route, topic st
 	return share, nil
 }
 
-// groupMembers requests the client ids of the group's members from the brokers of a topic, starting
-// at a random one, until one responds. A broker that does not know this member, for example after a
-// restart, gets a heartbeat and a second request.
+// groupMembers returns the client ids of the group's members. It asks a random broker of the topic, and tries the next
+// broker after each failure.
+//
+// A broker may not know this member, for example after a restart. groupMembers then sends a heartbeat and asks that
+// broker again.
 func (c *Consumer) groupMembers(ctx context.Context, r *route.Route) ([]string, error) {
 	c.s.ensureHeartbeats(ctx)
 	errs := []error{errors.New("the topic has no broker")}
@@ -215,16 +217,19 @@ type memberList struct {
 	since time.Time // when the first list was received
 }
 
-// mayBeIncomplete reports whether the new list "next" may lack members only because the broker has just restarted. The
-// argument "opened" is the time when the connection to that broker was opened.
+// mayBeIncomplete reports whether a broker restart could explain why members are missing from "next", the new list of
+// client ids. A restarted broker does not know a member until that member's next heartbeat. The sign of a restart is a
+// new connection to the broker. The argument "opened" is the time when the connection was opened.
 func (l memberList) mayBeIncomplete(next []string, opened, now time.Time) bool {
 	return opened.After(l.since) && now.Sub(opened) < registrationTime &&
 		slices.ContainsFunc(l.ids, func(id string) bool { return !slices.Contains(next, id) })
 }
 
-// assignQueues makes this member consume exactly the queues in "share" for a topic, by dropping and adding queues. The
-// argument "shared" is true if the group may have other members. The result "complete" is false if a queue could not be
-// added.
+// assignQueues drops and adds queues of a topic, so that this member consumes exactly the queues listed in "share". The
+// result "complete" is false if a queue could not be added.
+//
+// The last argument is true if the group may have other members. An added queue may then have a previous owner. A
+// consumer that is not orderly delays its first pull, so that this owner can store its progress.
 func (c *Consumer) assignQueues(ctx context.Context, topic string, share []Queue, shared bool) (complete, changed bool) {
 	var removed []*groupQueue
 	for _, q := range c.assignedQueues() {
@@ -319,8 +324,10 @@ func (c *Consumer) addQueue(ctx context.Context, q Queue, subscription *protocol
 		return false
 	}
 	if !found {
-		// The group has no consumer offset for this queue yet, so store the start offset now. If this member stops
-		// before its first commit, the queue's next owner then starts at the same offset, and skips no message.
+		// Store the start offset now, because the group has no consumer offset for this queue yet. Otherwise messages
+		// could be skipped:
+		//  1. This member starts at Latest, which is offset 100, and stops before its first commit.
+		//  2. The queue's next owner also starts at Latest, which is offset 120 by then.
 		if err := c.progress.store(ctx, q, offset); ctx.Err() != nil {
 			return false
 		} else if err != nil {
@@ -344,12 +351,14 @@ func (c *Consumer) addQueue(ctx context.Context, q Queue, subscription *protocol
 // groupStart returns the offset at which the group starts in a queue. found reports whether it is
 // the group's stored progress. Otherwise the offset is set by StartAt.
 //
-// Without stored progress, there are two exceptions to StartAt. The retry topic is always read from its first message.
-// And a queue that has appeared since the consumer started is read from the position that Start.ofLaterQueues returns,
-// so that no new message is skipped.
+// Without stored progress, there are two exceptions to StartAt:
+//   - The retry topic is always read from its first message.
+//   - A queue that has appeared since the consumer started must not skip its new messages. So AtOffset means the
+//     queue's first message, and Latest means one hour before the consumer's start.
 //
-// With Latest, that position is one hour before the consumer's start. It is not the queue's first message, because the
-// queue may be an old one whose broker was down when the consumer started.
+// The hour allows for a difference between the clocks of consumer and broker, see maxClockSkew. Latest goes no further
+// back, because the queue may be an old one whose broker was down. The application would otherwise get all the old
+// messages that it wanted to skip.
 func (c *Consumer) groupStart(ctx context.Context, q Queue) (offset int64, found bool, err error) {
 	offset, found, err = c.progress.load(ctx, q)
 	if err != nil || found {

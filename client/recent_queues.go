@@ -16,9 +16,11 @@ import (
 // recentQueues holds the queues of each topic. When a broker disappears from a topic's route, recentQueues keeps its
 // queues for one route refresh interval, because the broker is probably just restarting.
 //
-// Name servers remove a broker from the routes as soon as its connection breaks. If a producer then selected among the
-// other queues, messages with the same sharding key would get into two queues, and lose their order. And a consumer
-// that gave up the broker's queues would not notice its return before the next route refresh.
+// Name servers remove a broker from the routes as soon as its connection breaks. Keeping the broker's queues avoids two
+// problems:
+//   - A producer would move sharding keys to other queues. Messages with the same key would lose their order.
+//   - A consumer would stop pulling from the broker. After the broker's restart, the consumer would not resume before
+//     the next route refresh.
 //
 // RocketMQ's clients behave similarly, because they notice a missing broker only at their next periodic refresh.
 type recentQueues struct {
@@ -51,9 +53,9 @@ func (c *recentQueues) add(r *route.Route, queues []protocol.MessageQueue, now t
 	}
 	t := &topicQueues{route: r, all: queues, lost: map[string]time.Time{}}
 	c.topics[r.Topic] = t
-	// Keep no queues from the previous route if it belonged to the template topic (TBW102 by default). A producer uses
-	// that route until its topic is auto-created. The topic may be created on only some of the template's brokers, so
-	// the absence of the others does not mean that they are restarting.
+	// Keep no queues from the route of the template topic (TBW102 by default). A producer uses that route until its own
+	// topic is auto-created. For example, the template is on brokers A and B, but the topic is created only on A. B is
+	// then missing from the new route, although B is not restarting.
 	if old == nil || old.route.Template {
 		return t.all
 	}

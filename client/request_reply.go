@@ -57,8 +57,8 @@ func (p *Producer) request(ctx context.Context, m *Message) (reply *Received, re
 	} {
 		o.header.Properties = message.AppendProperty(o.header.Properties, property[0], property[1])
 	}
-	// A broker can forward the reply only to a client that has registered with a heartbeat. So look up the topic's
-	// brokers, and make sure that they have had a heartbeat, before sending the request.
+	// Before sending m, make sure that this producer has sent a heartbeat to the topic's brokers. A broker can forward
+	// the reply only to a client that it knows from a heartbeat. The route lookup finds these brokers.
 	if _, failed := p.route(ctx, deadline, o.topic); failed != nil {
 		return nil, res, failed
 	}
@@ -118,8 +118,10 @@ func (p *Producer) Reply(ctx context.Context, to *Received, body []byte) (err er
 	return nil
 }
 
-// replies passes each incoming reply to the call of Producer.Request that waits for it. Brokers forward the replies of
-// consumers to this producer with the request PUSH_REPLY_MESSAGE_TO_CLIENT (326).
+// replies is a table of the Producer.Request calls that are waiting for a reply. A reply takes this path:
+//  1. A consumer sends the reply to a broker.
+//  2. The broker forwards it to this producer in the request PUSH_REPLY_MESSAGE_TO_CLIENT (326).
+//  3. The producer finds the waiting call in this table, and passes the reply to that call.
 type replies struct {
 	mu      sync.Mutex
 	waiting map[string]chan *Received // by correlation id

@@ -61,9 +61,14 @@ func (e BatchError) Error() string { return fmt.Sprint(errors.Join(e...)) }
 // Unwrap returns the elements of e, for errors.Is and errors.As.
 func (e BatchError) Unwrap() []error { return e }
 
-// batchResult checks the error that a handler has returned for a batch of n messages. A BatchError that is empty, or
-// that has n nil elements, becomes nil. A BatchError of any other length than n does not show which messages have
-// failed, so it becomes an ordinary error that fails the whole batch. All other errors are returned unchanged.
+// batchResult checks the error that a handler has returned for a batch of n messages. For a BatchError, the result
+// depends on the number of elements:
+//   - With no elements, the result is nil.
+//   - With n elements, the result is nil if all of them are nil. Otherwise it is the BatchError.
+//   - With any other number, it is unclear which messages have failed. The result is an ordinary error that fails the
+//     whole batch.
+//
+// Errors of other types are returned unchanged.
 func batchResult(err error, n int) error {
 	each, ok := err.(BatchError)
 	switch {
@@ -88,8 +93,10 @@ func (e BatchError) failed() int {
 	return n
 }
 
-// errorOf returns the error for message i of a batch, given the handler's error for the whole batch. A BatchError has
-// one element per message, as batchResult has checked. Any other error applies to every message.
+// errorOf returns the error for message i of a batch. If err is a BatchError, the result is its element i. Any other
+// error applies to every message.
+//
+// A handler's error must go through batchResult first, which ensures that a BatchError has one element per message.
 func errorOf(err error, i int) error {
 	if each, ok := err.(BatchError); ok {
 		return each[i]

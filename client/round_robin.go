@@ -21,9 +21,9 @@ func newRoundRobin() *roundRobin { return &roundRobin{counts: map[string]uint32{
 
 // next chooses one of the given queues by round robin. The list must not be empty.
 //
-// The functions in "tests" select the preferred brokers. next chooses among the queues whose broker passes the first
-// function. If there is no such queue, it tries the second function, and so on, and finally accepts any queue. The
-// messages that a skipped queue would have received are spread over the accepted queues.
+// Each function in "tests" returns true for the brokers that it accepts. The functions are tried in order, until one
+// accepts the broker of some queue. The result is then one of the accepted queues. These queues share the messages that
+// the skipped queues would have received. If no function accepts a broker, any queue can be the result.
 func (r *roundRobin) next(topic string, queues []protocol.MessageQueue, tests ...func(broker string) bool) protocol.MessageQueue {
 	n := r.count(topic)
 	q := queues[n%uint32(len(queues))]

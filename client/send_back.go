@@ -18,8 +18,9 @@ import (
 
 const (
 	sendBackTimeout = 5 * time.Second
-	// firstRetryLevel is the delay level of a message's first retry. Each further retry uses the next level. The
-	// consumer needs it only when it sends a failed message to the retry topic itself. Normally the broker does that.
+	// firstRetryLevel is the delay level of a message's first retry. Each further retry uses the next level. Normally
+	// the broker chooses the level. The constant is needed only when Consumer.resend copies a failed message to the
+	// retry topic in place of the broker.
 	firstRetryLevel = 3
 )
 
@@ -61,16 +62,21 @@ func (c *Consumer) sendBack(m *Received, cause error) error {
 	return nil
 }
 
-// onlyLacksSlave reports whether a RocketMQ broker has stored a message for its retry, but has answered with an error
-// because no slave is connected. The consumer must treat this as success. If it sent the message again, the broker
-// would store it again, and the number of copies would double with every retry.
+// onlyLacksSlave reports whether a send-back request has failed only because the RocketMQ broker has no connected
+// slave. The broker has still stored the message, so the consumer must treat this error as success.
+//
+// Otherwise the consumer would send a second copy. Both copies could fail in the handler and be stored twice again,
+// giving 4 copies, then 8, and so on.
 func onlyLacksSlave(err error) bool {
 	return wrap("", "", err).Remark == protocol.ResponseName(protocol.SlaveNotAvailable)
 }
 
-// findRetryQueue refreshes the route of the retry topic in the background, if the route has no queue at the given
-// broker. In a new consumer group, the broker may have registered its retry queue after the consumer fetched the route.
-// The first retries would then have to wait for the next regular refresh.
+// findRetryQueue refreshes the route of the group's retry topic in the background, if that route has no queue at the
+// given broker. This can happen in a new consumer group:
+//  1. The consumer fetches the route of the retry topic.
+//  2. Only then does the broker register the retry topic with the name servers.
+//
+// Without findRetryQueue, the first retries would have to wait for the next regular refresh.
 func (c *Consumer) findRetryQueue(broker string) {
 	topic := protocol.RetryTopic(c.cfg.group)
 	known := func() bool {
@@ -144,9 +150,9 @@ func (c *Consumer) retryCopy(m *Received, level int, reason string) *outgoing {
 	properties := m.allProperties()
 	delete(properties, message.PropTransaction)
 	if properties[message.PropWait] != "" {
-		// Set WAIT=true, so that the broker responds only after it has flushed and replicated the copy as its settings
-		// require. After that response, the consumer moves its offset past the original message, so the copy must not
-		// get lost. The original has WAIT=false if it is itself a retry that a broker has stored.
+		// The copy inherits the properties of m. If m is already a retry, these include WAIT=false, set by the broker.
+		// Change the value to true, so that the broker flushes and replicates the copy, as configured, before it
+		// responds. The copy must be safe by then, because the consumer next moves its offset past m.
 		properties[message.PropWait] = "true"
 	}
 	properties[message.PropRetryTopic] = m.Topic

@@ -52,16 +52,16 @@ type session struct {
 
 	seeking atomic.Bool // a call of findSuccessor runs
 
-	// routeChanges counts changes of routes. announced is its value at the start of the last
-	// heartbeat. If they differ, there may be brokers that have not received a heartbeat.
+	// routeChanges counts changes of routes. The field "announced" holds the count from the start of the last
+	// heartbeat. If the two numbers differ, there may be brokers that have not received a heartbeat.
 	routeChanges, announced atomic.Int64
 }
 
 // roles describes what kind of client a session belongs to.
 type roles struct {
 	producer string // producer group, "" for none
-	// consumers returns the consumer groups and subscriptions to put into a heartbeat. The field is nil if the client
-	// is not a consumer. If it is set, the session sends heartbeats to slaves as well as to masters.
+	// consumers is a function that returns the consumer groups and subscriptions for a heartbeat. The function is nil
+	// if the client is not a consumer. If it is set, the session sends heartbeats to slaves as well as to masters.
 	consumers func() []protocol.ConsumerData
 	group     string // consumer group to unregister from, "" for none
 	// allBrokers makes the session send heartbeats to all masters of the cluster, not only to those of the topics in
@@ -242,8 +242,10 @@ type trip struct {
 	err      error
 }
 
-// finishTrip works like roundTrip, but the caller may already have made the first attempt. In that case t.conn is set,
-// and t holds the response or the error of that attempt.
+// finishTrip implements roundTrip, and can also continue after a first attempt that the caller has made:
+//  1. If t.conn is nil, it sends the request. Otherwise t already holds the response or the error.
+//  2. If the request could not be sent, or the response is GO_AWAY, it repeats the request once.
+//  3. It retires a connection that seems broken, and triggers a route refresh if the broker has forwarded the request.
 func (s *session) finishTrip(ctx context.Context, deadline time.Time, t trip, req *remoting.Command) (*remoting.Command, error) {
 	for again := true; ; again, t.conn = false, nil {
 		if t.conn == nil {
@@ -349,9 +351,12 @@ func (l *limiter) due(key string, now time.Time) bool {
 
 // logFailure logs a warning for a failed request that will be repeated.
 //
-// Some failures affect all queues of a server at once: the server is unreachable or isolated, does not know the client
-// yet, or no longer has the topic. These cause at most one warning per server and second. Further failures of these
-// kinds within that second are logged at the debug level.
+// Some failures affect all queues of a server at once:
+//   - The server is unreachable, or has lost contact with the rest of its cluster.
+//   - The server does not know the client yet.
+//   - The server no longer has the topic.
+//
+// For each server, these failures cause a warning at most once a second. The rest are logged at the debug level.
 func (s *session) logFailure(text string, err error, args ...any) {
 	level := slog.LevelWarn
 	switch e := wrap("", "", err); e.Code {
@@ -408,9 +413,10 @@ func (s *session) findSuccessor(silent *remoting.Conn) {
 	})
 }
 
-// leaveDeposed moves the client's requests from a former master to the new one. Whenever a broker reports that it has
-// forwarded a request, leaveDeposed refreshes the routes that list this broker as master. It runs until the session is
-// closed.
+// leaveDeposed moves the client's requests from a former master to the new one. It runs until the session is closed.
+//
+// A broker forwards a request to the master only if it is not the master itself. So when a response is marked as
+// forwarded, leaveDeposed refreshes the routes that still list that broker as master.
 //
 // Forwarded requests succeed, so no error triggers a refresh. But the former master may have been replaced because it
 // is slow, and would then delay every request that passes through it.
@@ -448,10 +454,12 @@ func (s *session) closeUnlessMaster(addr string, conn *remoting.Conn, received u
 	if hasMaster(s.routes.Brokers(), addr) {
 		return
 	}
-	// Give the broker a moment to respond before closing the connection. The broker may be healthy: a connection that
-	// was idle has received nothing for a long time, so it looks unresponsive as soon as a request is sent on it. A
-	// healthy former master forwards that request to the new master. If the connection were closed now, the producer
-	// would repeat the send, and the message could be stored twice.
+	// The broker is not a master now, but it may be healthy. Give it a moment to respond. Closing the connection at
+	// once could store a message twice:
+	//  1. A producer sends the message on a connection that was idle.
+	//  2. The connection has received nothing for a long time, so the broker immediately looks unresponsive.
+	//  3. The broker forwards the message to the new master, which stores it.
+	//  4. The producer closes the connection, misses the response, and sends the message again.
 	sleep.For(s.ctx, suspectAfter-time.Since(noticed))
 	if conn.Received() != received || s.ctx.Err() != nil {
 		return

@@ -35,7 +35,8 @@ func Latest() Start { return Start{kind: startLatest} }
 //
 // If a queue does not contain this offset:
 //   - A Consumer starts at the nearest offset that exists.
-//   - A Reader also starts at the nearest offset. But if the offset is missing in all of its queues, reading fails.
+//   - A Reader starts at the nearest offset only if another of its queues contains the given offset. Otherwise reading
+//     fails. So a Reader of a single queue always fails in this case.
 //   - [Reader.Seek] fails for that queue.
 func AtOffset(offset int64) Start { return Start{kind: startOffset, offset: offset} }
 
@@ -48,18 +49,20 @@ func Committed() Start { return Start{kind: startCommitted} }
 
 // maxClockSkew is how far the clock of this machine may be ahead of a broker's clock without messages being skipped.
 //
-// It matters if a client starts at the position Latest, and a queue appears later. The client must read all messages
-// that this queue has received since the client started, and finds them by the broker's timestamps. To allow for a
-// difference between the clocks, a client that started at 10:00 reads the queue from 9:00.
+// For example, a client starts with Latest at 10:00 by its own clock, and a queue appears later. The client must read
+// all messages that this queue has received since 10:00. But the timestamps of the messages come from the broker's
+// clock, which may be behind. So the client starts at the first message with a timestamp of 9:00 or later.
 const maxClockSkew = time.Hour
 
 // ofLaterQueues returns where to start reading a queue that appears in the route while the client is running. s is the
 // client's configured start position, and startedAt is the time when the client started.
 //
-// The queue may be newly created, and then all its messages must be read. Or its broker was unavailable when the client
-// started, and then the queue may also hold old messages. So Latest is replaced by the time maxClockSkew before the
-// client's start, which includes all new messages but skips the older ones. AtOffset is replaced by Beginning. Other
-// positions are returned unchanged.
+// The queue may be new, and then all its messages must be read. Or it may be an old queue whose broker was down when
+// the client started. The result is the same in both cases:
+//   - Latest becomes the time one hour (maxClockSkew) before startedAt. The client skips the messages stored before
+//     that time. The extra hour keeps it from skipping new messages if the broker's clock is behind.
+//   - AtOffset becomes Beginning. In a new queue, a higher offset would skip new messages.
+//   - Other positions are returned unchanged.
 func (s Start) ofLaterQueues(startedAt time.Time) Start {
 	switch s.kind {
 	case startLatest:

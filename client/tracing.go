@@ -207,7 +207,7 @@ func (t *tracer) handlerStarted(m *Received) *trace.Event {
 	return &e
 }
 
-// handlerFinished records a trace event with err, the result of a handler. The argument before is the event that
+// handlerFinished records a trace event with err, the result of a handler. The first argument is the event that
 // handlerStarted has returned. Nothing is recorded for ErrUnfinished, which means neither success nor failure.
 func (t *tracer) handlerFinished(before *trace.Event, err error) {
 	if before == nil || errors.Is(err, ErrUnfinished) {

@@ -24,10 +24,15 @@ var ErrUndecided = errors.New("outcome unknown")
 // runs the local transaction. If the callback returns nil, the message is delivered. If the callback returns an error,
 // the message is never delivered, and SendInTransaction returns that error. m must not be a delayed message.
 //
-// If the callback cannot find out whether its transaction was committed, it must return [ErrUndecided]. The broker then
-// asks for the outcome later, and the function set by [CheckTransaction] answers. With the defaults of the broker
-// settings transactionTimeOut and transactionCheckInterval, that happens after 6 to 36 seconds. The broker also asks if
-// this process ends, or cannot reach the broker, before the outcome is stored there. In these cases, consumers may
+// If the callback cannot find out whether its transaction was committed, it must return [ErrUndecided].
+//
+// The broker does not learn the outcome in these cases:
+//   - The callback returns ErrUndecided.
+//   - This process ends before the broker has stored the outcome.
+//   - This process cannot reach the broker to report the outcome.
+//
+// The broker then asks for the outcome later, and the function set by [CheckTransaction] answers. By default, that
+// happens after 6 to 36 seconds (broker settings transactionTimeOut and transactionCheckInterval). Consumers may
 // receive later messages before this message.
 //
 // The callback is not called if the message cannot be stored. It is also not called if the topic's deduplication window
@@ -115,8 +120,11 @@ const endPause = 100 * time.Millisecond
 // endTransaction repeats the request only if the broker has certainly not executed it. The reason is that a RocketMQ
 // broker that gets two commits for a message delivers the message twice.
 //
-// If the broker is unavailable, does not respond, or rejects the outcome as too late, endTransaction logs a warning and
-// returns nil. A broker that lacks the outcome asks for it later, with a transaction check.
+// In the following cases, endTransaction logs a warning and returns nil. A broker that has not stored the outcome asks
+// for it later, with a transaction check.
+//   - The broker is unavailable or does not respond.
+//   - The message sets its own delay before the first transaction check, and that delay is over. The broker may then
+//     respond with IllegalOperation, and accept the outcome only as the answer to a check.
 func (p *Producer) endTransaction(ctx context.Context, o *outgoing, res *SendResult, outcome int32) *Error {
 	op := "commit message " + res.ID + " to topic " + o.topic
 	if outcome == message.TransactionRollback {
@@ -146,9 +154,8 @@ func (p *Producer) endTransaction(ctx context.Context, o *outgoing, res *SendRes
 			case <-ctx.Done():
 			}
 			_, _ = p.s.routes.Refresh(ctx, o.topic) // another broker may have taken over
-		// Stop trying to send the commit or rollback. A broker that lacks it will ask for it with a transaction check.
-		// The code IllegalOperation means that the request has arrived too late, and that the broker now accepts the
-		// outcome only as the answer to such a check.
+		// Give up. If the broker has not stored the outcome, it will send a transaction check. IllegalOperation means
+		// that the first check is already due, so the broker now accepts only the answer to a check.
 		case failed.isNetwork(), failed.unavailable(), int32(failed.Code) == protocol.IllegalOperation:
 			p.s.cfg.logger.Warn("outcome of a transaction not confirmed by the broker, the transaction check will decide",
 				"topic", o.topic, "group", p.cfg.group, "id", res.ID, "err", failed)
@@ -175,8 +182,9 @@ func (p *Producer) endOnce(ctx context.Context, op, topic string, q Queue, h *pr
 	return nil
 }
 
-// unavailable reports whether the request was certainly not executed, and may succeed later or at
-// the broker that takes over.
+// unavailable is true if both of these conditions hold:
+//   - The broker has certainly not executed the request.
+//   - A retry may succeed, at the same broker or at a new master of its broker group.
 func (e *Error) unavailable() bool {
 	switch int32(e.Code) {
 	case protocol.SystemBusy, protocol.ServiceNotAvailable, protocol.SlaveNotAvailable, protocol.GoAway:

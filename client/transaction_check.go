@@ -20,9 +20,9 @@ import (
 // returns an error, the broker asks again later. See [CheckTransaction].
 type TransactionCheck func(ctx context.Context, m *Received) (committed bool, err error)
 
-// CheckTransaction sets the function that the producer calls when a broker asks for the outcome of a transaction. A
-// broker asks if it has not learned the outcome, for example because a process or a connection failed.
-// [Producer.SendInTransaction] requires this option.
+// CheckTransaction sets the function that the producer calls when a broker asks for the outcome of a transaction. That
+// happens when the broker has received neither a commit nor a rollback, for example because a process or a connection
+// failed. [Producer.SendInTransaction] requires this option.
 //
 // A broker may ask any producer of the same group. So f must look up the outcome in a place that all these producers
 // share, usually by searching the database of the local transaction for a key of the message. If the local transaction
@@ -40,8 +40,10 @@ const (
 	waitingChecks = 2000
 )
 
-// checks answers CHECK_TRANSACTION_STATE (39), the request with which a broker asks a producer for the outcome of a
-// transaction. A producer without the option CheckTransaction has a nil *checks, on which it is safe to call close.
+// checks is the producer's handler for CHECK_TRANSACTION_STATE (39). With that request, a broker asks for the outcome
+// of a transaction.
+//
+// Without the option CheckTransaction, the field Producer.checks is nil. So checks.close accepts a nil receiver.
 type checks struct {
 	cfg    *producerConfig
 	ctx    context.Context // canceled by close
@@ -50,7 +52,8 @@ type checks struct {
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// open holds the ids of messages whose local transaction or check runs in this process.
+	// open is a set of message ids. For each of them, this process is running a local transaction or answering a
+	// transaction check.
 	open    map[string]bool
 	running int
 	idle    chan struct{} // closed once the method close was called and the last check has ended
@@ -62,9 +65,9 @@ func newChecks(cfg *producerConfig) *checks {
 	return c
 }
 
-// begin records that this process is running the local transaction, or a check, of the message with the given id. Until
-// checks.end is called, a broker that asks about the message gets the answer "unknown". begin returns false if the id
-// is already recorded.
+// begin is called with the id of a message, before a local transaction or a transaction check starts. It adds the id to
+// c.open, and returns false if the id is already there. Until checks.end removes the id, a broker that asks about the
+// message gets the answer "unknown".
 func (c *checks) begin(id string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -5,8 +5,9 @@
 // covers all ports of a process.
 //
 // The log consists of two series of files, with one JSON object per line:
-//   - audit.log records the changes. It also holds all entries from the web console, including its refusals.
-//   - refusals.log records the requests that were refused at ports other than the console's.
+//   - audit.log records administrative changes, for example to users or quotas. All entries from the web console also
+//     go here, even those about refused requests.
+//   - refusals.log records all other refused requests.
 //
 // Refusals have their own files because anybody can cause a refusal, and old files are deleted as new files fill up.
 // With shared files, a flood of refused requests could delete the records of the changes.

@@ -11,9 +11,9 @@
 // Guard replaces this data atomically. For each request, the Guard creates a value of the type Check, which decides
 // whether the request is allowed.
 //
-// Some requests stay in effect after their check, for example a pull that waits at the broker for new messages. The
-// Guard remembers which rights a connection has used for such requests, and closes the connection when the user loses
-// one of these rights.
+// Some requests keep running long after their rights were checked. For example, a pull may wait at the broker for new
+// messages. For each connection, the Guard remembers the rights that such requests needed. If the user loses one of
+// these rights, the Guard closes the connection.
 //
 // A process creates a Guard only if access control is turned on.
 package auth

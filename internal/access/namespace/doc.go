@@ -11,10 +11,13 @@
 //
 //   - A short name is the name that an application uses, such as "orders".
 //   - A full name has the namespace in it, such as "test%orders" or "%RETRY%test%billing". Servers store full names.
-//   - A client names its namespace in the header field "ns", which the Java client fills from its setting namespaceV2.
-//     An older client writes full names itself, and needs no translation. If a client sets "ns" and also writes full
-//     names, its responses keep the full names.
 //   - A push is a request that a broker sends to a client, such as a transaction check. push.go translates these.
+//
+// A client can use a namespace in three ways:
+//   - It sends short names, and puts the namespace into the header field "ns". The Java client fills that field from
+//     its setting namespaceV2. The server responds with short names.
+//   - It sends full names without "ns", as older clients do. The server needs to translate nothing.
+//   - It sends full names and also sets "ns". The server responds with full names.
 //
 // # Rules
 //

@@ -15,8 +15,8 @@ type entry struct {
 	// request adds the namespace to the names in the request's body, and to any other names that the map above does not
 	// cover. It may be nil.
 	request func(*translation, *remoting.Exchange) error
-	// response returns the translated body of a successful response. The field is nil if the request needs no such
-	// function.
+	// response is a function that removes the namespace from the names in the body of a successful response. It is nil
+	// if the body has no names to change, or if the body consists of messages (see the next field).
 	response func(*translation, []byte) ([]byte, error)
 	records  bool // the body of the response consists of messages
 	lists    bool // the response lists all topics or groups, and "response" removes those of other namespaces
@@ -62,8 +62,7 @@ var usualFields = map[string]fieldKind{
 // (SEND_MESSAGE_V2). In that form, the key of each field is a single letter.
 var letterFields = map[string]fieldKind{"a": producerGroupName, "b": topicName, "c": topicOrTemplate, "i": properties}
 
-// Each of these values describes where a request contains topic and group names. The table "requests" below uses each
-// of them for several request codes.
+// These entries are shared by several request codes in the table "requests" below.
 var (
 	inHeader       = &entry{fields: usualFields}
 	returnsRecords = &entry{fields: usualFields, records: true}
@@ -146,8 +145,10 @@ var requests = map[int32]*entry{
 	protocol.GetSystemTopicListFromBroker: listsTopics,
 	protocol.ResumeCheckHalfMessage:       inHeader,
 
-	// These are the requests of administration tools about groups. Some of them return a client's report about itself.
-	// That report is not translated: it shows the names as the client uses them.
+	// These are the requests of administration tools about groups.
+	//
+	// For some of them, such as GetConsumerRunningInfo, the broker asks a consumer for its state and returns the
+	// answer. That answer is not translated: it shows the names as the consumer uses them.
 	protocol.UpdateAndCreateSubscriptionGroup:     {request: inRequest(fullGroupConfig)},
 	protocol.UpdateAndCreateSubscriptionGroupList: {request: inRequest(fullGroupConfigs)},
 	protocol.DeleteSubscriptionGroup:              inHeader,

@@ -17,10 +17,11 @@
 // # Decisions
 //
 // The reasons for this design are:
-//   - A handler can start inline, and return ErrWouldBlock if it would have to block. The request then runs on a lane.
-//     Most requests do not block, so they are never copied and passed to another goroutine.
-//   - The goroutines of a lane exist only while there is work. So a lane behaves like a thread pool of
-//     RocketMQ, but without idle threads.
+//   - A handler can start on the goroutine that read the request. If it would have to block, it returns ErrWouldBlock,
+//     and the request moves to a lane. The move needs a copy of the request, because the original is valid only until
+//     the handler returns. Most requests do not block, and so avoid both the copy and the change of goroutine.
+//   - The goroutines of a lane exist only while there is work. So a lane behaves like a thread pool of RocketMQ, but
+//     without idle threads.
 //   - A lane limits the total size of its waiting requests, as well as their number and waiting time. A limit on the
 //     number alone would not protect the memory: 10,000 waiting requests of 4 MiB each would take about 40 GiB.
 //   - If a handler panics, only its request fails, so one bad request cannot stop the others.

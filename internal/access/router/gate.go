@@ -23,7 +23,8 @@ type Caller auth.Caller
 // ClusterKey is the secret that the servers of a cluster share, to authenticate each other. *clusterkey.Key
 // implements it.
 type ClusterKey interface {
-	// In reports whether the TLS certificates of a connection prove that its client has the cluster key.
+	// In is true if the client that has presented these TLS certificates knows the cluster key. Servers derive their
+	// TLS key pair from the cluster key, so the method looks for that pair's public key.
 	In(certs []*x509.Certificate) bool
 	// Retired reports whether the certificates belong to a cluster key that has been replaced since the TLS
 	// handshake.
@@ -53,15 +54,16 @@ type Gate struct {
 	// responses. If it is nil, namespaces are ignored.
 	Namespaces *namespace.Edge
 	// OpenQueries lets anybody make read-only requests, even if access control is on. A request counts as read-only if
-	// it normally needs the right Get, the right List, or only an authenticated user (the action Known).
+	// its Access.Action is Get, List or Known. The action Known marks requests that every authenticated user may make.
 	//
 	// OpenQueries is meant for a process without a broker, such as a separate name server. Such a process may not know
 	// the users that are defined at the brokers. Without OpenQueries, it would refuse the queries of those users.
 	OpenQueries bool
 	// AllowLocalAdmin is true if clients on this machine may read and change secret keys while access control is off.
 	AllowLocalAdmin bool
-	// OnRefusal is called for each request that is refused because the caller lacks the cluster key. The Guard
-	// reports all other refusals itself. OnRefusal may be nil, and must not block.
+	// OnRefusal is called for each request that is refused because the caller lacks the servers' shared secret (see
+	// ClusterKey). All other refusals are reported by auth.Guard, which checks users and their rights. OnRefusal may be
+	// nil, and must not block.
 	OnRefusal func(auth.Refusal)
 }
 
@@ -118,7 +120,7 @@ func (g Gate) CheckSecretKeys(c Caller, local bool, what string) error {
 			"start the servers with --auth, or give servers and commands a cluster key", what))
 }
 
-// guards reports whether access control applies to a request that needs the given Access.
+// guards is true if g.Guard must check the caller of a request. The argument describes what the request does.
 func (g Gate) guards(a Access) bool {
 	isQuery := a.Action == Known || a.Action == Get || a.Action == List
 	return g.Guard != nil && a.Action != Open && !(g.OpenQueries && isQuery)
@@ -174,8 +176,8 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	// needed right in that time, access control (auth.Guard) ends the request by closing its connection. The call below
 	// tells the Guard to watch the connection for that purpose.
 	//
-	// The Guard does not need to watch a connection over which a replica forwards requests to the master. A forwarded
-	// request waits at the master for at most one second, so it ends soon in any case.
+	// Skip this for a request that a replica has forwarded to the master. Such a request waits at the master for at
+	// most one second, so there is no need to interrupt it.
 	if r.Rights.Lasts && !carried && !(forwarded && r.Access.ServedBy != AnyServer) {
 		k.Lasts(x.Conn)
 	}
@@ -202,9 +204,10 @@ const (
 // flagCarried is a bit in the flags of a request that a replica forwards to its master. The replica sets the bit to
 // confirm that it has itself written the header fields that identify the original caller.
 //
-// The flag protects against a forged identity. A replica of an earlier release forwards all header fields of a client,
-// so a client could add the identity fields itself. But such a replica never forwards a client's flags, so the forged
-// request reaches the master without flagCarried.
+// The flag protects against a forged identity while some replicas still run an earlier release:
+//  1. A client adds the identity fields to its own request.
+//  2. An old replica does not know these fields, and forwards them. But it never forwards a client's flags.
+//  3. The master sees that flagCarried is missing, and ignores the identity fields.
 const flagCarried = 1 << 16
 
 // Caller returns who has sent the request x, which must already have passed the Gate's access check.
@@ -264,7 +267,7 @@ func withoutCaller(fields header.Fields) header.Fields {
 // Never send the result to a Java broker. A Java broker would include the added identity fields when it verifies the
 // client's signature. The client has not signed those fields, so the verification would fail.
 //
-// Any Goddard server can receive the result. A release that does not know the identity fields ignores them.
+// It is safe to send the result to a Goddard server of any release. Older releases ignore the identity fields.
 func (c Caller) Carry(fields header.Fields) header.Fields {
 	fields = withoutCaller(fields)
 	fields.Add(callerAddrField, c.Addr.String())
@@ -300,8 +303,8 @@ func WithoutSignature(fields header.Fields) header.Fields {
 // Signer returns the function with which a server signs its own requests, for use as remoting.Config.Sign. It returns
 // nil if the credentials c are empty.
 //
-// The returned function does not sign a client's request that the server only forwards, which it recognizes by the
-// remark ForwardedMark. With the server's signature, the client's request would run with the rights of the server.
+// The returned function does not sign a request with the remark ForwardedMark. Such a request comes from a client, and
+// the server only forwards it. With the server's signature, the request would run with the rights of the server.
 func Signer(c signing.Credentials) func(*remoting.Command) *remoting.Command {
 	if c.AccessKey == "" {
 		return nil

@@ -236,8 +236,8 @@ func (r *Router) Close(d time.Duration) {
 
 // RefusalOf returns the response that refuses a request with err.
 //
-// In JSON, the response contains an empty object "extFields". This matches RocketMQ, which sends the empty object when
-// it refuses a request whose successful response would have header fields.
+// In JSON, the result always contains an empty object "extFields", for compatibility with RocketMQ. RocketMQ's own
+// refusals contain that object if a successful response to the same request would have header fields.
 func RefusalOf(err error) *remoting.Command {
 	if e, ok := errors.AsType[*protocol.Error](err); ok {
 		return &remoting.Command{Code: e.Code, Remark: e.Remark, EmptyFields: true}

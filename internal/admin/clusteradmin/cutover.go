@@ -43,21 +43,24 @@ type CutoverOptions struct {
 	Mirror *MirrorSite
 	// Source is the connection to the source cluster. Mirror.Source lists the name servers of that cluster.
 	Source *admin.Conn
-	// ClientNameServers lists the name servers that clients use. If it is nil, the cut-over assumes that clients use
-	// the name servers of the source, and all name servers with which the source's masters register.
+	// ClientNameServers lists the name servers that clients use. If it is nil, the cut-over starts with the name
+	// servers that the connection Source uses. That list may be incomplete, so it adds every name server with which a
+	// master of the source registers.
 	ClientNameServers []string
 	// Settle is how long the command waits after it has changed the routes at the name servers. It must be long enough
 	// for all clients to refresh their routes.
 	Settle time.Duration
-	// Stopped lists the Java controllers and DLedger members that the operator has declared to be stopped. The cut-over
-	// waits for such servers to stop, so that they cannot elect a new master at the source.
+	// Stopped lists servers that the cut-over treats as stopped, without checking them. The operator supplies the list.
+	// The cut-over waits until all other Java controllers and DLedger members, except the master, have stopped. These
+	// servers could otherwise elect a new master at the source.
 	//
 	// The list is needed for machines that are switched off. The command recognizes a stopped server by a refused
 	// connection, but a machine that is switched off does not answer at all.
 	Stopped []string
-	// Accepted lists the kinds of differences between the mirror and the source that must not stop the cut-over,
-	// because the operator has accepted them with --accept-loss. Only the kinds in protocol.AcceptableLacks can be
-	// accepted.
+	// Accepted holds the values of --accept-loss. Each value names a difference between mirror and source that would
+	// normally stop the cut-over. Only two differences can be accepted (protocol.AcceptableLacks):
+	//   - "queues": the mirror is missing messages at the beginning or the end of a queue.
+	//   - "settings": the mirror's settings would treat the messages differently.
 	Accepted []string
 	// Allow is called only if the source is a Java cluster. It receives the data and features that the move to the
 	// mirror would lose. If Allow returns an error, the cut-over stops.
@@ -73,13 +76,15 @@ type Cutover struct {
 	reporting sync.Mutex
 	// undoID lets the mirror detect that an operator has undone the cut-over while this command was running.
 	//
-	// Each undo stores a new random id at the mirror. A cut-over command reads that id into undoID when it starts, and
-	// sends it with its requests to the mirror. After a later undo, the two ids differ, so the mirror refuses the
-	// requests of the cut-over. See protocol.LeadMirrorHeader.
+	// The mirror stores the id of the last undo, or "" if there was none. The detection works as follows:
+	//  1. A cut-over command copies the stored id into undoID when it starts.
+	//  2. An undo replaces the stored id with a new random id.
+	//  3. The cut-over command sends undoID with its next request, see protocol.LeadMirrorHeader.
+	//  4. The mirror refuses the request, because undoID differs from the stored id.
 	undoID string
 	// token is a fencing token: a number that Run sends with its requests to the source cluster. The first cut-over has
-	// the token 1, its undo has 2, the next cut-over has 3, and so on. So a lower token shows the source that a request
-	// comes from an outdated command.
+	// the token 1, its undo has 2, the next cut-over has 3, and so on. The source stores the token with its fence or
+	// redirect. It refuses a change with a lower token than the stored one, because that command is outdated.
 	token int64
 
 	saving   vsync.Mutex // guards the field redirect while the broker groups are promoted in parallel
@@ -117,9 +122,9 @@ func (c *Cutover) Run(ctx context.Context) error {
 	}
 	var steps []func(context.Context) error
 	if !c.redirect.Settled {
-		// Test whether this command has the right to change the redirect, the record that makes the name servers send
-		// clients to the mirror. A later step needs that right. If the right is missing, the cut-over must fail now,
-		// before the mirror starts to accept clients. The test saves the redirect without changing it.
+		// Save the redirect unchanged, to find out whether this command has permission to write it. The redirect is the
+		// record that makes the name servers send clients to the mirror. A later step must change it. Without the
+		// permission, the cut-over must fail now, before the mirror starts to accept clients.
 		if err := c.save(ctx, func(*protocol.Redirect) {}); admin.IsCode(err, protocol.NoPermission) {
 			return fmt.Errorf("%w (--source-context gives the keys of the source)", err)
 		} else if err != nil {
@@ -132,14 +137,15 @@ func (c *Cutover) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	// Include the broker groups that an earlier run of the command has promoted. That run may have been interrupted
-	// before they elected a master.
+	// Promote every broker group: stop its writes at the source, and let its mirror elect a master. Do this even for
+	// groups that are already marked as promoted. An earlier run of the command may have been interrupted before their
+	// election.
 	groups := c.Mirror.Groups
 	failures := make([]error, len(groups))
 	var running sync.WaitGroup
-	// Promote all broker groups in parallel: stop writes at the source, and let the mirror elect a master. A promotion
-	// may wait until the operator has stopped the Java servers of its broker group, and the operator may stop the
-	// groups in any order.
+	// Handle the groups in parallel, so that the operator can stop their Java servers in any order. A group may have to
+	// wait until its Java controllers or DLedger members are stopped. Those servers could otherwise elect a new master
+	// at the source, which would accept writes again.
 	for i, g := range groups {
 		running.Go(func() {
 			if err := c.promote(ctx, g); err != nil {
@@ -157,9 +163,9 @@ func (c *Cutover) Run(ctx context.Context) error {
 // checkNotUndone returns an error if an operator has undone this cut-over with another command in the meantime. The
 // cut-over must then stop changing the source.
 //
-// If the mirror does not respond, checkNotUndone cannot find out about an undo, and returns nil. An undone cut-over
-// then continues, but fails at its last step: the mirror's controllers know of the undo, and refuse to promote the
-// mirror.
+// If the mirror does not respond, checkNotUndone returns nil. So this command may keep running although another command
+// has reverted its work. It then fails at its last step: the mirror's controllers know of the undo, and refuse to
+// promote the mirror.
 func (c *Cutover) checkNotUndone(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -229,8 +235,10 @@ func (c *Cutover) awaitCopy(ctx context.Context) error {
 	}
 }
 
-// moveClients makes the mirror forward requests to the source, redirects the clients to the mirror, and waits until
-// all clients have refreshed their routes.
+// moveClients moves the clients to the mirror, while the source still stores all messages:
+//  1. The mirror starts to accept requests. It has no master yet, so it forwards them to the source.
+//  2. The name servers start to return routes that point to the mirror.
+//  3. moveClients waits until all clients have refreshed their routes.
 func (c *Cutover) moveClients(ctx context.Context) error {
 	if err := c.setPhase(ctx, protocol.MirrorForwarding); err != nil {
 		return err
@@ -324,7 +332,8 @@ func (c *Cutover) Undo(ctx context.Context) error {
 	// promote the mirror. Otherwise a cut-over command that is still running could promote the mirror during the undo,
 	// and both clusters would store messages.
 	//
-	// If the promotion has reached the controllers first, they refuse the undo.
+	// If a cut-over command has already promoted the mirror when this request arrives, the mirror's controllers refuse
+	// the undo.
 	c.undoID = rand.Text()
 	request := protocol.LeadMirrorHeader{Group: c.Mirror.Groups[0].Name, Phase: protocol.MirrorUndoing, Undo: c.undoID}
 	if err := c.Mirror.change(ctx, request); err != nil {
@@ -339,9 +348,9 @@ func (c *Cutover) Undo(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	// Let the source store messages again, and stop redirecting its clients to the mirror. This may be the second call
-	// of unfence. The repetition is needed because a cut-over command that is still running may have fenced the source,
-	// or redirected the clients, since the first call.
+	// Let the source store messages again, and stop redirecting its clients to the mirror. Do this even if the block
+	// above has already called unfence. During the wait in that block, a running cut-over command may have fenced the
+	// source or redirected the clients again.
 	if err := c.unfence(ctx); err != nil {
 		return err
 	}
@@ -357,16 +366,20 @@ func (c *Cutover) Undo(ctx context.Context) error {
 // unfence is a step in undoing a cut-over to a mirror. The cut-over has fenced the source cluster, so that it stores no
 // messages. unfence removes that fence, and stops redirecting the source's clients to the mirror.
 //
-// Only the newest 'goddard mirror promote --undo' may remove the fence. In an older command, unfence returns an error.
-// For example, undo A hangs, undo B completes, and a new cut-over fences the source again. When A continues, it must
-// not remove the new fence.
+// If 'goddard mirror promote --undo' was started several times, only the run that started last may remove the fence. In
+// the other runs, unfence returns an error. For example:
+//  1. Run A starts and hangs.
+//  2. Run B starts and completes the undo.
+//  3. A new cut-over fences the source again.
+//  4. Run A continues. It must not remove the new fence.
 func (c *Cutover) unfence(ctx context.Context) error {
 	var token int64
 	// Ask the mirror for the fencing token of this undo command. The token is a number that is higher for each later
 	// command, so that an outdated command can be recognized.
 	//
-	// The response also has the id of the newest undo command that the responding server knows. That server may not
-	// have learned of this command yet. So if the id belongs to another command, retry for a while before giving up.
+	// The response also has the id of the last undo that the server knows. It can differ from c.undoID for two reasons:
+	//   - The server has not learned of this undo yet. Retrying for a while solves that.
+	//   - Another undo has started after this one. The id then never matches, and this command must give up.
 	if err := persist(ctx, func() error {
 		status, err := askMirrorStatus(ctx, c.Mirror.conn, "")
 		if err != nil {
