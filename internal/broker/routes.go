@@ -12,8 +12,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Gate returns the access control of the broker's ports. An endpoint in this process that calls the broker directly
-// must use the returned Gate to check the rights of its own callers.
+// Gate returns the access control of the broker's ports. Code in the same process, such as the gRPC proxy, can call the
+// broker without passing through a port. Such calls must be checked with the returned Gate.
 func (b *Broker) Gate() router.Gate { return b.gate }
 
 // routes returns the tables that map request codes to handlers, for the main port and for the fast port (RocketMQ's VIP

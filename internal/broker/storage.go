@@ -42,8 +42,8 @@ func (b *Broker) lockDirectory(_ context.Context, d *Deps) (err error) {
 // checksum.
 func (b *Broker) openInventory(_ context.Context, d *Deps) (err error) {
 	root := b.cfg.Load().Store.Root
-	// Return an error if a newer release has written this store in a format that this release does not know. Check this
-	// first, because opening the inventory may change files.
+	// Refuse a store that a newer release has written in an unknown format. This check comes first, because
+	// state.OpenInventory may repair files, and such a store must stay unchanged.
 	if _, err := dataformat.Read(inventory.View(d.FS, root), root); errors.Is(err, dataformat.ErrNewer) {
 		return err
 	}
@@ -181,8 +181,9 @@ func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 	if err != nil {
 		return err
 	}
-	// Create any missing retry topics now, before the store recovers its log. Recovery ignores the messages of unknown
-	// topics, so the messages of a missing retry topic would be lost.
+	// Create any missing retry topics before the store recovers its log. The log may hold messages of a retry topic
+	// that topics.json does not list, and recovery would ignore these messages. A slave creates no retry topics,
+	// because it gets them from its master.
 	if cfg.Identity.Role != Slave {
 		state.EnsureRetryTopics(b.topics, b.groups)
 	}
@@ -199,8 +200,8 @@ func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 		Consumers: b.members.Consumers,
 		Keep:      func() time.Duration { return b.cfg.Load().Filter.Keep },
 		Bloom:     filter.NewBloom(int(cfg.Filter.BloomErrors), int(cfg.Filter.BloomGroups)),
-		// b.store is still nil here. The callback can use it anyway, because the callback runs only for the heartbeats
-		// of clients, and these arrive after the store is opened.
+		// The callback runs only for the heartbeats of clients. These arrive after the store is opened, so b.store is
+		// set by then.
 		LogEnd: func() int64 { return b.store.Info().LogMax },
 	})
 	return nil
@@ -363,21 +364,20 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 // startRole brings the broker's tables (topics, offsets and so on) up to date, by replaying the changes that are
 // recorded in the log. It then starts the broker in its initial replication role, such as master or slave.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// Tell the offset table about each topic that is created while b.state.Open replays the log. This matters if the
-	// log contains the deletion of a topic, and then the creation of a topic with the same name.
-	//
-	// When a topic is deleted, the offset table saves a reminder: if the topic is created again, reset its consumer
-	// groups to the first message. TopicCreated does this reset and removes the reminder. Without the call, the
-	// reminder would stay. The broker's next start would then reset groups that have already read the new topic, and
-	// they would receive its messages twice.
+	// Tell the offset table about each topic that is created while b.state.Open replays the log. The normal hooks are
+	// not set yet, so this needs a temporary hook. Without it, consumers could receive messages twice:
+	//  1. The replay deletes a topic. The offset table saves a reminder to reset the topic's consumer groups to the
+	//     first message, if the topic is created again.
+	//  2. The replay creates the topic again. TopicCreated is not called, so the reminder stays.
+	//  3. The groups read the new topic.
+	//  4. The broker's next start finds the reminder, and resets the groups.
 	b.topics.SetHooks(topic.Hooks{
 		Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) },
 	})
 	if err := b.state.Open(b.store); err != nil {
 		return err
 	}
-	// Remove the hook that was set above only for the replay of the log. createParts later sets the hooks for normal
-	// operation.
+	// The replay is over, so remove the temporary hook. createParts later sets the hooks for normal operation.
 	b.topics.SetHooks(topic.Hooks{})
 	return b.role.Start()
 }

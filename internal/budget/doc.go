@@ -3,8 +3,9 @@
 
 // Package budget limits the memory use of a server. When memory is short, the clients that use the most have to wait.
 //
-// A [Budget] has a limit, which is the memory of the whole process. Caches and tables get fixed shares of the limit,
-// see [Part]. Another share, the capacity, is for requests and responses in progress.
+// The limit of a [Budget] is how much memory the whole process may use. Caches and tables get fixed shares of the
+// limit, see [Part]. One sixth of the limit is for requests and responses in progress. This share is called the
+// capacity.
 //
 // Each connection has an [Account], and each request or response has a [Reservation] in that account. Before code reads
 // a request or stored messages into memory, it reserves the bytes that they need. It releases these bytes when the peer
@@ -12,17 +13,17 @@
 //
 // # Rules
 //
-// Memory is shared fairly among owners. An owner is either an authenticated user with all its connections, or a single
-// connection without a user. An owner that holds half of the memory for requests and responses gets no more.
+// The capacity is shared fairly among owners. An owner is either an authenticated user with all its connections, or a
+// single connection without a user. An owner that holds half of the capacity gets no more.
 //
 // When several users wait for memory, each gets an equal share of the bytes that become free (fair queuing). A new
 // reservation cannot get ahead of reservations that are already waiting.
 //
-// When the memory for requests and responses is used up, a small extra amount, the reserve, keeps essential traffic
-// working:
+// The reserve is a small amount of memory beyond the capacity. It keeps essential traffic working when the capacity is
+// used up:
 //   - Heartbeats, acknowledgements and similar requests may use the whole reserve, through Account.TryControl.
-//   - A connection gets memory without waiting as long as it stays within SmallBytes (64 KiB). This exception ends when
-//     all these small connections together hold half as much memory as the reserve has.
+//   - A connection that needs at most SmallBytes (64 KiB) in total may also use the reserve, and does not wait. All
+//     such connections together can get at most half the size of the reserve in this way.
 //
 // While memory is short, the budget frees memory by closing stalled connections, beginning with the one that holds the
 // most. A connection is stalled if it holds memory, but its peer has sent or received almost nothing for StallTime.
@@ -30,9 +31,9 @@
 // A caller should hold no memory while it waits for more. Otherwise several callers could each hold a part of what they
 // need, and wait for each other forever. Two types help callers that cannot follow this rule:
 //   - An [Overdraft] lets one caller at a time exceed the budget, so that this caller can finish.
-//   - [Turns] is for jobs that hold memory while they wait for a broker's response, such as the console's exports. It
-//     limits these jobs to half of the memory for requests and responses, so that a broker in the same process still
-//     has memory to respond.
+//   - The type [Turns] limits jobs that hold memory while they wait for a broker's response, such as the console's
+//     exports. Together, these jobs get at most half of the capacity. So a broker in the same process still has memory
+//     to respond.
 //
 // A nil *Budget, *Account or *Reservation has no limit and counts nothing. One mutex guards a budget and its accounts.
 // No callback runs while that mutex is locked, so all methods may be called with other locks held.

@@ -3,13 +3,18 @@
 
 // Package config loads configuration files, environment variables and flags into the Config struct of each package.
 //
-// A key is the name of a setting, such as listenPort. It is the same as in RocketMQ, and is written in the `rmq` tag of
-// a Config field. A setting is a key with its value as text.
+// A setting is a pair of two strings, a key and a value. In listenPort=10911, the key is listenPort. Keys are the same
+// as in RocketMQ. Each Config field names its key in its `rmq` tag.
 //
-// A layer is a list of settings from one source. Later layers override earlier ones, in this order: defaults, file,
-// changes made at run time by admin requests, environment, flags. Goddard also reads the -DKEY=VALUE options that were
-// written for RocketMQ's JVM, from environment variables such as JAVA_OPT. The type JavaOptions describes their
-// priority. Load records the source of each value.
+// A layer is a list of settings from one source. Load records the source of each value. Later layers override earlier
+// ones, in this order:
+//  1. the defaults
+//  2. most Java options, which are the -DKEY=VALUE options for RocketMQ's JVM in variables such as JAVA_OPT
+//  3. the configuration file
+//  4. the Java options that ask for a safety or security feature, or set a limit of disk usage (see JavaOptions)
+//  5. the changes that admin requests have made at run time
+//  6. the environment
+//  7. the flags
 //
 // A key that exists in RocketMQ but has no effect in Goddard causes a warning. Unknown keys and invalid values are
 // errors. Configuration files are treated less strictly, because a file with which RocketMQ starts must also work with
@@ -38,9 +43,9 @@
 //
 // # Decisions
 //
-//   - The code in changes.go saves the settings that admin requests have changed in a file of their own. That file
-//     overrides the configuration file given by -c. Reason: the server then never rewrites the operator's file.
-//     Rewriting would remove the comments of that file, and fill it with default values.
+//   - The server never rewrites the configuration file given by -c. When an admin request changes a setting, the code
+//     in changes.go saves the new value in a separate file. The saved values override the configuration file. Reason:
+//     rewriting the configuration file would remove the operator's comments, and fill it with default values.
 //   - A server keeps two sets of settings: the values in use now, and the values for its next start. The type Live
 //     holds both. Reason: some settings, such as listenPort or storePathRootDir, need a restart. With only one set,
 //     some code would already use the new value while other code still used the old value.

@@ -17,8 +17,8 @@ import (
 // Target is a Config struct that Load fills.
 type Target struct {
 	Config any // a pointer to the Config of a package, which holds the default values
-	// Except lists the settings that Load skips for this Config struct. For example, a broker and a name server both
-	// have the setting listenPort. If they run in one process, only one of them may use that port.
+	// Except is a list of keys that Load skips for this Config struct. For example, a broker and a name server in one
+	// process cannot share a port. So the name server's list contains listenPort, and only the broker gets that value.
 	Except []string
 	// Extra is true if the settings belong to the whole process, and not to one role such as the broker. Loaded.Print
 	// omits such a setting if the user has not set it anywhere.
@@ -32,8 +32,9 @@ type Source string
 const (
 	FromDefault Source = "default"
 	FromFile    Source = "file"
-	// FromJavaOptions is a -DKEY=VALUE option in an environment variable such as JAVA_OPT, which was written for
-	// RocketMQ's JVM. Only some of these options override a configuration file; the type JavaOptions says which.
+	// FromJavaOptions is a -DKEY=VALUE option for RocketMQ's JVM, in an environment variable such as JAVA_OPT. Such an
+	// option overrides a configuration file only if it asks for a safety or security feature, or sets a limit of disk
+	// usage. See JavaOptions.
 	FromJavaOptions Source = "Java option"
 	FromRequest     Source = "changed while running"
 	FromEnvironment Source = "environment"
@@ -55,10 +56,11 @@ type Setting struct {
 type Layer struct {
 	Source   Source
 	Settings []Setting
-	// Only, if not nil, restricts this layer to one Config struct, and is a pointer to that struct. If the field is
-	// nil, the settings of this layer apply to all Config structs.
+	// Only is a pointer to the single Config struct to which this layer applies. If the pointer is nil, the layer
+	// applies to all Config structs.
 	//
-	// A restricted layer can set every key of its struct, even a key that Target.Except excludes for other layers.
+	// A layer for a single struct ignores Target.Except. For example, a name server in a broker's process skips the
+	// general listenPort. It gets its own listenPort from such a layer.
 	Only any
 	// Warnings describe problems in the file or other source from which the settings were read, such as a key that
 	// occurs twice.
@@ -143,9 +145,9 @@ func (l *Loaded) Lay(layers ...Layer) error {
 		}
 		for _, s := range layer.Settings {
 			taken, extra, err := l.lay(layer, s)
-			// Remember the settings that ask for a safety feature that Goddard lacks, because a server normally refuses
-			// to start with these settings. Leave out the settings that came from an admin request: a request to a
-			// running server must not make the server's next start fail.
+			// Record s for Loaded.Unsupported if s asks for a safety feature that Goddard lacks. The server then
+			// refuses to start, unless the operator accepts the lack. Do not record a setting from an admin request: a
+			// request to a running server must not make the next start fail.
 			protects := layer.Source != FromRequest && !extra && l.protects(layer.Source, s)
 			if err == nil && !protects && !taken && !l.warned[s.Key] {
 				l.warned[s.Key] = true
@@ -165,11 +167,11 @@ func (l *Loaded) Lay(layers ...Layer) error {
 	return errors.Join(faults...)
 }
 
-// protects reports whether s controls a safety or security feature that RocketMQ has and Goddard lacks, such as
-// DLedger. The result is true even if s turns the feature off.
+// protects is a method that reports whether s is RocketMQ's setting for a safety or security feature that Goddard
+// lacks. DLedger is such a feature. The result depends on the key of s, and not on its value.
 //
-// As a side effect, the method updates the map Loaded.unsupported. It adds s to the map if the value of s turns the
-// missing feature on, and removes s if the value turns it off.
+// The method also updates the map Loaded.unsupported. If the value asks for the feature, s is added to the map.
+// Otherwise the key is removed from the map.
 func (l *Loaded) protects(source Source, s Setting) bool {
 	k := knownKeys()[s.Key]
 	if k == nil && source == FromJavaOptions {
@@ -272,11 +274,11 @@ func (l *Loaded) validate() []error {
 	return faults
 }
 
-// discard resets the setting "at" to its default value if the setting is invalid. The argument "faults" is the error
-// from validating the Config struct. The setting counts as invalid if that error mentions its name.
-//
-// If the setting was reset, the method validates the Config struct again and returns the result. Otherwise it returns
-// the caller's error unchanged.
+// discard resets one setting to its default value if the setting is invalid. The first argument identifies the setting.
+// The second argument is the error from validating the Config struct. There are two cases:
+//   - If that error mentions the setting's key, the method resets the setting. It then validates the struct again, and
+//     returns the new result.
+//   - Otherwise the method returns that error unchanged.
 func (l *Loaded) discard(at place, faults error) error {
 	for fault := range strings.Lines(faults.Error()) {
 		if !strings.Contains(fault, at.key) {
@@ -295,9 +297,9 @@ func (l *Loaded) discard(at place, faults error) error {
 
 // nameMisread returns the validation error err with its likely causes appended.
 //
-// Validation can fail because a value that the user wrote was ignored or changed during loading. The error alone would
-// then be confusing. So for each such setting that err mentions, nameMisread appends the setting's warning from
-// Loaded.Misread.
+// For example, the user mistypes a number, so Load ignores it and keeps the default. The default then conflicts with
+// another setting, and err describes a value that the user never wrote. To explain this, nameMisread appends the
+// warnings in Loaded.Misread whose keys occur in err.
 func (l *Loaded) nameMisread(err error) error {
 	var causes []string
 	keys := keysOf(l.targets)

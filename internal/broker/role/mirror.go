@@ -51,9 +51,9 @@ func (f *failover) runMirror(ctx context.Context) error {
 	return f.epochs.Begin(replication.Epoch{Number: protocol.MirrorEpoch})
 }
 
-// endsInMirror reports whether this broker's log holds only data that the broker has copied from another cluster, as
-// part of a mirror. After the mirror has taken over from that cluster, the result stays true until one of the mirror's
-// own masters writes to the log.
+// endsInMirror reports whether the log ends in the epoch protocol.MirrorEpoch, and has no other epoch. All messages in
+// such a log were copied from another cluster. The result becomes true when the mirror takes over from that cluster. It
+// becomes false when the log gets the epoch of an elected master.
 func (f *failover) endsInMirror() bool {
 	all := f.epochs.All()
 	return f.d.Mirror != nil && len(all) == 1 && all[0].Number == protocol.MirrorEpoch
@@ -74,8 +74,8 @@ func (f *failover) describeMirror(b *registration.Broker) {
 //   - protocol.MirrorForwarding: it also serves clients, and forwards their writes to that cluster.
 //   - protocol.MirrorPromoted: it has taken over from that cluster.
 //
-// It returns "" for an ordinary broker. A promoted mirror becomes an ordinary broker when it registers with the
-// controllers.
+// It returns "" if the broker is not part of a mirror. It also returns "" once the broker has taken over and has
+// registered with the controllers.
 func (m *member) mirrorPhase() string {
 	if !m.mirroring.Load() {
 		return ""
@@ -97,10 +97,11 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// Remove ForwardedMark, so that the request is signed with this mirror's credentials. The cluster that the
-		// mirror copies requires that signature, but router.Signer does not sign requests that carry the mark.
+		// The source cluster requires a signature, made with this mirror's credentials. But router.Signer does not sign
+		// a request whose Remark is ForwardedMark. So clear the Remark that was set above.
 		//
-		// Signing is safe here. The request comes from a server of this cluster, such as the gRPC endpoint, which has
+		// The signature gives the request the mirror's rights, which an unchecked client must not get. This caller has
+		// presented the cluster key, so it is a server of this cluster, such as the gRPC endpoint. That server has
 		// already checked the rights of its client.
 		req.Remark = ""
 	}

@@ -58,8 +58,9 @@ type Deps struct {
 	// Groups is the minimum number of broker groups that each server of the cluster should take part in. A server runs
 	// one broker for each of its groups.
 	Groups int
-	// Copying reports whether a replica of the broker group is being moved to this server. The result "rate" limits how
-	// fast that replica catches up with the master, in bytes per second, and 0 means no limit. Copying may be nil.
+	// Copying is a function that reports whether a replica of the broker group is being moved to this server. Such a
+	// replica must first copy the master's log. The second result limits the speed of that copy, in bytes per second,
+	// and 0 means no limit. The function may be nil.
 	Copying func() (moving bool, rate int64)
 	// ClockOffset returns how far the clock of this machine is ahead of the clocks of most other servers. The function
 	// may be nil.
@@ -80,8 +81,9 @@ type Deps struct {
 	State      *state.State
 	Inventory  *inventory.Inventory
 	Background *background.Group
-	// Isolated is called repeatedly while this master is cut off from the cluster, and so may have been replaced. The
-	// broker uses the call to wake its pending pull requests.
+	// Isolated is a function that is called repeatedly while this master is cut off from the cluster. Another master
+	// may be receiving the new messages by now. So the broker wakes its pending pulls and refuses them, which makes the
+	// consumers look up the master again.
 	Isolated func()
 	// Subscription returns a client's subscription to a topic. The client is identified by the id of its connection.
 	// The result is nil if the broker knows no such subscription, or if the consumer group must not read the topic.
@@ -114,8 +116,9 @@ type member struct {
 	store  *store.Store
 	status atomic.Pointer[status]
 
-	// mirroring is true while the broker is part of a mirror, a cluster that copies another cluster. It becomes false
-	// when the mirror has taken over from that cluster, and the broker has registered with its own controllers.
+	// mirroring is true while the broker is part of a mirror, a cluster that copies another cluster. Such a broker
+	// registers with the mirror's controllers only after the mirror has taken over. The field becomes false with that
+	// registration.
 	mirroring atomic.Bool
 	// handedOver is true after this broker, which is about to stop, has passed the master role to another broker in
 	// Role.HandOver.
@@ -126,7 +129,9 @@ type member struct {
 	stopMastering context.CancelFunc
 	// forwarded is the number of client requests that this broker is forwarding to its master at the moment.
 	forwarded atomic.Int64
-	// dismissing is the set of the connections (*remoting.Conn) that Role.dismissLater is going to close.
+	// dismissing is a set of client connections (*remoting.Conn) that may have reached this broker instead of the
+	// master, because DNS was outdated. Role.dismissLater closes them after a delay, so that the clients look up the
+	// master's name again.
 	dismissing sync.Map
 
 	slave    slave
@@ -161,9 +166,9 @@ type mode interface {
 	// masterFound is called when a name server has returned the master's address and the address of its replication
 	// port.
 	masterFound(addr, haAddr string)
-	// update makes a master decide again:
-	//   - up to which log offset messages may be acknowledged to producers and read by consumers
-	//   - what a new message must wait for before it is acknowledged, such as a copy on a slave
+	// update makes a master answer two questions again:
+	//   - How much of the log may be acknowledged to producers and read by consumers?
+	//   - What must happen before a new message is acknowledged? For example, a slave may have to copy it.
 	//
 	// The method does not block.
 	update()
@@ -247,7 +252,10 @@ type followerLog struct {
 func (r *Role) Start() error { return r.mode.start() }
 
 // Closed must be called after the store was closed without an error. A broker with controllers then records that all
-// its messages are on disk, so that it does not suspect a loss of messages after a reboot.
+// its messages are on disk.
+//
+// The record matters with ASYNC_FLUSH, where a reboot can lose messages that were only in memory. A broker that finds
+// no record after a reboot reports a possible loss. The controllers then avoid electing it.
 func (r *Role) Closed() error { return r.mode.closed() }
 
 // Run runs the tasks that depend on the role, and registers the broker with the name servers, until ctx ends. The error
@@ -272,9 +280,11 @@ func (r *Role) Run(ctx context.Context) error {
 // Clients stay connected during the promotion. The slave may still hold client requests that it could not forward to
 // the old master. It serves these requests itself as soon as it is the master.
 //
-// promote calls ready after the broker's tables (topics, offsets and so on) are complete. If the first result of ready
-// is not nil, the broker becomes the master, but refuses sends with that error for now. If the second result is not
-// nil, the promotion fails.
+// The callback "ready" runs when the broker's tables (topics, offsets and so on) are complete. It can return two kinds
+// of errors:
+//   - With the first result, the broker becomes the master, but answers sends with that error. This lasts until the
+//     cause is gone, for example until enough replicas are in sync.
+//   - With the second result, the promotion fails.
 func (m *member) promote(kind Kind, ready func() (*protocol.Error, error)) error {
 	m.advance(following, promoting, ErrFollower)
 	if err := m.d.Assign(Identity{kind, protocol.MasterID}); err != nil {
@@ -331,17 +341,18 @@ func reopenForQueueType(err error) error {
 	return err
 }
 
-// Settling reports whether the broker is a new master that still waits for the other replicas to confirm the messages
-// that it has copied from the old master. Until then, this broker cannot deliver those messages, although the old
-// master may already have delivered them.
+// Settling reports whether the broker is a new master that cannot yet deliver all messages of the old master. The
+// messages are in its log, and consumers may already have received them from the old master. They become readable here
+// when the other replicas confirm that they have stored them, too.
 func (r *Role) Settling() bool { return r.mode.settling() }
 
-// LacksTables reports whether the broker is a follower that has not yet copied the master's tables (topics, offsets and
-// so on) since it was opened.
+// LacksTables reports whether the broker is a follower that has not copied the master's tables (topics, offsets and so
+// on) since it was opened. A follower is a slave in a group with controllers.
 //
-// While LacksTables is true, the broker must not answer clients from its own tables, because they may be wrong. For
-// example, a master that has lost its disk restarts as a follower with empty tables. Clients with an old route still
-// send requests to it.
+// The tables of such a broker may be wrong, so answers to clients must not rely on them. For example:
+//  1. A master loses its disk, and restarts as a follower with empty tables.
+//  2. A consumer with an old route asks this broker for its offset.
+//  3. The broker must refuse with ErrFollower. The answer "not found" would make the consumer skip messages.
 func (r *Role) LacksTables() bool {
 	if r.mirroring.Load() && r.d.Mirror.HasTables() {
 		return false
@@ -394,26 +405,33 @@ func (r *Role) HandOver() bool {
 // HandedOver reports whether HandOver has succeeded.
 func (r *Role) HandedOver() bool { return r.handedOver.Load() }
 
-// Leave makes another broker of the group the master before this broker stops. Without controllers, it does nothing.
+// Leave is called just before the broker stops. It announces the stop to the controllers, and a master tries to pass
+// its role to another broker. Unlike after HandOver, the broker does not resume its work if no other broker takes over.
+// Without controllers, Leave does nothing.
 func (r *Role) Leave() { r.mode.leave() }
 
 // ReopenError is returned by Role.Run if the broker must be closed and opened again, for example to truncate its commit
 // log.
 type ReopenError struct {
 	Reason string
-	// UseEdits is true if an operator has edited the broker's state files while it was stopped, and the broker group
-	// has now accepted these edits. The broker has started with the unedited content, so it must be opened again to
-	// load the edited files. See inventory.Options.UseEdits.
+	// UseEdits is true if the broker must be opened again to load edited state files:
+	//  1. An operator edits a state file while the broker is stopped.
+	//  2. The change could also be damage, so the broker starts with its own second copy of the file.
+	//  3. The broker asks the other brokers of its group whether they have a change in that file, too.
+	//  4. It accepts the edit if all that answer have one, and they form a majority together with this broker.
+	//
+	// See inventory.Options.UseEdits.
 	UseEdits bool
 	// truncate is true if the commit log has to be truncated. The field "end" says at which offset.
 	truncate bool
 	// end is the physical offset at which the log must be truncated. The value -1 means that the whole log is unusable.
 	end int64
-	// old is true if this broker's log is unusable only because it is too far behind. It ends at messages that the
-	// master has already removed from its own log. The two logs do not conflict.
+	// old is true if this broker must replace its log only because the log is too far behind. The master has already
+	// removed the messages that this broker would have to copy next. The two logs do not conflict.
 	old bool
-	// suspect says why this broker may have lost messages that it had already reported as stored. It is "" if there is
-	// no reason to suspect such a loss.
+	// suspect is the reason why this broker may have lost messages, or "" if there is none. It concerns messages that
+	// the broker has already confirmed to its master or to producers. The broker sends this text to the controllers
+	// when it registers again.
 	suspect string
 }
 

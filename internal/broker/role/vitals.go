@@ -24,9 +24,9 @@ const (
 	// adviceLifetime is how long a broker follows the latest advice from the controllers' leader. The advice says, for
 	// example, which slow brokers to keep out of the in-sync set.
 	//
-	// The advice must last longer than the controllers need to elect a new leader, because no advice arrives during
-	// that election. But it must expire: a new leader that runs an older release never sends advice, so the broker
-	// would follow the outdated advice forever.
+	// No advice arrives while the controllers elect a new leader, so the lifetime must be longer than that election.
+	// The new leader may run an older release, which never sends advice. If advice did not expire, the broker would
+	// then follow the old advice forever.
 	adviceLifetime = 5 * time.Second
 	// clockTolerance is how far a clock may differ from those of the other servers before it counts as wrong.
 	clockTolerance = 2 * time.Second
@@ -115,8 +115,8 @@ func (f *failover) healthReport() health.Report {
 // noteRoundTrip stores how long a heartbeat to a controller took.
 //
 // The argument failedEarly is true if the heartbeat failed before its timeout, for example because the connection was
-// refused. The duration of such a heartbeat says nothing about the speed of the network. So noteRoundTrip ignores it,
-// and also forgets the duration of the previous heartbeat to that controller.
+// refused. Such a heartbeat does not measure the speed of the network, so its duration is not stored. The previous
+// duration is deleted, too. Otherwise every health sample would reuse that old value while the controller is down.
 func (v *vitals) noteRoundTrip(controller string, took time.Duration, failedEarly bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package state holds the list of all stateful parts of a broker, such as its topics and consumer offsets, and keeps
-// these parts the same at all brokers of a replica group.
+// Package state keeps a broker's state, such as its topics and consumer offsets, the same at all brokers of a replica
+// group. Other packages own the data, and register callbacks here to copy, save and delete it. Messages are not part of
+// this state: package replication copies them with the commit log.
 //
 // The package uses these terms:
 //   - A table is one stateful part of a broker, described by the type Table. Examples are the topics, the consumer
@@ -14,22 +15,30 @@
 //
 // # The contract
 //
-// Each stateful part of a broker, such as its topics, is registered as a table with State.Add. The caller must answer
-// the questions below, by setting fields of the Table struct. The last column names the operation that uses these
-// fields. Each operation goes through all tables.
+// Each table is registered with State.Add. Its author must answer the questions below, by setting the fields of Table
+// that are named in parentheses. The type Table documents each field. The operations that use the fields go through all
+// tables.
 //
-//	question                          fields of Table                          operation
-//	how is it copied?                 Kind, Page, Restore, Apply, CaughtUp     replica copy: State.Follow
-//	how is it saved and restored?     Files, Open, Flush, Backup, Close        backup: State.Backup
-//	what if its file is lost?         Derived, Rebuild, SavedAtOnce            start: State.Unapplied, State.Lead
-//	does a slave have all of it?      Incomplete                               election: State.Unapplied
-//	can the copy take over?           Lacks, Compare                           planned moves: State.Lacks, State.Compare
-//	what does it do in each role?     Follow, Cut, Lead, Run, Arrived          failover: State.Lead
-//	which log positions does it need? Needs, FreesSpace, Expired, Cleaned      retention: ForStore
-//	can it do without an old file?    Waiting, Move                            retention: ForStore.Free
-//	what does it have to deliver?     Pending                                  drain and removal: State.Pending
-//	what does a deletion mean?        Dependents, RemoveTopic, RemoveGroup     State.RemoveTopics, State.RemoveGroup
-//	what if a deletion arrives late?  RemoveBefore                             State.RemoveBefore
+//   - How does a slave copy the table (Kind, Page, Restore, Apply, CaughtUp)? See State.Follow.
+//   - How is the table saved, backed up and restored (Files, Open, Flush, Backup, Close)? See State.Backup.
+//   - What happens if the broker starts and the table's file is lost (Derived, Rebuild, SavedAtOnce)? See
+//     State.Unapplied and State.Lead.
+//   - Does a slave have the whole table, so that the slave may be elected (Incomplete)? See State.Unapplied.
+//   - Would a planned change of the master lose any of the table's data (Lacks, Compare)? See State.Lacks and
+//     State.Compare.
+//   - What does the table do at a slave (Follow), and when that slave gets another master (Cut)?
+//   - What does it do when the broker becomes the master (Lead), and from then on (Run)? See State.Lead.
+//   - What does it do when a message becomes readable (Arrived)?
+//   - Which log files must retention keep for the table (Needs, FreesSpace)? What happens after retention has removed
+//     messages (Expired, Cleaned)? See ForStore.
+//   - Can the table append its messages again, so that an old log file can be removed (Waiting, Move)? See
+//     ForStore.Free.
+//   - How many messages must it still deliver before the broker group is drained or removed (Pending)? See
+//     State.Pending.
+//   - What must be removed with a topic or a consumer group (Dependents, RemoveTopic, RemoveGroup)? See
+//     State.RemoveTopics and State.RemoveGroup.
+//   - The broker group may learn of a topic's deletion only after it has stored newer messages, which must stay. How
+//     does the table remove only the older ones (RemoveBefore)? See State.RemoveBefore.
 //
 // Three operations handle the tables in the order in which they were added: copying the tables, becoming the master,
 // and closing. During these operations, a table may assume that all tables added before it have already been handled.

@@ -6,9 +6,9 @@
 //
 // # Terms
 //
-//   - A subgroup is a part of a consumer group that has its own offsets and POP leases. The broker keeps these under
-//     the name of the subgroup, as if the subgroup were a consumer group. A POP lease records that a message was
-//     delivered by POP and is not acknowledged yet.
+//   - A subgroup consists of some consumers of one consumer group. The broker keeps their offsets and POP leases under
+//     the subgroup's name, as if the subgroup were a separate consumer group.
+//   - A POP lease records that a message was delivered by POP and is not acknowledged yet.
 //   - The base of a subgroup is the consumer group of which the subgroup is a part.
 //   - A consumer lane is a subgroup that receives some of its consumer group's messages, for example to try out a new
 //     version of a service. It has its own retry topics.
@@ -16,30 +16,28 @@
 //     gets every message. It shares the retry topics of its consumer group.
 //
 // The type Table holds the list of subgroups. It is saved, replicated and backed up like all tables of package state.
-// It does not decide which messages a subgroup gets, or when a subgroup expires. Two other packages decide that:
-// package canary for subgroups that get a part of their group's messages (consumer lanes), and package broadcast for
-// subgroups of one consumer that gets every message (broadcast members).
+// It does not decide which messages a subgroup gets, or when a subgroup expires. Package canary decides that for
+// consumer lanes. Package broadcast decides it for broadcast members.
 //
 // # How to use the table
 //
 //   - Table.Get and Table.Of look up subgroups. They take no lock and do not allocate, so each request may call them.
 //   - Table.Put creates or replaces subgroups, and must be called on the master. It blocks until the change is on disk
-//     and the replicas have it. Each call writes to the log and to the table's file, so call it when a consumer joins
-//     or leaves, and not for each request. While an upgrade from an older release can still be rolled back, Put returns
-//     an error that tells the operator what to do.
+//     and the replicas have it. So call it when a consumer joins or leaves, and not for each request.
+//   - Table.Put fails while the broker can still be rolled back to a release that cannot read subgroups. The error
+//     tells the operator what to do.
 //   - Subgroup.Start is an offset in the commit log. The subgroup gets no message that is stored before it, in any
 //     queue. To skip all existing messages, set it to Table.LogEnd. Table.StartOffset converts it to a queue offset.
-//   - Right after a failover, a subgroup may seem to have no consumers, because they have not yet connected to the new
-//     master. The new master must give them time to connect before it treats the subgroup as unused.
+//   - After a failover, wait before you call Table.Remove for a subgroup that seems unused. Its consumers need time to
+//     connect to the new master.
 //   - Subgroup.Data holds further state. Its format depends on the kind of subgroup.
 //   - Table.Remove deletes a subgroup with its offsets, leases and retry topics. If a crash or a failover interrupts
 //     the removal, the next master finishes it.
 //   - When a consumer group is deleted, the subgroups of its broadcasting consumers (broadcast members) are removed,
 //     too.
 //
-// The table of consumer groups may have no entry for a subgroup. A broadcast member (the subgroup of a single
-// broadcasting consumer) uses the settings of its consumer group. To get them, look up the group that Subgroup.Base
-// names.
+// Do not assume that every subgroup has an entry in the table of consumer groups. A broadcast member has no settings of
+// its own. For a broadcast member, use the settings of the group that Subgroup.Base names.
 //
 // RocketMQ has nothing like this package.
 package subgroup

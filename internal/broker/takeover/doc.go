@@ -5,9 +5,11 @@
 // planned switch makes the replica or mirror the new master. A mirror is a broker that copies a master in another
 // cluster.
 //
-// The check for missing messages is registered as a state.Table, so State.Compare runs it together with the checks of
-// the broker's other data. The master may be a Java broker or run an earlier release of Goddard: the check sends only
-// requests that these brokers also serve.
+// State.Compare runs this check together with the checks of the broker's other data. For that, the package provides a
+// state.Table that holds no data, and whose only callback is Compare.
+//
+// The master may be a Java broker or run an earlier release of Goddard. The check sends only requests that these
+// brokers also serve.
 //
 // RocketMQ has nothing like this package.
 package takeover

@@ -4,18 +4,22 @@
 // Package timer delivers timed messages at the time that their sender has requested (properties TIMER_DELIVER_MS,
 // TIMER_DELAY_SEC and TIMER_DELAY_MS).
 //
-// A timed message waits in the topic rmq_sys_wheel_timer. The Scheduler reads the queue of that topic, and adds each
-// message to the Index. The Index divides time into slots of one second (the setting timerPrecisionMs), and keeps each
-// message in the slot in which it is due. The Scheduler loads a slot shortly before the slot begins, and delivers its
-// messages with millisecond precision. A message that is due much later is "rolled" instead, which means that it is
-// appended to the queue again. The drawing shows the places through which a message passes:
+// A timed message passes through these steps:
+//  1. The broker stores the message in the topic rmq_sys_wheel_timer.
+//  2. The Scheduler reads the queue of that topic, and adds the message to the Index. The Index groups messages by due
+//     time into slots of one second (the setting timerPrecisionMs).
+//  3. The Scheduler loads each slot into memory shortly before the slot begins.
+//  4. The Scheduler delivers the message with millisecond precision.
+//
+// The drawing shows the same path:
 //
 //	queue of rmq_sys_wheel_timer ──> Index ──> slot in memory ──> topic of the message
 //	           ^                                     │
 //	           └──────── rolled: due much later ─────┘
 //
-// A message that is due in more than two days is "rolled": every two days, it is appended to the log again. Retention
-// can then remove the old log file that held the message. The setting timerRollWindowSlot changes this interval.
+// A message that is due in more than two days is "rolled". Step 2 puts it into an earlier slot, and step 4 appends it
+// to the queue again instead of delivering it. Retention can then remove the old log file that held the message. This
+// repeats every two days. The setting timerRollWindowSlot changes the interval.
 //
 // The corresponding classes of RocketMQ are TimerMessageStore, TimerLog, TimerWheel and TimerCheckpoint.
 //
@@ -27,14 +31,17 @@
 //
 //   - A message can be cancelled. Scheduler.Cancel stores the cancellation in the slot of that message. The Scheduler
 //     reads the cancellations of a slot first, and then skips the cancelled messages.
-//   - The clock can be set back. A new message may then be due before the last delivered message, and would be mistaken
-//     for a delivered message. So such messages wait in a separate queue.
+//   - The clock can be set back. A new message may then be due before the last delivered message, and would look
+//     delivered. So the Scheduler keeps such a message in a separate list in memory until the message is due.
 //   - Reading or storing a due message can fail. The message is then added to a later slot, to be tried again.
 //
-// A waiting message can have an earlier due time than messages that are already delivered. For example, a message that
-// is due at 10:00:00 may reach the Index after the Scheduler has delivered everything up to 10:00:05. So the Index
-// keeps track of late messages: those that arrived after their due time, and those whose delivery has failed and will
-// be tried again.
+// A message is late if it still waits although the Scheduler has passed its due time. Suppose that the Scheduler has
+// reached 10:00:05. A message that was due at 10:00:00 is late in two cases:
+//   - The message reaches the Index only now.
+//   - Its delivery has failed, and will be tried again.
+//
+// Judged by its due time alone, a late message would look delivered, and could be lost. So the Index records which
+// slots hold late messages.
 //
 // Slaves and the code that removes old log files (retention) need to know which messages are delivered. So the
 // Scheduler reports a time, and guarantees that all messages due before this time are delivered. If an overdue message

@@ -107,8 +107,9 @@ func (t *Table) fullLocked() error {
 //
 // As in RocketMQ, EnsureRetry also updates an existing retry topic:
 //   - It sets the topic's order flag to the given value.
-//   - It adds queues until the topic has the given number. The broker spreads retries over that many queues, and a
-//     retry in a queue that the topic lacks would never be consumed.
+//   - It adds queues until the topic has the given number. The broker chooses the queue id of a retry from the group's
+//     settings, but consumers read only the queues in the topic's settings. For example, a retry stored with queue id 3
+//     would never be consumed if the topic had only one queue.
 func (t *Table) EnsureRetry(group string, queues int32, order bool, sysFlag int32) *Config {
 	return t.EnsureRetryIf(func(string) bool { return true }, group, queues, order, sysFlag)
 }

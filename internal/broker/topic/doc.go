@@ -15,8 +15,8 @@
 //
 // # Durability
 //
-// After a crash, recovery ignores the messages of unknown topics. So every sender calls Table.WaitDurable to wait until
-// the topic is on disk, even if another request is creating the topic.
+// After a crash, recovery ignores the messages of a topic whose settings had not reached the disk. So broker code calls
+// Table.WaitDurable before it stores a message. It must do so even if another request is creating the topic.
 //
 //   - One lock, Table.mu, is held while a change is made in memory and appended to the journal, a file that lists the
 //     latest changes to topics.json. So the journal has the changes in the same order as the memory.
@@ -27,8 +27,8 @@
 //
 // # Decisions
 //
-//   - A send to a new topic waits in Table.WaitDurable until the topic's settings are on disk. Reason: after a crash,
-//     recovery ignores the messages of unknown topics. The wait is short, because all waiting requests share one disk
-//     sync. For example, the first heartbeat of a consumer group creates its retry topic, and 20,000 such heartbeats
-//     take one second in total.
+//   - A request that uses a new topic waits in Table.WaitDurable until the topic's settings are on disk. This applies
+//     to sends, and to a consumer group's first heartbeat, which creates the retry topic. Reason: a crash could
+//     otherwise lose the topic and its messages. The wait is short, because all waiting requests share one disk sync.
+//     For example, the first heartbeats of 20,000 groups take one second in total.
 package topic

@@ -8,9 +8,10 @@
 // record is called an op (operation) message, and contains the queue offset of the half message. For a commit, the
 // broker also stores the message that consumers receive, directly before the op message in the log.
 //
-// The broker saves how far it has processed its transactions. It does so with two consumer offsets of the system group
-// CID_RMQ_SYS_TRANS, one in the topic of half messages and one in the topic of op messages. Every half message before
-// the saved offset belongs to a transaction that has ended.
+// The broker saves its progress as two consumer offsets of the system group CID_RMQ_SYS_TRANS:
+//   - One offset is in the topic of half messages. All half messages before it belong to transactions that have ended.
+//   - The other is in the topic of op messages. The op messages before it concern only those ended transactions, so a
+//     restarted broker need not read them.
 //
 // The corresponding classes of RocketMQ are TransactionalMessageServiceImpl and TransactionalMessageBridge.
 //
@@ -24,9 +25,9 @@
 // appends two messages in one call of the store's AppendTogether: first the message for consumers, and then the op
 // message.
 //
-// A crash in the middle of a commit can leave the message for consumers in the log, but lose the op message that marks
-// the transaction as ended. The transaction would then look pending, and could be committed twice. So at the next
-// start, Manager.Load checks whether the log ends with such a half-written commit, and writes the missing op message.
+// A crash can interrupt a commit, so that the log has the first of these two messages, but not the op message. The
+// transaction would then look pending, and could be committed twice. So at the next start, Manager.Load checks whether
+// the log ends with such an incomplete commit. If so, it writes the missing op message.
 //
 // Manager.CheckNow runs periodically and checks the transactions that have been pending for long. For each of them, the
 // broker asks a producer of the same producer group whether to commit or to roll back.

@@ -16,26 +16,28 @@
 //   - A new cluster has no previous version to return to, so its upgrade is finished from the beginning. See package
 //     controller.
 //
-//   - A new master without controllers also starts with a finished upgrade. But it keeps the older data format until a
-//     record needs the newer one, because Java slaves can copy only the older format.
+//   - A master without controllers that starts on an unused data directory has no previous version either. So it may
+//     write the newest data format from the beginning. It still keeps the older format until a record needs the newer
+//     one, because Java slaves can copy only the older format.
 //
-//   - Copied data keeps its upgrade status (finished or unfinished). A slave has the status of its master, a mirror
-//     that of its source cluster, and a restored store that of its backup.
+//   - Copied data keeps its upgrade status (finished or unfinished). A slave gets the status from its master. A mirror
+//     gets it from the source cluster. A restored store gets it from the backup.
 //
-//   - If an existing broker group is turned into a cluster with controllers, the cluster's upgrade counts as finished
-//     if the group's upgrade was finished.
+//   - An operator can form a cluster by adding controllers to an existing broker group. If that group has finished its
+//     upgrade, the cluster's upgrade finishes without the delay. Groups that join later do not have this effect.
 //
 // In a cluster with controllers, the controllers finish the upgrade for all broker groups at once. Each master then
 // allows its group to write the data format of the new version.
 //
-// The delay before an upgrade finishes automatically (Config.Delay) counts only the time for which the broker runs.
-// That time is measured with the monotonic clock, so a wrong time of day cannot shorten the delay. The count restarts
-// from zero when a server with an older version is seen.
+// Each broker counts how much of Config.Delay has passed. It counts only while it runs. It uses the monotonic clock, so
+// a wrong time of day cannot shorten the delay. The count restarts from zero in three cases:
+//   - The broker learns that another server runs an older version.
+//   - The broker has crashed.
+//   - The previous version has run on the broker's data.
 //
-// The wait before an upgrade finishes automatically (Config.Delay) also restarts from zero after a crash, and after the
-// previous version has run on the same data. To detect both cases, the broker saves two values at every clean stop: how
-// long it has waited, and where its log ends. If the log is longer at the next start, some process has written to it
-// without saving these values. Either that process has crashed, or it was a broker of the previous version.
+// The broker detects the last two cases by the end of its log. At every clean stop, it saves the count and the offset
+// of that end. A broker that crashes, or runs the previous version, extends the log without saving these values. So the
+// next start uses the saved count only if the log still ends at the saved offset.
 //
 // RocketMQ has nothing like this package. The page docs/operate/upgrade.md describes upgrades for operators.
 package upgrade

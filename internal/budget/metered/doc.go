@@ -4,7 +4,10 @@
 // Package metered applies the memory budget to gRPC and HTTP connections. Libraries read and write these connections,
 // so Goddard's own code cannot count their bytes directly.
 //
-// A [Conn] wraps a connection and holds its budget.Account. It counts the unsent bytes in the socket, and reports to
-// the budget whether the peer keeps reading them. The budget closes stalled connections when memory is short. A [Fetch]
-// chooses how much memory to reserve before a request asks a broker for messages.
+// A [Conn] wraps a connection and holds its budget.Account. Bytes that wait in the socket's send buffer count against
+// that account. The Conn also reports whether the peer still sends or receives data. When memory is short, the budget
+// closes the connections that make no progress.
+//
+// When a client asks for messages, the gRPC or HTTP handler gets them from a broker. Their size is not known in
+// advance, so a [Fetch] chooses how much memory the handler reserves for them.
 package metered

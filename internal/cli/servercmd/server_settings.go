@@ -44,8 +44,8 @@ type settings struct {
 	firstKey bool
 	// accessFault is the reason why access control cannot be enforced, or nil.
 	//
-	// serverFlags.load stores this error here instead of returning it, because only some of its callers must fail. A
-	// starting server refuses to start, but a running server must still be able to reload its settings.
+	// If this error is set, a server refuses to start. But a server that already runs must still be able to reload its
+	// settings. So serverFlags.load stores the error here instead of returning it.
 	accessFault error
 
 	// bootLines is true if the startup banner must end with the "boot success" lines that RocketMQ's servers print.
@@ -104,8 +104,8 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 	}
 	if r.console && !r.broker {
 		s.node.AuditDir = s.node.Console.Dir
-		// Another process with a broker may use the same data directory. The console gets its own metadata directory,
-		// so that the two processes do not write the same files.
+		// This process runs only the console. A broker may run in a separate process, with the same data directory. The
+		// console gets its own metadata directory, so that the two processes do not write the same files.
 		s.node.MetadataDir = filepath.Join(s.data, "console", "metadata")
 		return s, f.loadConsole(s, flags, environ)
 	}
@@ -161,8 +161,9 @@ func (f *serverFlags) setRoleDefaults(s *settings, r roles) {
 //   - "below" holds the sources with a lower priority than those changes, such as the configuration file.
 //   - "above" holds the sources with a higher priority: the environment and the flags.
 //
-// On a server that runs several brokers, the argument "own" holds the settings in which this broker differs from the
-// first broker. These settings override all other sources.
+// The user's settings describe one broker, for which the argument "own" is empty. A server may start additional brokers
+// for other broker groups. For such a broker, "own" holds the settings that must differ, such as its port. These
+// settings override all other sources.
 func (f *serverFlags) layers(
 	s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, own []config.KV,
 ) (below, above []config.Layer, err error) {
@@ -197,9 +198,9 @@ func (f *serverFlags) applyLayers(s *settings, flags *pflag.FlagSet, below, abov
 	if err := f.controllerOfFile(s, flags); err != nil {
 		return err
 	}
-	// Apply the settings that admin requests changed during earlier runs of the server. These changes are saved in a
-	// file. That file could not be read earlier, because its path is itself a setting. Then apply the environment and
-	// the flags again, so that they override these changes.
+	// Apply the settings that admin requests have changed and saved in a file. The path of that file is itself a
+	// setting, so it is known only after the call of config.Load above. Then apply the environment and the flags again,
+	// so that they override the saved changes.
 	kept, err := s.node.Kept()
 	if err != nil {
 		return err
@@ -261,15 +262,16 @@ func (s *settings) completeBroker() {
 	}
 	source, _ := s.loaded.Source(config.Target{Config: b}, "mappedHost")
 	if source == config.FromRequest && slices.Contains(s.node.Pinned, "brokerIP1") {
-		// Flags and the environment must override changes made at run time. Here brokerIP1 comes from a flag
-		// (--advertise) or the environment, and mappedHost was set at run time. Both settings name the broker's address
-		// for clients, and mappedHost would take precedence. So clear it.
+		// Clients must get the address in brokerIP1, because it comes from a flag (--advertise) or the environment.
+		// These sources override changes made at run time, such as this mappedHost. The broker advertises brokerIP1
+		// only if mappedHost is empty.
 		b.Identity.MappedHost = ""
 	}
 	s.node.MetadataDir = filepath.Join(s.data, "metadata")
 	if b.Store.Root != filepath.Join(s.data, "store") {
-		// The store is not in its default place. Several brokers may then use the same data directory, each with its
-		// own store. Each of them needs its own metadata, so keep the metadata inside the store.
+		// The user has set storePathRootDir to a place other than the default under --data. So several brokers may run
+		// with the same --data, and differ only in storePathRootDir. Each needs its own copy of the cluster's metadata
+		// (topics, groups, settings and users). Keep that copy under storePathRootDir.
 		s.node.MetadataDir = filepath.Join(b.Store.Root, "metadata")
 	}
 }
@@ -289,8 +291,8 @@ func (f *serverFlags) warnOfCombinations(s *settings, flags *pflag.FlagSet, r ro
 // auditDir returns the directory of the audit log. Processes with different roles, such as a broker and a name server,
 // may share a data directory. So each role has its own directory for the audit log.
 //
-// If the process runs a console, the audit log is in the console's directory, whatever other roles the process has.
-// Existing installations already have their audit log there, and it should not move.
+// Every process that runs a console uses the console's directory, even if it also runs a broker. Do not change this:
+// existing installations already have their audit log there.
 func (s *settings) auditDir() string {
 	switch {
 	case s.node.Console != nil:
@@ -430,9 +432,10 @@ func (f *serverFlags) layersAbove(
 	return layers, nil
 }
 
-// setHTTP sets the address of the HTTP port, which serves the console, the health checks and the metrics. If the user
-// has not asked for this port, and another process already uses it, the server starts without HTTP. A conflict is
-// likely, because several servers may share a machine, and because many other applications use port 8080.
+// setHTTP sets the address of the HTTP port, which serves the console, the health checks and the metrics.
+//
+// The default port, 8080, is often taken by another server or application on the machine. In that case, the server
+// starts without HTTP. But the start fails if the user has set --http-listen, or has explicitly asked for the console.
 func (f *serverFlags) setHTTP(s *settings, flags *pflag.FlagSet) error {
 	askedForConsole := s.node.Console != nil && (s.node.Broker == nil || flags.Changed("console"))
 	asked := flags.Changed("http-listen") || askedForConsole

@@ -6,12 +6,13 @@
 //
 // # Terms
 //
-//   - The machine time is what the clock of a machine shows. It is only a measurement, and may jump or drift.
+//   - The machine time is what the clock of a machine shows. It may jump or drift, so it serves only as an input for
+//     the agreed time.
 //   - The agreed time is the time that all parts of a server use. It advances with the monotonic clock, so it does not
 //     jump when someone sets the clock of the machine.
 //   - A correction moves the agreed time forward if most machines show a later time, or back if most show an earlier
-//     time. It moves the time only as far as necessary. For example, if three machines show 10:00, 10:05 and 10:20,
-//     an agreed time of 10:00 is corrected to 10:05, which is the median.
+//     time. It stops as soon as that is no longer true. With an odd number of machines that all answer, it stops at the
+//     median. For example, if three machines show 10:00, 10:05 and 10:20, an agreed time of 10:00 becomes 10:05.
 //   - The agreed time is settled once it has been confirmed, for example by a comparison with the other servers. Until
 //     then, it depends only on the machine time at the start of the process, which may have been wrong.
 //

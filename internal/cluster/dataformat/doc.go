@@ -6,16 +6,20 @@
 //
 // # Terms
 //
-//   - A format is a number that increases with each new kind of record. This binary understands all formats up to the
-//     constant Current.
+//   - A format is a number that increases with each new kind of record. This binary understands all formats from the
+//     constant Base up to the constant Current.
+//   - The finished format is the newest format that the broker may write. Package broker/upgrade raises it when an
+//     upgrade finishes. Until then, the previous version of Goddard can still open the data directory.
 //   - The stored format is the format that a program must understand to read a data directory. The broker raises it
 //     just before it writes or copies the first record of a new kind, and never lowers it.
-//   - The finished format is the format of the last finished upgrade, and the newest format that the broker may write.
-//     Package broker/upgrade raises it only at the end of an upgrade. Until then, the broker writes no new kinds of
-//     records, so the previous version of Goddard can still open the data directory.
 //   - A member is another broker of the replica group. A member that reports no format, such as a RocketMQ broker, is
-//     assumed to understand only the oldest format, which is the constant Base.
+//     assumed to understand only Base.
 //   - A peer is a member that has a replication connection to this broker.
+//
+// For example, an upgrade from format 5 to format 6 changes the numbers in this order:
+//  1. The new binary starts. Current is 6, but the broker still writes format 5.
+//  2. The upgrade finishes. The finished format becomes 6.
+//  3. The stored format becomes 6, before the broker writes the first record of the new kind.
 //
 // RocketMQ has nothing like this package, and a Java broker ignores the files that this package writes. The page
 // docs/internals/formats/version.md describes them.

@@ -29,11 +29,12 @@
 //     same log. High load slows all of them alike, so it makes none of them look faulty.
 //   - A broker's shortest recent duration is compared with the mean durations of the other brokers. Reason: an
 //     overloaded machine is slow only at times, but a faulty machine is always slow. So only a faulty machine looks
-//     slow even in its best second.
+//     slow even in its best measurement.
 //   - The Meter times the real writes to the log, and makes no test writes. Reason: a server with traffic has real
 //     writes to measure. On a server without traffic, a slow disk delays no client, and test writes would only keep the
 //     disk from being idle.
-//   - If a master's followers lag, the usual cause is a slow network link on the master's server. But if the followers
-//     of a second master begin to lag soon afterwards, Judge does not rate the second master as faulty. Reason: if two
-//     masters have lagging followers, the likely cause is high load, and replacing the masters would not help.
+//   - If the followers of a master on server A lag, Judge may rate A as impaired. The usual cause is a slow network
+//     link at A. Suppose that within a minute, the followers of a master on server B lag, too. That master may be A's
+//     successor, or belong to another group. Judge does not rate B as impaired. Reason: lag at two servers is probably
+//     caused by high load, and replacing the masters would not help.
 package health

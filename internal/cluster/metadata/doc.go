@@ -4,8 +4,8 @@
 // Package metadata stores what all servers of a cluster share: topics, consumer groups, settings and users.
 //
 // The controllers keep a Table in their raft log. Each server has a Store, which is a copy of that table on the
-// server's own disk. The server reads its Store without waiting for the controllers. A server without a controller also
-// has a Store, and applies changes to it directly.
+// server's own disk. The server reads its Store without waiting for the controllers. If no controller runs in the
+// server's own process, the Store copies nothing, and the server changes it directly.
 //
 // # Terms
 //
@@ -13,7 +13,8 @@
 //   - The revision of a table counts its changes. Each entry has the revision of its last change.
 //   - A recorded deletion is an entry without a value (a tombstone). A server that was offline may hold an entry that
 //     the cluster does not have. The tombstone shows that the cluster has deleted this entry.
-//   - The source is the id of a Table. Each Store remembers the source of the Table that it copies.
+//   - A source is an id that distinguishes one cluster's Table from all others. A Store saves this id with its copy. So
+//     the Store notices when the controllers have a different Table, for example after the cluster was rebuilt.
 //   - An import adds a server's own entries to the cluster's table, if that table lacks them. For example, a server
 //     that ran alone before it joined the cluster imports the topics that it created during that time.
 //

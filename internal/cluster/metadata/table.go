@@ -97,11 +97,10 @@ func (t *Table) decide(c *Change) ([]Entry, error) {
 	return changed, nil
 }
 
-// accepts reports whether this table should store an entry that is imported from another table. It returns true in two
-// cases:
-//   - This table has no entry with the same kind and key.
-//   - This table has an older version of the entry. This means that both entries were originally copied from the same
-//     table (their Origin.Source is equal), and the stored entry has a lower Origin.Revision.
+// accepts reports whether t should store the imported entry e. It returns true in two cases:
+//   - t has no entry with the same kind and key.
+//   - t has an older version of e: the stored entry has the same non-empty Origin.Source, and a lower Origin.Revision.
+//     Revisions from different sources cannot be compared.
 func (t *Table) accepts(e *Entry) bool {
 	old := t.entries[e.name()]
 	if old == nil {
@@ -111,15 +110,18 @@ func (t *Table) accepts(e *Entry) bool {
 	return sameSource && old.Origin.Revision < e.Origin.Revision
 }
 
-// SetOrigin records in each entry where it came from. It sets the field Origin to the cluster id "source" and the
-// entry's present revision. If the argument "keep" is true, entries that already have an Origin stay unchanged.
+// SetOrigin records in each entry where it came from. Origin.Source gets the first argument, the id of a cluster.
+// Origin.Revision gets the entry's present revision. If keep is true, entries that already have an Origin stay
+// unchanged.
 //
-// SetOrigin is called when a lost cluster is rebuilt from one server's copy of the table. Other servers may have newer
-// copies, and the rebuilt cluster imports their entries later. The import uses the Origin to tell which version of an
-// entry is newer.
+// The Origin is needed when a lost cluster is rebuilt. For example:
+//  1. The cluster is rebuilt from server A's copy of the table. A topic in that copy gets the Origin.Revision 7.
+//  2. Server B joins later with a newer copy. B offers the same topic for import, with the Origin.Revision 9.
+//  3. Both numbers are revisions of the lost cluster, so they can be compared. B's version replaces A's.
 //
-// An Origin makes an entry larger, so the table may reach its size limit, MaxTable. From then on, SetOrigin leaves
-// topics and consumer groups without an Origin. Entries of all other kinds are handled first, and always get an Origin.
+// An Origin makes an entry larger. So topics and consumer groups are handled last, and get an Origin only while the
+// table's size is within MaxTable. All other entries always get one. An import never replaces an entry that has no
+// Origin.
 func (t *Table) SetOrigin(source string, keep bool) {
 	for _, definitions := range []bool{false, true} {
 		for _, e := range t.entries {

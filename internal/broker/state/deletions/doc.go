@@ -5,17 +5,17 @@
 // deletion, the restarted broker or the new master uses the record to finish it.
 //
 // The package stores two kinds of entries:
-//   - A pending deletion is a deletion that has begun and has not finished yet.
-//   - A tombstone records where the log ended (a physical offset) when a light message queue was deleted. A deleted
-//     topic that was the parent of lite topics gets a tombstone, too.
+//   - A pending deletion names topics or a consumer group that the broker has begun to delete, but has not finished.
+//   - A tombstone marks a deleted light message queue (LMQ). It holds the physical offset of the log's end at the time
+//     of the deletion. Lite topics are stored as LMQs, and their parent topic also gets a tombstone when it is deleted.
 //
 // The messages of a deleted queue stay in the log, so rebuilding the queues from the log would bring them back. A
 // tombstone prevents that: it holds the log offset of the deletion, and the rebuild skips the queue's messages before
 // that offset. The tombstone is kept until retention has removed that part of the log.
 //
-// Light message queues need a tombstone (the saved log offset of their deletion) because they have no settings. An
-// ordinary topic needs none, because its settings contain the log offset at which it was created. A message with the
-// same topic name before that offset must belong to an earlier, deleted topic.
+// An ordinary topic needs no tombstone to keep its deleted messages from coming back. Its settings contain the log
+// offset at which it was created, and the rebuild skips the messages before that offset. An LMQ has no settings that
+// could hold such an offset.
 //
 // RocketMQ has nothing like this package, and a Java broker ignores the files that this package writes.
 package deletions

@@ -10,10 +10,10 @@
 // copy can repair the other. The state files themselves keep RocketMQ's format. The code for the checksums is in
 // line.go, and that for the copies in duplicate.go.
 //
-// The broker writes its state files through an Inventory, which wraps the file system. Whenever a state file is
-// replaced, the Inventory updates the file's second copy (the duplicate), and the line in the file "inventory" that
-// holds its checksum. This takes three steps. The right column says which content of the state file the next start
-// accepts, if the broker crashes after that step:
+// The type Inventory wraps the file system, and the broker writes its state files through it. When the broker replaces
+// topics.json, for example, the wrapper also updates the duplicate and the checksum line of topics.json. This takes
+// three steps, and the broker may crash after any of them. The right column shows which content of topics.json the next
+// start then accepts:
 //
 //	step                                          after a crash
 //	write "changing" to the line, sync            any content is accepted

@@ -47,9 +47,10 @@ const (
 	Timer   = "timer"   // the delivery progress of timed messages
 	// Mark is a kind of record that older releases accept, but whose content they ignore. It has two uses.
 	//
-	// First, a Mark record can wrap a record of a newer kind. A slave of an older release would fail on the unknown
-	// kind, but it skips the Mark record. A newer slave unwraps the inner record and applies it. Because older slaves
-	// miss the change, wrap a table's records only if a broker can work without that table.
+	// First, a Mark record can wrap another record. This helps when a release adds a table, and with it a kind of
+	// record. A slave of that release unwraps the record and applies it. An older slave would fail on the unknown kind,
+	// but it skips the Mark record. The older slave thus misses the change, so use this only if a broker can work
+	// without the added table.
 	//
 	// Second, Recorder.Barrier appends an empty Mark record and reports when that record is committed. At that moment,
 	// all earlier messages and records in the log are committed, too.
