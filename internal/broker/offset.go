@@ -51,9 +51,10 @@ type offsetHandler struct {
 // exists and was stored recently (see store.Store.Recent). A client can turn this rule off with the field
 // SetZeroIfNotFound.
 //
-// There is a special case for canary releases, in which a second consumer group, called a lane, takes over some of a
-// group's messages (see package canary). A lane without a committed offset starts at a saved position in the commit
-// log. This method converts that position to a queue offset, which may need a read from disk.
+// Canary groups are a special case. Such a group takes over some messages of another consumer group, to test a new
+// release. Package canary calls it a lane, which is unrelated to the worker pools of the same name. When a canary group
+// is created, the master saves the physical offset at which the group's messages begin. If the group has no committed
+// offset, query converts the saved physical offset to a queue offset. That may need a read from disk.
 //
 // If "inline" is true, the method must not block. Instead of doing the conversion, it then returns
 // router.ErrWouldBlock, and the router runs the request again on a worker goroutine.
@@ -189,13 +190,13 @@ func hasAmbiguousKey(topic string, group []byte) bool {
 	return read != topic
 }
 
-// whenCommitted acknowledges a successful offset commit, either at once or later.
-//
-// A master writes offset changes to the commit log once a slave has asked for its state, or after State.StartRecording.
-// On such a master, whenCommitted returns nil, and the response is sent after the change is stored and replicated.
-// A slave of an elected master also responds later, when the master has the offset, because the next owner of the queue
-// asks the master where to begin.
-// On other brokers, whenCommitted returns the response at once. A oneway request gets no response.
+// whenCommitted returns the response to a successful offset commit, or nil if the response is sent later. A oneway
+// request gets no response. The time of the response depends on the broker:
+//   - A master that writes offset changes to the commit log responds when the change is stored and replicated. A master
+//     writes these changes once a slave has asked to copy its tables, or after State.StartRecording.
+//   - A slave whose master was elected by controllers responds when that master has the offset. The reason is that the
+//     next consumer of the queue asks the master where to begin.
+//   - Any other broker responds at once.
 func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 	if h.role.FollowsElectedMaster() && !x.ReplyTo().Oneway() {
 		h.state.WhenMasterHasKept(answerUnless(x, okEmpty))

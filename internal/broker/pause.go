@@ -43,17 +43,17 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	if !req.Resume {
-		// Refuse the pause if the cluster has not finished its upgrade to a release that supports pausing. h.check
-		// already enforces this rule for group settings. So build temporary settings in which the member is paused, and
-		// pass them to h.check.
+		// Refuse the pause if the cluster has not finished its upgrade to a release that supports pausing. A pause is
+		// stored in the group's settings, and h.check refuses settings that the cluster does not support yet. So pass
+		// h.check temporary settings in which the member is paused.
 		if err := h.check(protocol.NewSubscriptionGroupConfig(req.Group).WithPausedList(req.Member)); err != nil {
 			return nil, err
 		}
 	}
 	pause := func(before *group.Config) (*group.Config, error) {
-		// Compute the consumer group's new settings from its old ones. The request can apply to several brokers, so
-		// "before" may be the settings on another broker. It is nil if that broker does not have the consumer group
-		// yet. In that case, start from the settings that the group has on this broker.
+		// One request can change the consumer group on several brokers, and this broker computes the new settings for
+		// all of them. The argument holds the old settings on one of these brokers. It is nil if that broker does not
+		// have the group yet. In that case, start from the group's settings on this broker.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,
@@ -95,9 +95,11 @@ func pausedMembers(groups *group.Table, only string) map[string][]string {
 	return paused
 }
 
-// keepingPauses returns a function that replaces the settings of a consumer group with c, but keeps the group's list of
-// paused members. The function is used as converge.Edit.Settings when an operator applies a file that defines the
-// group. If the list were replaced too, applying the file would resume a faulty consumer that was paused on purpose.
+// keepingPauses returns a function that takes the encoded settings of a consumer group, and returns the new settings.
+// The new settings are c, with the old list of paused members.
+//
+// The function is used when an operator applies a file of topic and group definitions. Applying that file must not
+// resume a faulty consumer that was paused on purpose.
 func keepingPauses(c *group.Config) func([]byte) ([]byte, error) {
 	replace := func(before *group.Config) (*group.Config, error) {
 		if !before.HasPausedMembers() {

@@ -51,8 +51,9 @@ type replyHandler struct {
 	background *background.Group
 	sender     *produce.Sender
 	producers  *group.Members
-	// pushing counts the replies that were pushed to a client and are not confirmed yet. The number of these replies is
-	// limited. They are counted for each sending connection, so that one sender cannot use up the whole limit.
+	// pushing is a count of the replies that the broker has pushed to clients, and that are not confirmed yet. Their
+	// total is limited. Each reply counts for the connection on which it reached the broker, so that one sender cannot
+	// use up the whole limit.
 	pushing fairshare.Share
 }
 
@@ -70,13 +71,11 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	if h.producers.ProducerMoves(requester) && time.Since(x.Arrived) < requesterWait {
 		return nil, h.serveAfterMove(x, slices.Clone(requester))
 	}
-	// If this broker has resigned as the master, it can no longer store the reply, so it only pushes the reply to the
-	// waiting client. It does not pass the reply on to the new master, because that client may not have connected to
-	// the new master yet.
-	//
-	// The broker does not refuse the reply either, even during the election of the new master. The sender would then
-	// retry with other brokers, which might refuse too: one server can run several masters, and they all resign when it
-	// stops. So the sender could run out of retries before the election ends.
+	// A broker that has given up the master role (resigned) cannot store the reply. It still pushes the reply to the
+	// waiting client, even during the election of the new master. Both alternatives could lose the reply:
+	//   - If the broker forwarded the reply to the new master, the waiting client might not be connected there yet.
+	//   - If the broker refused the reply, the sender would try other brokers. Those might refuse too, because all
+	//     masters on a stopping server resign. The sender could run out of retries before the election ends.
 	pushOnly := h.role.Resigned()
 	m, result, err := h.sender.PrepareReply(&req, pushOnly)
 	if err != nil {
@@ -100,9 +99,9 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	return nil, nil
 }
 
-// serveAfterMove postpones a reply message while the client that waits for it (the requester) is reconnecting from a
-// stopping server to another one. A goroutine serves the reply when the requester has reconnected, or at the latest
-// after requesterWait. serveAfterMove itself does not block.
+// serveAfterMove postpones a reply while the requester, the client that waits for the reply, is reconnecting. The
+// requester was connected to this broker through a server that is now stopping. A goroutine serves the reply when the
+// requester is back through another server, or at the latest after requesterWait. serveAfterMove does not block.
 func (h *replyHandler) serveAfterMove(x *remoting.Exchange, requester []byte) error {
 	memory, ok := x.ReserveCopy()
 	if !ok {

@@ -37,12 +37,11 @@ type Options struct {
 	LMQ    bool // true if LMQ topics are enabled (enableLmq)
 	Logger *slog.Logger
 
-	// Sync, if set, makes all stored messages durable. It is called before the offset file is written, so that a retry
-	// cannot be lost.
-	//
-	// When a consumer fails to process a message, the broker stores a copy for the retry. The consumer then commits an
-	// offset past the original. With ASYNC_FLUSH and without Sync, a power failure could keep that offset but lose the
-	// copy. The message would then never be retried.
+	// Sync, if set, makes all stored messages durable. It is called before the offset file is written. Without this
+	// call, a broker with ASYNC_FLUSH could lose a message:
+	//  1. A consumer fails to process the message, and the broker stores a copy for the retry.
+	//  2. The consumer commits an offset past the original, and the broker writes the offset file.
+	//  3. The power fails before the copy is on disk. The group never gets the original or the copy again.
 	Sync func() error
 
 	// Exists reports whether both a topic and a consumer group exist. The table calls it before it adds an entry for a
@@ -99,8 +98,9 @@ type Table struct {
 	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
 	byTopic, byGroup index
 	deleted          deletedTopics
-	// unsavedMarks holds the keys of the map t.deleted whose values have changed and still have to be saved. That map
-	// records, for each deleted topic, which consumer groups had read it.
+	// unsavedMarks holds the topics whose entry in t.deleted has changed and is not saved yet. Such an entry, called a
+	// mark, lists the consumer groups that had read a deleted topic. If the topic is created again, these groups must
+	// start at offset 0, and not at their old offsets.
 	unsavedMarks map[string]struct{}
 	version      protocol.DataVersion
 
@@ -126,11 +126,11 @@ type Table struct {
 	file    *statefile.Table
 	// saving holds the changed entries that are being written to the offset file at this moment.
 	saving atomic.Pointer[[]*entry]
-	// savingAt says how current the offset file will be after the write in progress. The file will contain all offset
-	// changes that the commit log has before this physical offset. The value comes from Options.LogOffset.
+	// savingAt is the position in the commit log that Options.LogOffset returned for the write in progress. After that
+	// write, the file contains every change of this table that was logged before this position.
 	savingAt int64
-	// logOffset is the physical offset up to which the offset file on disk is current: the file contains all offset
-	// changes that the log has before this position.
+	// logOffset is a position in the commit log. The file on disk contains every change of this table that was logged
+	// before this position.
 	logOffset int64
 }
 
@@ -152,10 +152,10 @@ func (t *Table) CommitBytes(topic, group []byte, queue int32, offset int64) {
 	}
 }
 
-// Publish commits an offset on behalf of the POP service.
+// Publish commits an offset like CommitBytes, but does not change Table.Revision.
 //
-// The POP service watches Table.Revision to notice when someone else changes its offsets, for example an operator with
-// a reset. Its own commits must not look like such a change, so Publish leaves the revision as it is.
+// The POP service uses Publish for its own commits. A new revision then shows the service that someone else has changed
+// its offsets, for example an operator with a reset.
 func (t *Table) Publish(topic, group []byte, queue int32, offset int64) {
 	for {
 		if e := t.entryForClient(topic, group); e == nil || e.commit(t, queue, offset, false) {
@@ -354,9 +354,11 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 // RemoveGroup removes all offsets of a consumer group, and reports whether there were any. The removal is on disk after
 // the next Flush.
 //
-// Set hasMembers if consumers of the group are still connected. The table then keeps one fact about the group: which
-// queues it must read from the start, because their topic was deleted and re-created. The connected consumers will
-// auto-create the group again, and would otherwise use their offsets from the deleted topic in the new one.
+// Set hasMembers if consumers of the group are still connected. The table then still remembers which queues the group
+// must read from the start. Otherwise the consumers could skip messages:
+//  1. A topic is deleted and created again. The consumers still have offsets of the old topic in memory.
+//  2. The group is removed, and the connected consumers auto-create it again.
+//  3. The consumers continue at the old offsets, and miss the first messages of the new topic.
 func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 	t.mu.Lock()
 	// restarts lists, by topic, the queues that the group must read from the start because the topic was re-created.

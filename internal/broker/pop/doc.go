@@ -13,13 +13,13 @@
 // topic. In a consumer group that orders messages by key, a lease blocks only the messages that have the same key. See
 // keys.go.
 //
-// The first row of the drawing shows the path of a request. Service handles the request by changing the type "table",
-// which holds the POP state in memory. The type "journal" appends these changes to the commit log, in an internal
-// record called a state record. When the log has committed that record, the client gets its response.
+// A request passes through the types "Service", "table" and "journal":
+//  1. The Service changes the cursors and leases, which the table holds in memory.
+//  2. The journal appends these changes to the commit log, in an internal record called a state record.
+//  3. The client gets its response when the log has committed that record.
 //
-//	request ──> Service ──> table ──changes──> journal ──> state record ──committed──> response
-//	               │          └──> group offset = lowest unacknowledged offset
-//	               └──> polls: requests that wait for a message
+// The group's consumer offset in a queue is the lowest offset that is not acknowledged yet. Requests that wait for a
+// message are held by the type "polls".
 //
 // The type "table" holds the cursors and leases of all consumer groups. It is a pure state machine: it uses no clock,
 // no lock and no store. Its code is in table.go, queue.go, leases.go and change.go.

@@ -74,8 +74,8 @@ type expirer struct {
 	// the cache lists the newest copies that an earlier master has stored in each of these queues. The method
 	// copiedBefore fills the cache.
 	//
-	// The key of the inner map identifies the original message: it is the message's physical offset plus 1. The value
-	// is the time when the earlier master stored the copy.
+	// The inner map holds the time at which each copy was stored. Its key is the copy's PreparedOffset, which is the
+	// physical offset of the original plus 1. The 1 is added because ordinary messages have 0 in that field.
 	found map[copyQueue]map[int64]int64
 	// wasReset holds the queues of %RETRY%GROUP in which an operator has reset the group's offset.
 	//
@@ -83,8 +83,9 @@ type expirer struct {
 	// to the group's POP retry topics, as forward.go describes. Normally it forwards each message only once. But an
 	// offset reset asks for a redelivery, so in the queues listed here, it forwards the messages again.
 	wasReset map[key]bool
-	// unconfirmed holds, for each queue of %RETRY%GROUP, the forwarded messages whose copies the replicas or the disk
-	// have not confirmed yet.
+	// unconfirmed is a map that holds a range of messages for a queue of %RETRY%GROUP. The expirer has copied these
+	// messages to the POP retry topics. But its wait for the disk and the replicas has failed. The next round repeats
+	// only the wait, and does not copy the messages again.
 	unconfirmed map[key]forwarded
 }
 
@@ -122,9 +123,10 @@ func (e *expirer) run(ctx context.Context) error {
 	return nil
 }
 
-// levelOf returns the log level for the failure of a background task. In every planned handover, the master refuses
-// changes just before its tasks end. That refusal is only a warning. A master that cannot write to its log reports the
-// same response code, but that failure is an error.
+// levelOf returns the log level for the failure of a background task:
+//   - It is a warning if the code is SERVICE_NOT_AVAILABLE and the broker is stopping, or its role forbids writes. This
+//     happens in every planned change of master, just before the tasks end.
+//   - Every other failure is an error. That includes SERVICE_NOT_AVAILABLE from a master that cannot write its log.
 func (s *Service) levelOf(err error) slog.Level {
 	refusal, ok := errors.AsType[*protocol.Error](err)
 	if !ok || refusal.Code != protocol.ServiceNotAvailable {
@@ -184,10 +186,12 @@ func (e *expirer) round() (removed int, full bool, err error) {
 	list, ordered := e.table.ended(e.d.Now(), expiryBatch, e.retries)
 	e.unlock()
 	if len(list) > 0 {
-		// Save the leases, which say when each message's invisible time ended, before copying the messages to the retry
-		// or dead-letter topic. If this broker crashes while it copies, the next master must find out which copies
-		// already exist. It needs the saved times for that, because copiedBefore looks for a copy that was stored after
-		// the invisible time ended.
+		// Wait until all lease changes are in the log, before copying the messages to the retry or dead-letter topic. A
+		// lease may have changed since its pop, for example in shortenFutureLeases above.
+		//
+		// If this broker crashes while it copies, the next master needs the correct end time of each lease. It looks
+		// for existing copies (see copiedBefore), and ignores those that were stored before the lease ended. Such a
+		// copy belongs to an earlier delivery of the message.
 		//
 		// Go on even if the leases cannot be written to the log. At worst, the next master does not recognize a copy
 		// after a crash, and the message is retried twice.
@@ -221,9 +225,9 @@ type copying struct {
 }
 
 func (c *copying) Appended(a *store.Appended) {
-	// The store has reported on the copy of an unacknowledged message. Treat it as a success if the copy is in the log,
-	// even if it is not synced or replicated yet. The expirer then removes the lease, the entry that marks the original
-	// as unacknowledged.
+	// The argument is the result of appending the copy to the retry or dead-letter topic. A copy that is in the log
+	// counts as a success, even if it is not synced or replicated yet. The expirer then removes the lease of the
+	// original message.
 	//
 	// That is safe, because the removal comes after the copy in the log. If a crash loses the copy, it loses the
 	// removal too, so the original is copied again.
@@ -350,16 +354,18 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		limit -= maxMemberProperty
 	}
 	if len(m.Properties) > limit {
-		// PropFirstPopTime and PropOriginGroup, which were just added, exceed the size limit, so remove them again.
-		// Remove PropRetryTopic too. If a message has PropRetryTopic but no PropOriginGroup, retry.Filter treats it as
-		// the retry of a pull consumer, and hides it from POP consumers.
+		// All properties together are too large. Remove those that were just added: the time of the first pop and the
+		// group's name.
+		//
+		// Also remove the name of the original topic (PropRetryTopic). A retry that names its topic but not its group
+		// looks like the retry of a pull consumer. retry.Filter would hide it from POP consumers.
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	last := x.last
 	if group != x.queue.group && !nameMember(&m, s.d.Broadcast.Label(x.queue.group), b.PropertyLimit) {
-		// In this group, every member gets every message. So a retry must name the member that has failed, or all
-		// members would get the retry. The properties have no room for that name, so make the message a dead letter
-		// instead.
+		// The properties of this message are too large to add the member's name, so make the message a dead letter. In
+		// this group, every member gets every message. A retry without the name would go to all members, not only to
+		// the member that did not acknowledge the message.
 		last = true
 	}
 	if last || (!x.uncounted && r.ReconsumeTimes >= s.retries(group)) {
@@ -409,8 +415,9 @@ func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
 // copiedBefore recognizes the earlier master's copy by three conditions, which must all be true:
 //   - The copy is among the last expiryBatch messages of the retry or dead-letter queue.
 //   - The copy was stored after the original's invisible time ended.
-//   - The copy's field PreparedOffset is the physical offset of the original plus 1. Adding 1 keeps the value apart
-//     from 0, which ordinary messages have in this field.
+//   - The copy's field PreparedOffset is the physical offset of the original plus 1. The field is meant for
+//     transactions, but a copy belongs to no transaction, so the field is free. Ordinary messages have 0 there. Without
+//     the added 1, they would look like copies of the message at offset 0.
 func (e *expirer) copiedBefore(c *copying) bool {
 	if c.visibleAt > e.leadsSince {
 		return false

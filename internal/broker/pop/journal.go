@@ -48,11 +48,10 @@ type journal struct {
 	// failed is the error from the latest attempt to write POP changes to the log, or nil if that attempt succeeded.
 	failed error
 	closed bool
-	// unconfirmed is true if the journal must write a record to the log even if the POP state has not changed.
-	// Committing such an empty record proves that this broker is still the master and can write its log. Here are two
-	// cases that need this proof:
-	//   - A consumer acknowledges a message that this broker does not list as unacknowledged. Perhaps another broker
-	//     has become the master and delivered it. So this broker may report success only if it is still the master.
+	// unconfirmed is true if the broker still has to confirm that it is the master and can write its log. The journal
+	// does so by committing a record, which is empty if the POP state has not changed. Here are two such cases:
+	//   - A consumer acknowledges a message for which this broker has no lease. Perhaps another broker has become the
+	//     master and delivered the message. So this broker may report success only if it is still the master.
 	//   - The previous write has failed. The broker then refuses pops until a write succeeds. But a refused pop
 	//     produces no change to write, so without an empty record the broker might refuse pops forever.
 	unconfirmed bool

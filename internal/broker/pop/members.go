@@ -6,10 +6,9 @@ package pop
 // This file handles the two cases in which it matters which member of a consumer group has sent a request: an operator
 // has paused the member, or the group has the attribute deliver.to=all, with which every member gets every message.
 //
-// With deliver.to=all, each member needs its own cursors, leases and offsets. So the field name.group holds an internal
-// name for the member (see package broadcast) instead of the group's name. The members still share the settings,
-// quotas, statistics, traces, and retry and dead-letter topics. For everything that is shared, the code uses the
-// group's real name, which name.base returns.
+// With deliver.to=all, each member needs its own cursors, leases and offsets. These are stored by group name, so each
+// member gets an internal group name of its own (see package broadcast). The members still share the settings, quotas,
+// statistics, traces, and retry and dead-letter topics. For these, the code uses the real group name.
 
 import (
 	"context"
@@ -23,8 +22,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// base returns the name of the consumer group as clients and operators know it. It differs from n.group only in a group
-// with deliver.to=all, where n.group is the internal name of a single member.
+// base returns the real name of the consumer group, as clients and operators know it. Usually that is n.group.
+//
+// The exception is a group in which every member gets every message (deliver.to=all). The broker tracks each member as
+// if it were a separate group, and n.group is the internal name of that separate group.
 func (n name) base() string {
 	group, _ := protocol.SplitMemberGroup(n.group)
 	return group
@@ -56,14 +57,15 @@ func (s *Service) isPaused(r *request) bool {
 }
 
 const (
-	// maxStarting limits how many requests of new consumers may block at the same time.
+	// maxStarting limits how many requests may wait at the same time for the first offsets of new consumers to be saved
+	// and replicated. This wait occurs in groups with deliver.to=all, where each consumer has its own offsets.
 	//
-	// In a group with deliver.to=all, each consumer has its own offsets. A new consumer's request blocks until these
-	// offsets are saved and replicated. Meanwhile it occupies one of the worker goroutines that serve the pulls and
-	// pops of all groups. By default there are at least 18 workers, so the limit leaves some for other requests.
+	// A waiting request occupies one of the worker goroutines that serve the pulls and pops of all groups. By default
+	// there are at least 18 workers, so the limit leaves some for other requests.
 	maxStarting = 8
-	// startPause is how long the broker waits before it answers a pop with no messages, if it cannot set up the offsets
-	// of a new consumer yet. The delay keeps the client from asking again at once.
+	// startPause is the delay of the empty response to a new consumer whose offsets cannot be set up yet. The delay
+	// keeps the client from asking again at once. It applies only with deliver.to=all, where every consumer gets every
+	// message, and so needs its own offsets.
 	startPause = 100 * time.Millisecond
 )
 
@@ -72,8 +74,8 @@ const (
 // because too many members are starting. The broker tries again at the member's next request.
 var errNotStarted = errors.New("the member has not started yet")
 
-// admitMember prepares a request according to the group member that has sent it. If an operator has paused that member,
-// admitMember sets p.paused.
+// admitMember fills in the fields of p that depend on which group member has sent the request. It sets p.paused if an
+// operator has paused that member.
 //
 // In a group with deliver.to=all, each member has its own progress, which is stored under an internal group name.
 // admitMember replaces p.group with that name. For a new member of such a group, it blocks until the member and its
@@ -119,9 +121,11 @@ func (s *Service) admitMember(p *poll, c settings) error {
 // every message (deliver.to=all), and so has its own offsets. It sets the offsets in all queues of a topic and of its
 // retry topics, and blocks until they are committed.
 //
-// Normally the member starts at the given time, in Unix milliseconds. The exception is the first member that reads the
-// topic. If the group has offsets from before deliver.to=all was set, this member starts at those offsets, so that the
-// group's unread messages are not skipped.
+// Normally the member reads the messages that were stored from the given time on, in Unix milliseconds.
+//
+// The first member to read the topic is an exception. The group may have consumed the topic as an ordinary group,
+// before it got deliver.to=all. The first member then continues at the group's old offsets, so that no unread message
+// is skipped.
 func (s *Service) startMember(n name, since int64) error {
 	continues := !s.d.Broadcast.HasReader(n.base(), n.topic)
 	starts := map[key]int64{}
@@ -151,8 +155,9 @@ func (s *Service) startMember(n name, since int64) error {
 // StartMember sets the offsets at which a new consumer starts. It is for groups that deliver every message to all
 // members (deliver.to=all), in which each member has its own offsets. It may block.
 //
-// StartMember is called when a client begins to receive, before the client sends a pop to any broker. Without this
-// call, the client's first pop sets the offsets.
+// When an application first asks for messages, the server that pops for it sends GET_CONSUME_MODE to every broker of
+// the topic. That request calls StartMember. So the member gets offsets even on brokers that have had no pop from it
+// yet. Without this call, the first pop at each broker sets the offsets there.
 func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader) error {
 	p := &poll{request: &request{
 		name:   name{h.Group, h.Topic},
@@ -165,9 +170,9 @@ func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader
 		return err
 	}
 	err = s.admitMember(p, c)
-	// Report success even if the new member's offsets cannot be set now, because its first pop will set them. The
-	// member misses no message through this delay: the offsets are still computed from the time at which it began to
-	// receive.
+	// Report success even if the offsets cannot be set now, because the member's first pop will set them. The member
+	// misses no message. The pop carries the time at which the application first asked for messages (MemberSince), and
+	// the offsets are computed from that time.
 	if errors.Is(err, errNotStarted) {
 		return nil
 	}
@@ -209,8 +214,8 @@ func (r *request) reviveQueue() int32 {
 // In a group with deliver.to=all, each member gets every message, and is tracked under an internal group name of its
 // own. The handle's field reviveQueue identifies the member, and groupOfHandle returns that member's internal name.
 //
-// groupOfHandle returns an error if the client itself sends an internal name. Access rights are checked on the name in
-// the request, so such a name would avoid the rules for the real group.
+// groupOfHandle returns an error if the client itself sends an internal name. The broker checks access rights for the
+// group name in the request. With an internal name, a client could bypass the ACL of the real group.
 func groupOfHandle(group string, reviveQueue int32) (string, error) {
 	if protocol.IsMemberGroup(group) {
 		return "", groupMissing(group)
@@ -224,12 +229,12 @@ func groupOfHandle(group string, reviveQueue int32) (string, error) {
 // maxMemberProperty is an upper bound for the bytes of the property ORIGIN_MEMBER, with its name and separators.
 const maxMemberProperty = 100
 
-// nameMember records to which member of a consumer group a retry or dead letter belongs. This is needed if every member
-// gets every message (deliver.to=all), because the members share their retry and dead-letter topics. The given label
-// identifies the member, and is stored in the property ORIGIN_MEMBER.
+// nameMember adds the property ORIGIN_MEMBER to m, which is a retry or dead letter, and reports whether it could. The
+// value is the given label, which identifies the group member that did not process the message. Groups with
+// deliver.to=all need the property, because their members share the retry and dead-letter topics.
 //
-// The properties must stay within the given limit, in bytes. To make room, nameMember may remove properties that the
-// broker or a client library has added. If that is not enough, it returns false and leaves m unchanged.
+// The limit is the maximum size of all properties of m, in bytes. To make room, nameMember may remove properties that
+// the broker or a client library has added. If that is not enough, it returns false and leaves m unchanged.
 func nameMember(m *store.Message, label string, limit int) bool {
 	named := store.Message{
 		Properties: message.AppendProperty(slices.Clone(m.Properties), message.PropOriginMember, label),

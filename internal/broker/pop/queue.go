@@ -13,7 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// queue is the POP state of one consumer group in one queue.
+// queue is a type that tracks what one consumer group has popped from one message queue of a topic.
 //
 // The cursor marks how far the group has popped. Each message before the cursor is either leased or finished. A leased
 // message was delivered, but is not acknowledged yet. A finished message was acknowledged, copied to the retry or
@@ -38,10 +38,11 @@ type queue struct {
 	// invisible time has ended.
 	checkAt int64
 
-	// Service uses the fields below to coordinate pop requests and to commit the group's offset. The state machine that
-	// manages cursors and leases (the type "table") does not use them.
+	// The fields below are not part of the saved POP state, and the type "table" ignores them. They belong to Service,
+	// which uses them to coordinate concurrent pops and to commit the group's offset.
 
-	// reading is held by the pop that is reading messages of this queue from the store.
+	// reading is a mutex that a pop holds while it reads messages from the store and moves the cursor past them. It
+	// keeps two pops from taking the same messages.
 	reading vsync.Mutex
 	// contended is the time at which the first pop began to wait for the mutex q.reading, or nil if no pop waits. The
 	// wait could be long, because the pop that holds the mutex may be reading from tiered storage. So all waiting pops
@@ -80,8 +81,9 @@ type demand struct {
 func (l *lease) exhausted(retries int32) bool { return !l.uncounted && l.redeliveries >= retries }
 
 // nextRedeliveries returns the redelivery count that the message would have if it were delivered again now. Normally
-// that is the current count plus 1. The count stays the same if the message's invisible time has not ended yet, or if
-// the next delivery must not use up a retry (l.uncounted).
+// that is the current count plus 1. The count stays the same in two cases:
+//   - The message is still invisible. It is delivered again if its client got no response and repeats an ordered pop.
+//   - The next delivery must not use up a retry (l.uncounted).
 func (l *lease) nextRedeliveries(now int64) int32 {
 	if l.visibleAt <= now && !l.uncounted && l.redeliveries < math.MaxInt32 {
 		return l.redeliveries + 1
@@ -93,8 +95,8 @@ func (l *lease) nextRedeliveries(now int64) int32 {
 //   - A consumer still holds a message of the queue: the message's lease, or invisible time, has not ended.
 //   - A message has no retries left, and has not been moved to the dead-letter topic yet.
 //
-// The first case does not apply to a repeated pop. If a client gets no response to a pop, it sends the pop again with
-// the same attempt id. The existing leases then belong to that client, so it need not wait for them.
+// A repeated pop does not wait for leases to end. A client repeats a pop, with the same attempt id, if it got no
+// response. The existing leases then belong to that same client.
 func (q *queue) locked(d *demand, now int64) bool {
 	repeated := q.ordered && d.attempt != "" && d.attempt == q.attempt
 	for l := range q.leases.from(0) {
@@ -107,11 +109,11 @@ func (q *queue) locked(d *demand, now int64) bool {
 	return false
 }
 
-// plan decides which messages a pop may take from a queue. There are three outcomes:
-//   - The pop may take new messages, which the group has never received. plan returns fresh = true.
-//   - An ordered pop must first redeliver messages that are not acknowledged yet. The result "again" holds their
-//     leases, up to the given limit.
-//   - An ordered pop has to wait, and gets no messages (see queue.locked). plan returns nil, false.
+// plan returns which messages a pop may take from a queue. There are three possible results:
+//   - (nil, true): the pop may take new messages, which the group has never received.
+//   - (leases, false): an ordered pop must first redeliver these unacknowledged messages, up to the given limit.
+//   - (nil, false): an ordered pop gets nothing now. A consumer still holds an earlier message, or an earlier message
+//     must first move to the dead-letter topic.
 func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, fresh bool) {
 	switch {
 	case !d.ordered && q.ordered:
@@ -135,9 +137,9 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 	}
 	for l := range q.leases.from(0) {
 		if len(again) > 0 && l.visibleAt <= now && l.nextRedeliveries(now) >= d.retries {
-			// This message has only one attempt left, and other messages come before it in this pop. If one of them
-			// failed, the ordered consumer would stop there. This message would then become a dead letter without being
-			// processed in its last attempt. So keep it for a later pop, in which it comes first.
+			// This message has only one attempt left, so keep it for a later pop in which it comes first. A pop uses up
+			// one attempt of every message that it returns. But an ordered consumer stops at the first message that
+			// fails. So this message could lose its last attempt without being processed, and become a dead letter.
 			break
 		}
 		again = append(again, l)
@@ -276,8 +278,9 @@ func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (le
 type expiry struct {
 	queue *queue
 	lease
-	// last is true if the message must go to the dead-letter topic, whatever its own retry count says. It is set, for
-	// example, for a message of an ordered queue that has used its last attempt.
+	// last is true if the message must go to the dead-letter topic, even if its stored ReconsumeTimes is below the
+	// retry limit. For example, an ordered queue redelivers the same record, so ReconsumeTimes never grows. The lease
+	// counts those retries instead, and this field is set when they are used up.
 	last bool
 }
 
@@ -287,8 +290,8 @@ type expiry struct {
 // The result "list" holds the leases whose messages must be copied to a retry or dead-letter topic, up to the given
 // limit. The caller must pass each of these leases to table.finish or table.postpone.
 //
-// The result "ordered" lists the ordered queues in which a lease may have ended. In an ordered queue, a lease makes
-// other pops wait. Those pops may now be able to take messages.
+// The second result lists the ordered queues that were checked, whether or not a lease has ended in them. The caller
+// must wake the pops that wait for these queues, because the leases that blocked them may have ended.
 //
 // The callback returns the maximum number of retries of a consumer group.
 func (t *table) ended(now int64, limit int, retries func(group string) int32) (list []expiry, ordered []*queue) {
@@ -321,9 +324,11 @@ func (t *table) finish(q *queue, l lease) {
 	}
 }
 
-// postpone schedules another attempt to copy an unacknowledged message to the retry or dead-letter topic, after an
-// attempt has failed. It does so by extending the message's lease (invisible time) to the given time. Until then, the
-// message does not hold up the retries of other messages.
+// postpone extends the lease of a message that could not be copied to the retry or dead-letter topic. The copy is tried
+// again when the lease ends, at the given time.
+//
+// Ended leases are handled in batches of limited size. Without the extension, the same failing messages could fill
+// every batch, and other messages would not be retried.
 func (t *table) postpone(q *queue, l lease, until int64) {
 	if q.has(l) {
 		l.visibleAt = until

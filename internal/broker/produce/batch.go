@@ -19,9 +19,9 @@ var errBatchTooLarge = errors.New("batch is too large")
 
 // prepareBatch checks a batch of messages, and prepares s.message for storing it.
 //
-// As in RocketMQ, the broker ignores the delay levels and transaction flags of the individual messages. The only
-// properties that it adds to these messages come from the batch request, such as the trace context (see
-// sharedProperties).
+// As in RocketMQ, the broker ignores the delay levels and transaction flags of the individual messages. It adds no
+// properties of its own to them. It only copies some properties from the request's header to each message, for example
+// the producer's trace context (see sharedProperties).
 //
 // A batch that is empty or too large gets the response code SYSTEM_ERROR, as it does in RocketMQ.
 //

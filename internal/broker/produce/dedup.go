@@ -25,8 +25,12 @@ const duplicateWait = 2 * time.Second
 // appendOnce appends the messages of a send to a topic that has a deduplication window. It leaves out the messages that
 // the topic has already received.
 //
-// If both results are nil, w is notified of the outcome. Otherwise nothing was stored, and w is never called: refused
-// is the response to a refused request, or err is ErrWouldBlock, and the caller must repeat the send without Inline.
+// There are three possible results:
+//   - (nil, nil): w is notified of the outcome.
+//   - A Result: the broker refuses the send, and the caller passes this response to the client.
+//   - ErrWouldBlock: the caller must repeat the send without Inline.
+//
+// In the last two cases, this call has stored nothing, and w is never called.
 func (h *Sender) appendOnce(s *sending, p *Pending, w store.Waiter) (refused *Result, err error) {
 	once := &s.once
 	once.Read(s.topic, &s.message, s.req.Properties)

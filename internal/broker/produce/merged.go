@@ -110,11 +110,12 @@ func (h *Sender) admitMerged(req *MergedRequest, m *multisend.Message) error {
 // quotaBytes returns the size with which a message counts against quotas.
 func quotaBytes(m *multisend.Message) int { return len(m.Body) + len(m.Properties) }
 
-// startSlot checks one message of a merged request, and starts to store it in the topic t. A valid message is either
-// appended at once, or collected to be appended later together with others. The given slot receives the message's
-// result, which may be a refusal.
+// startSlot checks one message of a merged request, and starts to store it in the topic t. An ordinary message is
+// collected in "held", to be appended later together with others. A message that needs special handling, such as a
+// delayed one, is appended at once (see sharesAppend). The message's result, success or error, is written to "slot".
 //
-// startSlot returns true if the client must send the message again in a separate request (ErrDeclined).
+// startSlot returns true only if storing the message would block. The message's result is then ErrDeclined, which tells
+// the client to send it again in a separate request. For all other errors, startSlot returns false.
 func (h *Sender) startSlot(req *Request, t *topic.Config, slot *mergedSlot, held *heldAppends) (declined bool) {
 	s := newSending(h, req)
 	defer s.done()

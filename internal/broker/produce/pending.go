@@ -118,8 +118,9 @@ func (p *Pending) Many() bool { return p.many }
 
 // Send stores a message or a batch, and blocks until the outcome is known. req.Inline must not be set.
 //
-// If the broker refuses the message, the error is a *protocol.Error. Send may then also return a Result, whose field
-// Header.MaybeStored is true if the message may have been stored despite the error.
+// If the send fails, the error is a *protocol.Error. The Result is nil if the broker accepts no messages at the moment.
+// Otherwise its field Header.MaybeStored is true if the message may be stored despite the error. For example, the
+// message can be in the log although the replicas have not confirmed it.
 //
 // If ctx ends first, Send returns ctx.Err(), but the message may still be stored.
 func (h *Sender) Send(ctx context.Context, req *Request) (*Result, error) {

@@ -21,9 +21,9 @@ type Request struct {
 	Origin
 	Body   []byte
 	Oneway bool // the client wants no response, so the result has no message ids
-	// MayWait allows Start to block until the log has enough free buffer memory for a large message. It matters only if
-	// Origin.Inline is set, which otherwise forbids all blocking. Set MayWait only if this blocking cannot delay other
-	// connections.
+	// MayWait allows Start to wait until the log has enough free buffer memory for a large message. It is needed only
+	// with Origin.Inline, which tells Start not to block the calling goroutine. Without Inline, Start may always wait.
+	// Set MayWait only if the wait cannot delay other connections.
 	MayWait bool
 }
 
@@ -33,8 +33,10 @@ func (r *Request) abandoned() bool {
 	return !r.Oneway && r.Conn != nil && r.Conn.PeerClosed()
 }
 
-// Result is the response to a send. The message is stored unless Header.Refused is set. If the message is stored but
-// Code is not protocol.Success, the disk or a slave has not confirmed the message.
+// Result is the response to a send. There are three cases:
+//   - Header.Refused is set: the send has failed.
+//   - Code is protocol.Success: the message is stored.
+//   - Otherwise the message is in this broker's log, but the sync to disk or the copy to a slave is not confirmed.
 type Result struct {
 	Code   int32
 	Remark string
@@ -69,8 +71,10 @@ func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Resul
 	return h.appendPrepared(s, p, w)
 }
 
-// appendPrepared appends the message in s to the log. The message must already be checked and built. The outcome is
-// reported as described at Sender.Start.
+// appendPrepared appends the message in s to the log. The message must already be checked and built.
+//
+// If both results are nil, w is notified of the outcome. Otherwise nothing was stored, and w is never called. A Result
+// is a refusal to send to the client. ErrWouldBlock means that the caller must repeat the send without Inline.
 func (h *Sender) appendPrepared(s *sending, p *Pending, w store.Waiter) (refused *Result, err error) {
 	if s.cancels() {
 		return h.cancel(s, p, w)
@@ -90,8 +94,8 @@ func (h *Sender) appendPrepared(s *sending, p *Pending, w store.Waiter) (refused
 	return nil, nil
 }
 
-// mustNotRunInline reports whether the request may have to create a topic, or to wait until a new topic is on disk.
-// Both can block. So the request cannot be served "inline", which means on a goroutine that must never block.
+// mustNotRunInline reports whether the request may have to create a topic, or to wait until a new topic is on disk. If
+// the result is true, the request must be served on a goroutine that is allowed to block.
 func (h *Sender) mustNotRunInline(req *protocol.SendRequest) bool {
 	if hasPrefix(req.Topic, protocol.RetryPrefix) {
 		return true
@@ -175,19 +179,20 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 			return nil, err
 		}
 	}
-	// Refuse sends to the system topic of timed messages, rmq_sys_wheel_timer. RocketMQ allows them, but a single
-	// message without the property TIMER_OUT_MS in that topic stops the delivery of all timed messages.
+	// Refuse sends to rmq_sys_wheel_timer, the system topic of timed messages. A Java broker allows them. But it stops
+	// delivering all timed messages if one message in that topic lacks the property TIMER_OUT_MS.
 	//
 	// Also refuse sends to store.StateTopic. In that topic, the master logs the changes of its tables, such as consumer
-	// offsets, as messages with the transaction flag "rolled back". If a client could send such a message, the slaves
-	// would mistake it for a change from the master, and would modify their tables.
+	// offsets. A client could otherwise forge such a record, and the slaves would apply it to their tables.
 	if protocol.IsNotSendable(name) || name == protocol.TopicWheelTimer || name == store.StateTopic {
 		return nil, protocol.SendForbidden(name)
 	}
 	if t == nil {
-		// Check the broker name only if the topic is missing. If the topic exists, accept a request that names another
-		// broker. Such requests are normal: when an asynchronous send fails, Java clients send the unchanged request,
-		// with the old broker name, to the next broker.
+		// Do not auto-create the topic for a request that names another broker. The client's route may be out of date,
+		// and the message would be stored where no consumer looks for it.
+		//
+		// If the topic exists, a wrong broker name is accepted. When an asynchronous send fails, Java clients send the
+		// unchanged request, with the old broker name, to the next broker.
 		if err := protocol.CheckBrokerName(req.BrokerName, identity.Broker); err != nil {
 			return nil, err
 		}
@@ -196,9 +201,10 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 			// delayed in the network. An operator may have deleted the topic since then, and an old request must not
 			// bring the topic back.
 			//
-			// The topic must be looked up before the connection is checked. In the opposite order, the client could
-			// disconnect and the topic could be deleted between the two steps. The broker would then see a connected
-			// client and a missing topic, and would create the deleted topic again.
+			// The topic must be looked up before the connection is checked. The opposite order would allow this race:
+			//  1. The broker checks the connection, which is still open.
+			//  2. The client disconnects, and an operator deletes the topic.
+			//  3. The broker finds no topic, relies on its check from step 1, and creates the topic again.
 			return nil, topicMissing(name)
 		}
 		var err error

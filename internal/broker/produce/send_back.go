@@ -100,11 +100,12 @@ const deadLetterExists = 10 * time.Minute
 // duplicateTime returns the time during which a repeated send-back request counts as a duplicate. The broker then
 // does not store a second copy of the message.
 //
-// For a retry, a repeated request is a duplicate only until the retry is due. After that, the consumer may have
-// received the message again and failed again, so the same request can ask for a new retry.
+// A request identifies the message by its physical offset. So a second failure of the same record looks like a
+// duplicate. The broker can safely ignore such a request while the first copy still waits for its delay. Once that copy
+// may have been delivered, the request must create a new copy.
 //
-// duplicateTime subtracts 1 ms from the retry's delay, because store times are rounded down to whole milliseconds. A
-// retry can therefore be delivered up to 1 ms early, and a request that follows it must not count as a duplicate.
+// The result is therefore the copy's delay, minus 1 ms. The delay itself does not change. It counts from the store
+// time, which is rounded down to whole milliseconds. That rounding can make the copy due up to 1 ms early.
 func (h *Sender) duplicateTime(to redelivery.Target) time.Duration {
 	if to.Level == 0 {
 		return deadLetterExists

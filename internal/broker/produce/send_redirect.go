@@ -43,10 +43,13 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	if err != nil {
 		return protocol.Errorf(protocol.SystemError, "delay level %.64q is not a number", p.delay)
 	}
-	// A send to a retry topic always waits for the disk and the slaves, even if it has the property WAIT=false. After
-	// the response, the consumer commits an offset past the original message, so the retry must not be lost. The
-	// property can be there by accident: clients copy the properties of the failed message, and that message has
-	// WAIT=false if it was already a retry.
+	// A send to a retry topic always waits for the disk and the slaves, even with the property WAIT=false. The retry
+	// must not be lost, because after the response the consumer commits an offset past the failed message.
+	//
+	// A client can send WAIT=false by accident:
+	//  1. The broker creates a retry for a send-back request. It adds WAIT=false, only to match RocketMQ.
+	//  2. The consumer fails to process that retry too.
+	//  3. The client sends the message to the retry topic itself, and copies all its properties.
 	s.message.NoWait = p.noWait && !s.topic.IsRetry()
 	s.half = p.transaction && !(s.req.ReconsumeTimes > 0 && level > 0)
 	if s.half {
@@ -65,8 +68,8 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	}
 	switch message.Transaction(s.message.SysFlag) {
 	case message.TransactionPrepared, message.TransactionRollback:
-		// The message's transaction flag is "prepared" or "rolled back". Such a message is never delivered to
-		// consumers, so there is no delivery to delay.
+		// There is no delivery to delay: consumers never get a record with one of these flags. The commit of a
+		// transaction stores a new record, and consumers get that one.
 		return nil
 	}
 	s.level = max(h.d.Levels().Clamp(level), 0)
@@ -76,8 +79,8 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	return h.schedule(s)
 }
 
-// deadLetterTopic handles a message that a client has sent to a retry topic. If the message must not be retried any
-// more, deadLetterTopic returns the dead-letter topic of the consumer group. Otherwise it returns nil.
+// deadLetterTopic returns the consumer group's dead-letter topic if a message that was sent to a retry topic must go
+// there instead. It returns nil if the message may be retried. It does not store the message.
 //
 // The message becomes a dead letter in two cases:
 //   - It has used up its retries.
@@ -109,9 +112,10 @@ var errNoMessageBody = &protocol.Error{Code: protocol.SystemError, Remark: "the 
 
 var errNoKey = &protocol.Error{Code: protocol.MessageIllegal, Remark: "Required message key is missing"}
 
-// isTombstone reports whether a message without a body is a tombstone, which deletes its message key from a compacted
-// topic. For a message to a retry or dead-letter topic, isTombstone checks the original topic, so that a consumer can
-// retry a tombstone.
+// isTombstone reports whether a message without a body belongs to a compacted topic. Such a message is a tombstone: it
+// deletes its message key from the topic. The broker refuses all other messages without a body.
+//
+// A retry or dead letter counts as a tombstone if its original topic is compacted. So a consumer can retry a tombstone.
 func (h *Sender) isTombstone(s *sending, t *topic.Config) bool {
 	if t.IsRetry() || s.dead {
 		origin, _ := message.FindProperty(s.req.Properties, message.PropRetryTopic)

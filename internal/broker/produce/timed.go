@@ -60,12 +60,13 @@ func illegalTime(c *TimerSettings) error {
 			"or if set del msg, the delay time should be bigger than the current time", c.MaxDelay.Milliseconds())
 }
 
-// RecallTime returns the delivery time to put into a recall handle, with which a client can cancel a timed message.
+// RecallTime returns the time to put into the recall handle of a timed message. A client uses the handle to cancel the
+// message.
 //
-// Timed messages are grouped into time slots. The argument is the message's slot, as stored in its property
-// TIMER_OUT_MS. With a precision of one second, for example, the slot 1000 holds the delivery times from 1001 to 2000
-// ms. A recall searches the slot that holds the handle's time. The time 1000 belongs to the previous slot, so
-// RecallTime adds 1 ms.
+// Timed messages are grouped into intervals called slots. A recall searches the slot that contains the time in the
+// handle. The argument is the message's property TIMER_OUT_MS, which is the last millisecond before its slot. For
+// example, TIMER_OUT_MS=1000 stands for the times 1001 to 2000 if the precision is one second. RecallTime then returns
+// 1001, the first time inside the slot.
 func RecallTime(slot int64) int64 { return slot + 1 }
 
 // writeTimed addresses a timed message to rmq_sys_wheel_timer, the system topic in which it waits until it is due. It

@@ -142,13 +142,13 @@ func (s *sending) writeHalf() (drop func(name []byte) bool) {
 
 // notStoredHalf reports whether the broker removes the named property from a half message before storing the message.
 //
-// The property with the delay level is removed, because a Java broker that later runs on this store would lose a half
-// message that has a delay level.
+// The delay level is removed because a Java broker may later run on this store. If a half message has a delay level, a
+// Java broker never delivers it to consumers.
 //
-// PropCheckTimes and PropPreparedQueueOff are removed, because only brokers may set them. They mark the copy of a half
-// message that a Java broker stores when it checks a transaction. After a restart, this broker lets a marked copy
-// replace the half message with the same id. So a client that could set these properties could replace another half
-// message.
+// PropCheckTimes and PropPreparedQueueOff are removed so that a client cannot replace another half message. A Java
+// broker stores a copy of a half message when it checks the transaction, and marks the copy with these properties.
+// Goddard can start on a store that a Java broker has written. So at startup, a half message with these properties
+// replaces the earlier one with the same id.
 func notStoredHalf(name []byte) bool {
 	switch string(name) {
 	case message.PropDelay, message.PropCheckTimes, message.PropPreparedQueueOff:
@@ -275,7 +275,8 @@ func (e *ending) begin(half *transaction.Half, d transaction.Decision) (taken bo
 var _ store.Waiter = (*ending)(nil)
 
 // Appended is called by the store with the outcome of the append. If the commit or rollback was stored, Appended ends
-// the transaction. It then queues a response for the request, and for each repeat of that request.
+// the transaction. It then queues the response. Duplicates of the request that arrived during the append get the same
+// response, unless the replicas have yet to confirm the append.
 func (e *ending) Appended(a *store.Appended) {
 	h := e.handler
 	h.inFlight.Add(-1)

@@ -10,12 +10,13 @@
 //
 // Three rules prevent a purge from hiding the messages that are sent after it:
 //
-//   - The request names the newest message to remove, and not "all messages". So a repeated request removes nothing
-//     more. If the master's log has lost the named message, for example in a crash, newer messages may have taken its
-//     place. The master then refuses the request.
-//   - After a power cut, or at a replica that has not caught up, the log can end before the position up to which a
-//     topic was purged. New messages would then be stored below that position, and be hidden. So the method
-//     table.confine lowers the position to the point where the new messages begin.
+//   - A purge request identifies the last message to remove. It never says "all messages", so repeating it removes
+//     nothing more. The master refuses the request if its log has lost that message, for example in a crash. Newer
+//     messages may be stored in its place.
+//   - A purge position that lies beyond the end of the log is lowered to that end. For example, a topic is purged up to
+//     physical offset 1000, and after a power cut the log ends at 900. New messages between 900 and 1000 would be
+//     hidden, so the position becomes 900. The same can happen at a replica that has not caught up. The code is in
+//     table.go.
 //   - If a purged topic is deleted and created again, the new topic's messages are stored above the position of the old
 //     purge. So that purge does not hide them.
 //

@@ -4,8 +4,9 @@
 // Package redelivery appends copies of messages that are already in the log: delayed messages that are due, retries,
 // and dead letters.
 //
-// The drawing shows how the parts of this package work together. The first row is the path of a delayed message, and
-// the second row that of a retry or dead letter. Here, a Follower is a reader of a queue, not a slave broker.
+// In the drawing, the first row is the path of a delayed message. The second row is the path of a retry or dead letter.
+// Follower, Deliverer, Position and Requests are types of this package, and Copy is a function. The steps in lower case
+// are actions. Here, a Follower is a reader of a queue, not a slave broker.
 //
 //	queue of a system topic ──> Follower ──> Deliverer ──> append ──> wait until stored ──> move the Position
 //	request of a client ──────> Requests ──> Copy ───────> append ──> wait until stored ──> answer

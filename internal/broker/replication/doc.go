@@ -29,22 +29,22 @@
 //     to change the set, it waits for the members of both the old and the new set. Reason: the controller may already
 //     use the new set, although its response has not arrived yet. Replica.Needed implements this rule.
 //
-//   - Replica.Tick adds a broker to the in-sync set in two steps. First the master begins to wait for this broker
-//     before it acknowledges new messages. The broker then joins as soon as it has all earlier messages. Reason: this
-//     gives the broker a fixed offset to reach. Under load, the master acknowledges new messages all the time, so the
-//     broker might otherwise never have them all.
+//   - A follower that has almost caught up joins the in-sync set in two steps (Replica.Tick). First, new sends begin to
+//     wait for this follower too, which can delay them briefly. Second, the follower joins when it has all messages
+//     from before the first step. Reason: a busy master acknowledges new messages all the time. Without the first step,
+//     the follower might never have all acknowledged messages.
 //
-//   - An epoch is the term of one master. The offset at which it begins is saved in an EpochFile, and no record in the
-//     log marks it. So if a master is replaced before it has stored anything, the next epoch begins at the same offset.
-//     The file then keeps only the newer epoch. Reason: the older epoch has no records, so nothing is lost.
+//   - If two epochs (terms of a master) begin at the same offset, the EpochFile keeps only the newer one. This happens
+//     when a master is replaced before it has stored anything, because starting an epoch writes nothing to the log.
+//     Reason: the older epoch has no records, so nothing is lost.
 //
 //   - When a replica moves to another server, pace.go limits the speed of the copy. The limit controls how fast the
 //     replica's lag shrinks, not how many bytes it receives. For example, with a limit of 10 MB/s and producers that
 //     send 20 MB/s, the replica receives 30 MB/s. Reason: at 10 MB/s in total, it would never catch up.
 //
-//   - When a follower stops responding, the master asks the controllers to remove it from the in-sync set. If that
-//     request gets no answer either, the master considers itself cut off from the cluster (Replica.Isolated). Reason:
-//     this request is a better test than a heartbeat. Only the controllers' leader can answer the request, but any
-//     controller answers heartbeats. A master that is cut off together with one of three controllers would still get
-//     answers to its heartbeats.
+//   - A master considers itself cut off from the cluster (Replica.Isolated) after two failures. First, a follower stops
+//     responding. Then the controllers do not answer the request to remove that follower from the in-sync set. Reason:
+//     heartbeats cannot show that a master is cut off. Suppose that the network separates the master and one of three
+//     controllers from the rest. That controller still answers heartbeats. But the request gets no answer, because only
+//     the controllers' leader can answer it.
 package replication

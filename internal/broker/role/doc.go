@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package role owns the role of a broker in its replica group. The role says whether the broker is the master, which
-// broker it copies, and what it does with requests that only a master can serve.
+// Package role tracks and changes the role of a broker in its replica group. The role determines:
+//   - whether the broker is the master,
+//   - from which broker it copies the log,
+//   - what it does with requests that only a master can serve.
 //
 // # Terms
 //
@@ -40,14 +42,14 @@
 // A new master also finds out which delayed and timed messages the old master has already delivered, so that it does
 // not deliver them again. State.Lead and redelivery.FindDelivered implement this step.
 //
-// After an election, a former master may have to cut off the records at the end of its log that its followers had not
-// confirmed. So a master must not save work as done while the record that holds the result can still be cut off.
+// A master delivers a delayed message by appending a copy of the message to the log. It saves its delivery progress in
+// a separate file, but only after the followers have confirmed the copy. Saving earlier could lose the message:
+//  1. The master appends the copy, and saves progress that counts the message as delivered.
+//  2. Another broker is elected before the followers have the copy.
+//  3. The former master truncates the unconfirmed end of its log, which removes the copy.
+//  4. The saved progress still counts the message as delivered, so the message is not delivered again.
 //
-// For example, a master delivers a delayed message by appending a copy of it to the log. Suppose that it saves the
-// message as delivered, and the copy is then cut off. No broker would deliver the message again, so it would be lost.
-//
-// So a master saves a delayed message as delivered only after its followers have confirmed the delivered copy. It
-// treats timed messages and transactions in the same way. State.Tasks and redelivery.Deliverer implement this rule.
+// The same rule applies to timed messages and transactions. State.Tasks and redelivery.Deliverer implement it.
 //
 // With asynchronous replication, truncating the log after an election can remove the commit or rollback of a
 // transaction. Before the log is truncated, transaction.Manager.Rewind therefore marks such transactions as pending
@@ -74,10 +76,10 @@
 //   - When a broker reads a damaged record, it replaces only that record, with a copy from another broker. Reason:
 //     truncating the log there would also remove intact records, and the other broker's copies of those may be damaged.
 //
-//   - There is an exception for a damaged record in the newest part of the log, which the store has replayed during its
-//     recovery. The broker then truncates its log, and copies the rest again from the master. Reason: recovery has
-//     built the queues and tables without the damaged message. If the broker only replaced the record, the message
-//     would still be missing from its queue. The code is in failover.repair and failover.unusable.
+//   - The exception is a damaged record that the store finds at startup, when recovery replays the newest part of the
+//     log. The broker truncates its log at that record, and copies the rest again from the master. Reason: recovery has
+//     built the queues and tables without the damaged message. Replacing the record would not add the message to its
+//     queue. The code is in failover.repair and failover.unusable.
 //
 //   - A broker takes the replacement for a damaged record from another broker only if both logs have the same epoch
 //     (the term of one master) at that offset (Role.LogPart). Reason: if the epochs differ, different masters have
@@ -99,13 +101,13 @@
 //     old files instead of deleting them (setAside). Reason: those files may hold the only copy of their messages.
 //
 //   - A broker sends each controller request to all controllers at once, and uses the first response
-//     (failover.callControllers). Reason: a frozen controller then delays nothing, and the extra copies of a request
-//     have no effect.
+//     (failover.callControllers). Reason: a frozen controller then delays nothing. Every controller passes the request
+//     on to the controllers' leader, which accepts it only once.
 //
-//   - A replica that fails to apply a change to its tables must not be elected. So failover.watchTables makes it
-//     register again with the controllers as suspect, as if it had lost messages. The controllers elect a suspect
-//     broker only if an operator forces the election, or if the group has no other broker. Reason for reusing
-//     "suspect": controllers of earlier releases already understand it.
+//   - A replica that fails to apply a change to its tables reports itself as suspect, as if it had lost messages. To do
+//     so, it registers with the controllers again (failover.watchTables). Reason: this replica must not be elected. A
+//     suspect broker is elected only if an operator forces it, or if the group has no other broker. This case has no
+//     flag of its own, because controllers of earlier releases already understand "suspect".
 //
 //   - A slave keeps track of the pending transactions (transaction/follow.go). Reason: as a new master, it must accept
 //     commits and rollbacks at once.

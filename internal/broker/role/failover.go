@@ -24,11 +24,14 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// failover makes a broker a master or a follower, as the controllers decide. It implements the interface "mode" for
-// brokers that have controllers. After the broker has registered with the controllers, it is in one of three states:
+// failover is the mode in which the controllers decide whether a broker is a master or a follower. After the broker has
+// registered with the controllers, it is in one of three states:
 //   - Waiting: the broker knows no master, and waits for the controllers to decide its role.
 //   - Follower: the broker copies from the master. It can become the master, or go back to waiting.
-//   - Master: the broker accepts messages. When it loses this role, it is closed and opened again (see ReopenError).
+//   - Master: the broker accepts messages. When it loses this role, it is reopened.
+//
+// To reopen a broker means to close it and open it again while the process keeps running (see ReopenError). The broker
+// then registers again, and waits for its next role.
 //
 // A follower becomes the master without closing its store. But a replaced master must reopen its store before it
 // becomes a follower, because its log, queues and tables may contain messages that the new master lacks. Reopening
@@ -59,14 +62,14 @@ type failover struct {
 	// elect no other master for a short time. See replication.Replica.Leased.
 	weak bool
 
-	// savedLog is a copy of identity.Log that any goroutine may read. That value is an id which all replicas of one
-	// commit log share, and which tells this log from unrelated ones.
+	// savedLog holds the id of the commit log. All replicas of one log have the same id, and unrelated logs have
+	// different ids. The value equals identity.Log, but any goroutine may read this field.
 	savedLog atomic.Pointer[string]
-	// noRoom is true if the broker group is being moved to this server, and the last call of roomFor has found too
-	// little disk space for the group's log.
+	// noRoom is true if the last call of roomFor found too little disk space for the group's log. That check applies
+	// only to a new replica, which is being moved here from another server.
 	noRoom atomic.Bool
 
-	// Each of the following fields limits the log lines about one kind of fault.
+	// Each field below limits how often one kind of fault is logged.
 	unreachable faultlog.Fault // The controllers cannot be reached.
 	foreign     faultlog.Fault // A controller that this broker contacts belongs to another cluster.
 	disk        faultlog.Fault // The disk of this master does not work.
@@ -84,10 +87,13 @@ type failover struct {
 	lost chan struct{}
 	// handOver receives a value when the controllers want this master to hand over to another broker.
 	handOver chan struct{}
-	// fullSince is the time at which the disk of this master ran out of space. Only mayRemoveEarly uses it.
+	// fullSince is the time at which this master found its disk full. The master waits for a while after that time
+	// before it deletes unexpired messages, so that another broker can take over. The field needs no lock, because only
+	// the store's cleaner uses it, through mayRemoveEarly.
 	fullSince time.Time
-	// registration is the number that the controllers have given to this start of the broker. It is set before the
-	// channel f.ready is closed.
+	// registration is a number that the controllers assign anew each time the broker is opened. The broker includes it
+	// in heartbeats and in reports to the master, to distinguish them from those of an earlier start. It is set before
+	// the channel f.ready is closed.
 	registration int64
 
 	mu vsync.Mutex
@@ -108,15 +114,17 @@ type failover struct {
 	leaving bool
 	// failed is the error that failover.run has to return, or nil.
 	failed error
-	// settled is the offset at which the log ended when this broker was elected master. Consumers may already have
-	// received the messages before this offset from the old master. But this broker cannot deliver these messages until
-	// the other replicas have confirmed them. failover.settling reports whether the broker still waits for that.
+	// settled is the offset at which the log ended when this broker was elected master. The last messages before this
+	// offset are not readable here until the other replicas have confirmed them. But a consumer may have received such
+	// a message from the old master, and may now ask to retry it. So requests that refer to stored messages wait until
+	// the log is readable up to this offset (see failover.settling).
 	settled int64
-	// numbers maps the id of each broker in the group to its registration number. The controllers give a broker a
-	// number at each start, and send these numbers to the master.
+	// numbers is a map from the id of each broker in the group to its newest registration number. Such a number
+	// identifies one start of a broker. The master gets these numbers from the controllers.
 	//
-	// A follower also reports its own registration number to the master. If that number differs from the one in this
-	// map, the master does not add the follower to the in-sync set, because the controllers would refuse it.
+	// A follower sends its own number with its reports. If the two numbers differ, the reports come from another start
+	// of the follower, which may have had other data. The controllers would not admit the follower to the in-sync set
+	// with that number, so the master does not add it.
 	numbers map[int64]int64
 
 	// stops is true once the broker has begun a planned stop. The broker's heartbeats pass this flag to the
@@ -159,9 +167,9 @@ func (f *failover) open(
 		return err
 	}
 	f.savedLog.Store(new(f.identity.Log))
-	// If the broker was just closed and reopened within this process, d.Reopened holds the reason. Two reasons must
-	// survive a crash: that the log has to be truncated, and that the broker may have lost confirmed messages. So save
-	// them in config/replica.json before going on.
+	// d.Reopened is set if the broker was just closed and is now opened again in the same process. It can say that the
+	// log must be truncated, or that confirmed messages may be lost. Save these facts first, so that the broker still
+	// knows them after a crash.
 	if e := d.Reopened; e != nil && (e.truncate || e.suspect != "") {
 		if err := f.saveReopening(e); err != nil {
 			return err
@@ -218,9 +226,11 @@ func (f *failover) open(
 	return nil
 }
 
-// saveReopening saves why the broker was closed and opened again, so that this survives a crash. It copies two facts
-// from e to config/replica.json: the offset at which the log has to be truncated, and the reason why the broker may
-// have lost messages.
+// saveReopening saves two facts in config/replica.json, so that the broker still knows them after a crash:
+//   - the offset at which the log must be truncated,
+//   - the reason why the broker may have lost messages.
+//
+// Both come from e, the error that made the broker close and open again, for example because its log was damaged.
 func (f *failover) saveReopening(e *ReopenError) error {
 	change := func(s *replication.Saved) {
 		s.Suspect = cmp.Or(e.suspect, s.Suspect)
@@ -233,9 +243,8 @@ func (f *failover) saveReopening(e *ReopenError) error {
 	if !vfs.Exhausted(err) || !e.truncate || e.end >= 0 || !e.old {
 		return err
 	}
-	// The disk is too full to save the replica's state in config/replica.json. But this broker's log is so far behind
-	// that it must be discarded anyway: it holds only messages that the master has already removed. So delete the log
-	// now to free space, and try to save again.
+	// The disk is too full to write config/replica.json. Delete this broker's log to free space, and try again. The log
+	// must be discarded anyway: e.old means that it holds only messages that the master has already removed.
 	if err := store.SetAside(f.d.FS, &f.d.Files, ""); err != nil {
 		return err
 	}
@@ -267,11 +276,12 @@ func (f *failover) logOpened() error {
 		return err
 	}
 	newest := f.identity.Epoch
-	// If a Java broker has run on this store, mark this broker as suspect, which means that it may lack messages.
+	// Check whether a Java broker has run on this store. Two files record the newest epoch (term of a master):
+	//   - Goddard writes each new epoch first to config/replica.json, and then to the epoch file (f.epochs).
+	//   - A Java broker writes only the epoch file.
 	//
-	// The epochs (the terms of the masters) reveal this case. Goddard saves each new epoch in config/replica.json
-	// before it adds the epoch to f.epochs. A Java broker does not update config/replica.json, so it can leave a newer
-	// epoch in f.epochs.
+	// So a higher epoch in the epoch file shows that config/replica.json is out of date. This broker relies on
+	// config/replica.json to know whether it has lost messages. It cannot rule out a loss now, so mark it as suspect.
 	if e := f.epochs.All(); len(e) > 0 && e[len(e)-1].Number > newest {
 		newest = e[len(e)-1].Number
 		f.suspect = cmp.Or(f.suspect, "its newest epoch is not known to it")
@@ -323,8 +333,8 @@ func (f *failover) epoch() int32 {
 	return f.replica.Epoch()
 }
 
-// join is called when the controllers have admitted the broker to its replica group. It creates f.replica, and records
-// d, their first decision on who is the master and which replicas are in sync.
+// join creates f.replica when the broker has been admitted to its replica group. d is the first decision that the
+// broker has received from the controllers. It names the master and the in-sync replicas.
 func (f *failover) join(d replication.Decision, masterAddr string) {
 	f.mu.Lock()
 	f.replica = replication.NewReplica(f.identity.ID, f.identity.Epoch)
@@ -372,9 +382,10 @@ func (f *failover) masterAddr() string {
 // all sends, because the new master waits for every in-sync replica, and this broker copies nothing until it has been
 // reopened as a follower.
 //
-// While delaysMaster is true, this broker should not forward sends to the new master. The new master would respond only
-// after this broker has closed and opened again as a follower. That restart closes the client's connection, so the
-// client would never get the response.
+// While delaysMaster is true, this broker should not forward sends. The client would never get the response:
+//  1. The new master waits for this broker to copy the message.
+//  2. This broker can copy only after it has shut down and started again as a follower, within the same process.
+//  3. Shutting down closes the client's connection.
 func (f *failover) delaysMaster() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -392,8 +403,8 @@ func (f *failover) fail(err error) {
 	background.Notify(f.wake)
 }
 
-// run registers the broker with the controllers, and gives it the roles that they decide, until ctx ends. The error is
-// a *ReopenError if the broker has to be opened again.
+// run registers the broker with the controllers. It then changes the broker's role whenever the controllers decide so,
+// until ctx ends. A *ReopenError asks the caller to close the broker and open it again, within the same process.
 func (f *failover) run(ctx context.Context) error {
 	if err := f.decideEdits(ctx); err != nil || ctx.Err() != nil {
 		return err
@@ -519,10 +530,12 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	// Refuse to become the master if this broker has failed to apply a change to its tables (topics, offsets and so
 	// on). The other brokers copy the master's tables, so the whole group would lose that change.
 	//
-	// Make an exception if the controllers knew that the broker may lack data, and elected it anyway. They do so only
-	// if an operator demands it, or if the group has no other broker. f.suspect holds the warning that the broker gave
-	// them when it registered. That warning no longer counts if the broker has since copied all tables from a master,
-	// which WasComplete reports.
+	// The exception is a broker that the controllers have elected although they knew that it may lack data. They do so
+	// only if an operator demands it, or if the group has no other broker. There are three cases:
+	//   - f.suspect is empty: the broker did not warn the controllers when it registered. Refuse.
+	//   - The broker warned them, but later copied all tables from a master (WasComplete). The failure came after that
+	//     copy, so the warning did not cover it. Refuse.
+	//   - The broker warned them, and has not copied all tables since. The warning still holds. Accept.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}
