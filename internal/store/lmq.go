@@ -72,9 +72,11 @@ func splitLMQs(names []byte) []string {
 // message is added to. Each name in the list must be a valid topic name that starts with %LMQ%, must appear only once,
 // and must differ from the message's own topic.
 //
-// Call CheckLMQs before appending a message, because the store itself does not refuse a message with an invalid list:
-// it stores the message, but adds it to no LMQ. A Java broker accepts some invalid lists too, but then stops adding
-// messages to its queues.
+// Call CheckLMQs before appending a message. The store itself accepts a message with an invalid list, but adds it to no
+// LMQ.
+//
+// A Java broker accepts some invalid lists too, such as an ordinary name followed by an LMQ name. It then retries the
+// dispatch of that message forever, so none of its queues gets any later message.
 func CheckLMQs(topic string, list []byte) error {
 	if !usesLMQs(list, topic) {
 		return nil
@@ -121,9 +123,10 @@ func lmqNames(topic, properties []byte) []string {
 	return names
 }
 
-// draftForLMQs prepares the log record for a message that appears both in its own queue q and in the light message
-// queues (LMQs) with the given names. It adds the record to b, the list of records to be appended to the log. If the
-// argument "seal" is true, the record gets a property that will hold its checksum.
+// draftForLMQs prepares the log record for a message that has light message queues (LMQs).
+//   - b is the list of records to be appended to the log. The new record is added to it.
+//   - q is the message's own queue, and "names" lists its LMQs.
+//   - If "seal" is true, the record gets a checksum property. The commit log fills in the value during the append.
 func (a *appender) draftForLMQs(b *draftList, q *queue, m *Message, names []string, seal bool) (Status, error) {
 	lmqs := make(commitlog.LMQs, len(names)) // The log keeps this slice, so it cannot come from a pool.
 	for i, name := range names {
@@ -148,9 +151,10 @@ func (a *appender) draftForLMQs(b *draftList, q *queue, m *Message, names []stri
 // the same order as a Java broker. If the message was delayed and is now due, the properties that requested the delay
 // are left out, as in Java.
 //
-// The encoded properties include the message's offset in each of its LMQs. The commit log assigns these offsets later,
-// so lmqProperties writes placeholder digits. It sets lmqs[i].Offset to the bytes of placeholder i, and the commit log
-// overwrites these bytes with the real offset.
+// One property lists the message's offset in each LMQ. These offsets are not known yet, so they are set in three steps:
+//  1. lmqProperties writes "0" digits in place of each offset.
+//  2. It sets lmqs[i].Offset to the digits for LMQ i. That field is a subslice of the result, not a copy.
+//  3. During the append, the commit log writes the real offset into that subslice.
 func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, seal bool) []byte {
 	var space []byte
 	digits := make([]int, len(lmqs))
@@ -232,8 +236,12 @@ func (d *dispatcher) reportLMQArrivals(e *commitlog.Entry) {
 }
 
 // addToLMQs adds a record to its light message queues (LMQs) during recovery. It takes their names from the record's
-// properties. The argument "fill" is true while fillGaps reads the log a second time, to add older entries that are
-// still missing from queues.
+// properties.
+//
+// The argument "fill" is true in the second of recovery's two passes over the log:
+//  1. The first pass usually starts near the last checkpoint. It only notes the queues that lack older entries, for
+//     example because a queue file was lost.
+//  2. The second pass, fillGaps, starts further back in the log, and adds the missing entries to these queues.
 func (r *recovery) addToLMQs(rec *message.Record, fill bool) error {
 	if !r.cfg.dispatchesLMQs() {
 		return nil
@@ -270,21 +278,25 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 	return names[:len(offsets)], offsets
 }
 
-// canBeLMQ reports whether a record's queue offset is plausible for this light message queue (LMQ). The arguments are
-// the record's position in the log, and its queue offset.
+// canBeLMQ reports whether recovery may use q as a light message queue (LMQ) of a record. The arguments are the
+// record's position in the log, and its offset in q. The result is false if q is a batch queue, or if the offset is too
+// far beyond the end of q.
 //
 // The check protects against offsets that a sender has made up. The offset comes from a message property, which the
 // store normally sets. But while LMQs are disabled, a sender can set it to any value, such as one billion. If LMQs are
 // enabled later, recovery would have to write a billion placeholders into the queue to reach that offset.
 func (q *queue) canBeLMQ(physicalOffset, offset int64) bool {
-	// Accept any offset that is lower than the queue's first offset. After a crash, recovery adds the newest records
-	// first, and the older records in a second pass. For example, offset 3 can arrive when the queue starts at 100.
+	// An offset below the start of the queue is always accepted. Recovery reads the newest part of the log first, and
+	// goes back only if queues lack entries. So offset 3 can arrive when the queue starts at 100.
+	//
+	// An offset beyond the end of the queue leaves a gap. canLack accepts the gap if the log has enough space for the
+	// missing messages.
 	return q.Layout() == consumequeue.Simple && (offset < q.Start() || q.canLack(physicalOffset, offset))
 }
 
-// canLack reports whether a gap in the queue's offsets is small enough to be explained by lost messages. The gap
-// reaches from the end of the queue to the given queue offset. physicalOffset is the log position of the message with
-// that queue offset.
+// canLack reports whether the messages in a gap of the queue could have existed. Real messages can be lost, for example
+// in a damaged part of the log. The gap reaches from the end of the queue to the given queue offset. physicalOffset is
+// the log position of the message with that queue offset.
 //
 // The lost messages must fit into the log between the queue's last record and physicalOffset. A record takes at least
 // 80 bytes. So 800 bytes of log, for example, can explain a gap of 10 queue offsets, but not a gap of 11.
@@ -293,8 +305,10 @@ func (q *queue) canLack(physicalOffset, offset int64) bool {
 }
 
 // addToLMQ adds a record to one light message queue (LMQ) during recovery. The given offset is the record's queue
-// offset in that LMQ, and comes from the record's properties. The argument "fill" is true while recovery reads the log
-// a second time, to add older entries that are still missing from queues.
+// offset in that LMQ, and comes from the record's properties.
+//
+// The argument "fill" is true in recovery's second pass over the log. The first pass usually reads only the newest
+// records. The second pass restores older entries, for example those of a lost queue file.
 func (r *recovery) addToLMQ(rec *message.Record, name string, offset int64, fill bool) error {
 	q, err := r.queueNamed(name, 0, rec.PhysicalOffset)
 	if q == nil || err != nil {

@@ -29,11 +29,11 @@ type QueryResult struct {
 	LastTimestamp int64
 	// LastPhysicalOffset is the position of the newest indexed message. RocketMQ calls it indexLastUpdatePhyoffset.
 	LastPhysicalOffset int64
-	// AllFrom is a physical offset. The result has every matching message at or above it. Older matches may be missing,
-	// because the key index may have been turned off when they were stored.
-	//
-	// AllFrom is math.MaxInt64 if no part of the result is known to be complete, for example because the query has
-	// stopped at a limit.
+	// AllFrom is the physical offset from which the result is known to be complete. There are two cases:
+	//   - AllFrom is math.MaxInt64, so any match may be missing. For example, the query has stopped at its limit on
+	//     count, size or time.
+	//   - Otherwise the result has every match at or above AllFrom. Older matches may be missing, because the key index
+	//     may have been turned off when they were stored.
 	AllFrom int64
 	Topics  int  // is the number of topics that were searched
 	More    bool // is true if matches may be missing, because the query hit a limit or an unreadable record
@@ -62,7 +62,7 @@ type keySearch struct {
 // The argument "most" is the maximum number of messages. The result is also limited to 15 MiB, but always includes the
 // first match.
 //
-// If ctx ends, Query stops early. If the result then lacks a match, More is true.
+// If ctx ends, Query stops early. If this leaves out at least one matching message, QueryResult.More is true.
 //
 // If ctx carries a memory budget (budget.Reservation), Query reserves the memory for the result there, and waits while
 // the budget is used up. If the wait fails, the error may wrap budget.ErrNoMemory.
@@ -123,11 +123,11 @@ func (k *keySearch) query(ctx context.Context, topics []string, q search) (Query
 	return QueryResult{AllFrom: math.MaxInt64}, fmt.Errorf("query by key: %w", errRepairing)
 }
 
-// completeIndex brings the key index up to date before a search. It adds the newest readable records, unless the index
-// is far behind the log (see indexer.catchUp).
-//
-// The index may also lack older records, because they were damaged when the indexer reached them. completeIndex tries
-// to repair these records, so that the search can find them.
+// completeIndex adds missing records to the key index before a search. Two kinds of records can be missing:
+//   - The newest readable records. completeIndex adds them only if the index is at most maxQueryWait bytes behind the
+//     log. Otherwise the search runs without them.
+//   - Records that the indexer has skipped because they were damaged. completeIndex tries to replace them in the log
+//     with copies from other brokers, so that the search can find them.
 func (k *keySearch) completeIndex(ctx context.Context) error {
 	if err := k.index.catchUp(); err != nil {
 		return err
@@ -214,16 +214,16 @@ type search struct {
 	before     int64 // is a physical offset; only messages below it are searched
 
 	found []int64 // holds the physical offsets of the matching records
-	// answer is the total size in bytes of all matching records so far. Unlike the field "size", it also counts a
-	// record that did not fit into the result. So a value above queryBytes means that the result is full.
+	// answer is a byte count that shows when the result is full. It adds up the sizes of all matching records so far,
+	// including one that did not fit. The result is full when this count exceeds the size limit, queryBytes.
 	answer  int
 	read    int // is the number of bytes that were read from the log
 	size    int // is the total size of the records in found
 	scratch []byte
 }
 
-// topic runs the search in the given topic, and adds the matching messages to q.found. It returns true if it has found
-// every match that the key index has.
+// topic is the step of a query that searches one topic. It adds the matching messages to q.found. It returns true if it
+// has found every match that the key index has.
 func (q *search) topic(topic string) (all bool, err error) {
 	k := q.keys
 	var r message.Record
@@ -232,8 +232,8 @@ func (q *search) topic(topic string) (all bool, err error) {
 	// can return a record twice, if two of its keys have the same hash.
 	last := int64(-1)
 	first := max(k.log.Min(), k.queues.hiddenBelow(topic)) // Messages below it are expired or purged.
-	// passed becomes true when the search reaches an expired or purged message. The search goes from new to old, so it
-	// can stop there and its result is still complete.
+	// passed is true once the search has reached an expired or purged message. The search goes from new to old, so all
+	// remaining messages are expired or purged too. The search can therefore stop without missing a match.
 	passed := false
 	unreadable := false // becomes true if a message that may have the key cannot be read
 	var failure error   // is a temporary error of reading the log
@@ -276,8 +276,9 @@ func (q *search) topic(topic string) (all bool, err error) {
 	return (all || passed) && !unreadable, cmp.Or(err, failure)
 }
 
-// matches reports whether a message with the given properties has the searched key, as a message key or as its unique
-// id. If the argument "tags" is true, it reports instead whether the message's tags equal that key.
+// matches reports whether a message's properties contain the search text, which is the argument "key":
+//   - If "tags" is true, the text must equal the property TAGS.
+//   - Otherwise the text must equal the property UNIQ_KEY, or one word of the property KEYS.
 func matches(properties []byte, key string, tags bool) bool {
 	if tags {
 		value, _ := message.FindProperty(properties, message.PropTags)

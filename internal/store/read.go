@@ -88,8 +88,8 @@ type reading struct {
 	// recent is the physical offset that separates new records, which are probably in memory, from older records, which
 	// probably need a disk read. The limits on the count and the size of a result differ for the two kinds.
 	recent int64
-	// skipBelow is the end of a log file that this read has found to be missing. The read skips the records below this
-	// physical offset, because they cannot be read.
+	// skipBelow is a physical offset below which records are skipped. When a log file turns out to be missing,
+	// skipBelow is set to the offset at which the next file starts.
 	skipBelow int64
 	limit     int64 // is a queue offset; the read returns only messages below it
 	// missed is true if the last record that this read tried to load from the log was missing or damaged.
@@ -220,9 +220,9 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 		}
 		offset, next := u.Offsets(n + int64(done))
 		if next <= x.r.Offset {
-			// Skip a queue entry that lies before the requested offset. This can happen in a batch queue, where
-			// UnitNumber has to search for the entry with that offset. If the search fails, the read starts at the
-			// beginning of the queue.
+			// Skip a queue entry that lies before the requested offset. In a batch queue, a read begins by searching
+			// for the entry with that offset. The search fails if it cannot read an entry. The read then starts at the
+			// beginning of the queue, and so meets earlier entries.
 			done++
 			continue
 		}
@@ -274,8 +274,8 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 	return done, false
 }
 
-// reserve reserves the given number of bytes for the next record in ReadRequest.Memory, which limits the memory that
-// reads use. It reports whether enough memory was available.
+// reserve takes the given number of bytes from the memory budget ReadRequest.Memory, before the next record is read. It
+// reports whether the budget had enough bytes left.
 //
 // It first gives back the memory that was reserved for records that did not get into the result, for example because
 // the filter rejected them.
@@ -308,13 +308,14 @@ func (x *reading) full(u consumequeue.Unit, count, bytes int) bool {
 
 // readRecord reads one record from the log, and appends it to the result if it matches the filter.
 //
-// u is the unit (queue entry) that points to the record, and n is the index of u in its queue. The byte slice holds u
-// and the units after it, in encoded form.
+// u is the unit (queue entry) that points to the record, and n is the index of u in its queue. The argument "units"
+// holds u and the following units, in encoded form. They allow one disk read to fetch the following records too.
 //
-// If u points to a wrong or unreadable record, u itself may be damaged, so readRecord tries to repair u. The result is
-// true if u must be read again:
-//   - If the repair has succeeded, the caller must read u again now.
-//   - If the repair has failed temporarily, x.fault holds the error, and a later read must start at u.
+// If u points to a wrong or unreadable record, u itself may be damaged. So readRecord tries to repair u:
+//   - If the repair changes u, the result is true. The caller must read u again now.
+//   - If the repair fails, the result is true and x.fault holds the error. A later read must start at u.
+//   - If u stays the same, the result is false. readRecord tries to repair an unreadable record instead, and skips the
+//     record if it is permanently lost.
 func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTags bool) (again bool) {
 	log := x.local.log
 	had := len(x.dst)
@@ -370,8 +371,8 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTa
 	return false
 }
 
-// longFilter is a threshold for slow filters. If filtering one message takes at least this long, the read calls
-// runtime.Gosched, so that the filter does not delay other goroutines.
+// longFilter is the time from which the filtering of one message counts as slow. After such a message,
+// matchesProperties calls runtime.Gosched, so that the filter does not delay other goroutines.
 const longFilter = 50 * time.Microsecond
 
 // filtersRecords reports whether the filter has to see the properties of each record.

@@ -22,10 +22,12 @@ import (
 )
 
 // Store is the message store of a broker. It opens and closes the files, and runs the background work. All other work
-// is divided among smaller structs, called parts. The methods of the Store and of its parts may be called concurrently.
+// is done by its parts, also called components. There are two groups of parts:
+//   - The most used parts, such as appender, are embedded. Their exported methods are methods of the Store.
+//   - The other parts have accessor methods, such as Copier and Repairer.
 //
-// The most used parts are embedded, so their exported methods are methods of the Store. The other parts have accessor
-// methods, such as Copier and Repairer. The package comment lists all parts and the order of their locks.
+// The methods of the Store and of its parts may be called concurrently. The package comment lists all parts and the
+// order of their locks.
 type Store struct {
 	*appender     // appends messages: Append, Commit
 	*queueTable   // lists the queues: Queues, NextOffset
@@ -190,9 +192,11 @@ func (s *Store) open(ctx context.Context) error {
 	if err := s.checksums.open(cfg, s.handles, s.log, checkpoint, last); err != nil {
 		return err
 	}
-	// Keep the saved checksums of the queues and the key index only if they are known to be current. Another program,
-	// such as a Java broker, may have used the store last. It would have changed these files without updating the
-	// checksums, so intact data would look damaged.
+	// Discard the checksums of the queue files and key index files if another program may have used the store last. A
+	// Java broker, for example, changes these files without updating the checksums, so intact data would look damaged.
+	// There are two signs of such a program:
+	//   - The checkpoint lacks the flag KeepsChecksums, which this store always writes.
+	//   - The abort file shows a crash of a broker that may be another program.
 	keepSums := checkpoint.mark.KeepsChecksums && last != otherCrashed
 	if s.queueSums, err = blocksum.Open(s.deps.FS, cfg.queueChecksumDir(), keepSums, s.deps.Logger); err != nil {
 		return err

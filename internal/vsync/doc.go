@@ -18,7 +18,9 @@
 // sync.Cond, because that kind of wait does not stop the virtual clock. Waiting goroutines get the lock in the order of
 // their calls.
 //
-// For a lock in a package-level variable, use package sync, not this package. All tests share such a lock, so one
-// test could wake a goroutine of another test through the lock's sync.Cond. Package testing/synctest does not allow
-// that, because it isolates the goroutines of each test.
+// For a lock in a package-level variable, use package sync. A vsync lock would fail there:
+//  1. All tests share the variable, so a goroutine of test A can wait while test B holds the lock. In virtual time,
+//     that goroutine waits on a sync.Cond inside the vsync lock.
+//  2. Test B unlocks, which wakes the goroutine through the sync.Cond.
+//  3. Package testing/synctest stops the program, because one test must not wake the goroutines of another.
 package vsync

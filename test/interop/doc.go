@@ -11,7 +11,9 @@
 //
 // While many JVMs start at once, a request can take longer than a client's timeout of 3 s, so that the client fails.
 // The tests take these precautions:
-//   - Tests that start many client processes are limited to one running test per CPU core.
+//   - Tests that start many client processes run in parallel, but with at most one test for each CPU core. This is the
+//     default of "go test -parallel".
 //   - These tests restart a client that fails during its start.
-//   - A test that cannot restart its JVM runs alone. Only its own subtests run in parallel.
+//   - A test that cannot restart its JVM does not call t.Parallel, so no other top-level test runs beside it. Its
+//     subtests may still run in parallel with each other.
 package interop

@@ -7,16 +7,18 @@
 // whose key hashes to that slot. Each entry contains the number of the previous entry in the same slot. The files are
 // filled one after another, and the last file is called the current file. One goroutine adds records, in log order.
 //
-// Changes to the newest index file are first made in memory. For this purpose, the index keeps two parts of that file's
-// hash table in memory: the newest entries, and each 4 KiB page of slots that it has accessed.
+// The index makes changes to the current file in memory first. It keeps two parts of that file in memory:
+//   - The newest entries.
+//   - The slots that were read or changed. Slots are loaded in pages of 4 KiB.
 //
 // Checkpoint syncs the entries first, and then the slots that refer to them. So even after a power cut, a slot on disk
 // never refers to a missing entry.
 //
 // After a crash, the index discards the entries after its last checkpoint. A slot on disk may already refer to such an
-// entry, and must be reset. For example, the checkpoint covers the entries up to 100. A slot refers to entry 120, and
-// the previous entry in that slot is 90. The slot is then reset to 90, and the key of entry 120 is added again from the
-// log.
+// entry, and must be reset. For example, the checkpoint covers the entries up to 100, and a slot refers to entry 120:
+//  1. The index reads entry 120, which stays in the file until a new entry overwrites it.
+//  2. Entry 120 names entry 90 as the previous entry, so the index resets the slot to 90.
+//  3. The key of entry 120 is added again from the log.
 //
 // Entries and slots are verified with checksums when they are read. The index repairs damage by itself. The code for
 // that is in repair.go.

@@ -52,26 +52,32 @@ type Options struct {
 	// TopicRetention returns the retention time of each topic that has its own. TopicRetention may be nil.
 	TopicRetention func() map[string]time.Duration
 	// Undelivered returns the physical offset of the first message that the broker itself still has to deliver, such as
-	// a delayed message. The file with that message and all later files are not removed because of their age.
-	// Undelivered may be nil if there are no such messages.
+	// a delayed message. The file with that message and all later files stay even when they have expired, unless space
+	// is short. Undelivered may be nil if there are no such messages.
 	Undelivered func() int64
-	// Free is called before the removal of a log file that holds messages which the broker still has to deliver, such
-	// as delayed messages. It asks the broker to save these messages by copying them to the end of the log. The
-	// argument is the physical offset at which the file ends.
+	// Free is a callback that asks the broker to copy undelivered messages, such as delayed ones, to the end of the
+	// log. The cleaner calls it before removing a log file that holds such messages. The argument is the physical
+	// offset at which that file ends.
 	//
-	// The result is true if the copying is not finished or has failed. The file then stays, even if the disk is full.
-	// If this callback is nil, no messages are copied.
+	// Free returns keep = true if the copying is not finished or has failed. The cleaner then keeps the file, even if
+	// the disk is full. If Free is nil, no messages are copied.
 	Free func(end int64) (keep bool)
-	// MayRemoveEarly returns the physical offset up to which log files may be removed before they expire. It lets the
-	// broker protect messages that its broker group still needs. For example, a slave must keep all messages that its
-	// master still has. Otherwise a failover to that slave would lose them.
+	// MayRemoveEarly is a callback that limits the removal of unexpired log files when space is short. It returns a
+	// physical offset. An unexpired file may be removed only if it ends at or below that offset. If the callback is
+	// nil, there is no limit.
 	//
-	// MayRemoveEarly is called when space is short, and can take some time. Its argument is true if the disk is too
-	// full, and false if the store exceeds fileReservedBytes. If MayRemoveEarly is nil, early removal has no limit.
+	// The limit protects messages that the broker group still needs. For example, a slave returns the start of its
+	// master's log. The slave may become the master later, and consumers would then miss any messages that it has
+	// removed.
+	//
+	// The argument is true if the disk is too full, and false if the store exceeds fileReservedBytes. The callback may
+	// block, for example while a slave asks its master.
 	MayRemoveEarly func(diskFull bool) int64
 	Tier           Tier // is nil if the store has no tiered storage
-	// Removed is called after messages were removed. Cleaned is called at the end of each round of cleaning that has
-	// removed messages. Both may be nil.
+	// Removed and Cleaned are callbacks that report the removal of messages. Both may be nil.
+	//   - Removed runs after each removal, for example after each log file. So it can run many times in one call of
+	//     Clean.
+	//   - Cleaned runs once at the end of Clean, if Removed has run in that call.
 	Removed func(r []Removal, why Cause)
 	Cleaned func()
 }
@@ -83,12 +89,11 @@ type Cleaner struct {
 	log    Log
 	queues Queues
 	disks  disks
-	// manual counts how many more calls of Clean may remove expired files at any hour, and not only in the hours of the
-	// setting deleteWhen. CleanSoon sets it when an operator requests a cleaning, and each call of Clean lowers it by
-	// one.
+	// manual is the number of remaining calls of Clean that may remove expired files outside the hours of the setting
+	// deleteWhen. CleanSoon sets the number when an operator requests a cleaning. Each call of Clean lowers it by one.
 	manual atomic.Int32
-	// kept holds the reason why the last call of Clean had to keep a log file that was due for removal. If the disk is
-	// full, this reason is added to the error with which messages are refused.
+	// kept is the reason why the last call of Clean could not remove a log file that was due for removal. While the
+	// disk is full, the store refuses new messages with an error. That error includes this reason.
 	kept atomic.Pointer[error]
 
 	clockMu vsync.Mutex // guards clock
@@ -126,8 +131,8 @@ func New(o Options, log Log, queues Queues) *Cleaner {
 	}
 }
 
-// manualRounds is how long an operator's request for a cleaning (CleanSoon) stays in effect, counted in calls of Clean.
-// These calls may remove expired files at any hour.
+// manualRounds is the number of calls of Clean to which one call of CleanSoon applies. These calls may remove expired
+// files even outside the hours of the setting deleteWhen.
 const manualRounds = 20
 
 // CleanSoon allows the next calls of Cleaner.Clean to remove expired log files at any hour of the day. Normally they
@@ -151,9 +156,8 @@ type round struct {
 	// earlyEnd is the physical offset up to which log files may be removed before they expire. It caches the result of
 	// Options.MayRemoveEarly, and is nil until this round has called that function.
 	earlyEnd *int64
-	// earlyCause is why space was short when this round last called Options.MayRemoveEarly: the store was too large
-	// (CauseSize), or the disk was too full (CauseDisk). The function's result, cached in earlyEnd, depends on the
-	// cause. So the round calls it again if the cause changes.
+	// earlyCause is the cache key of earlyEnd: CauseSize or CauseDisk. Options.MayRemoveEarly can return a different
+	// offset for each cause, so earlyEnd is valid only for this one.
 	earlyCause Cause
 }
 
@@ -197,9 +201,9 @@ func (c *Cleaner) Now() time.Time {
 	c.clockMu.Unlock()
 	switch event {
 	case clockJumped:
-		// Warn only about a jump that is large enough to make all messages expire. Smaller jumps are normal, because
-		// every restart looks like one: the clock is then ahead of the time that the cleaner last saved on disk, by the
-		// length of the downtime.
+		// Warn only if the jump is large enough to make all messages expire. Smaller jumps are normal, because downtime
+		// also looks like a jump. For example, the cleaner saves the time 10:00 on disk, and the broker stops. When the
+		// broker starts at 10:05, the cleaner sees a jump of five minutes.
 		level := slog.LevelInfo
 		if ahead >= c.o.Config().Reserved {
 			level = slog.LevelWarn
@@ -216,8 +220,12 @@ func (c *Cleaner) Now() time.Time {
 	return now
 }
 
-// removeLogFiles removes log files, oldest first, that have expired, are in tiered storage, or must go because space is
-// short. It stops at the first file that must stay, or after Config.BatchMax files. The newest file always stays.
+// removeLogFiles removes log files from the local disk, oldest first. There are three reasons to remove a file:
+//   - The file has expired.
+//   - Tiered storage has a copy of the file's messages.
+//   - Space is short.
+//
+// The method stops at the first file that must stay, or after Config.BatchMax files. The newest file always stays.
 func (r *round) removeLogFiles(ctx context.Context) {
 	c := r.c
 	expire := r.mayExpire()
@@ -233,9 +241,10 @@ func (r *round) removeLogFiles(ctx context.Context) {
 		if why == "" {
 			return
 		}
-		// Write a checkpoint before removing the file, so that the queue entries of the file's messages are on disk.
-		// Otherwise a crash could lose these entries, and recovery could not rebuild them from the removed file. A
-		// queue without newer messages would then start at offset 0 again.
+		// Write a checkpoint first, so that no queue forgets its next offset. Without it, this could happen:
+		//  1. The log file is removed while the queue entries of its messages are not on disk yet.
+		//  2. A crash loses these entries. Recovery cannot rebuild them, because the log file is gone.
+		//  3. A queue without newer messages starts at offset 0 again.
 		//
 		// If the disk is too full, remove the file even if the checkpoint fails.
 		if err := c.queues.Checkpoint(starts[1]); err != nil && why != CauseDisk {
@@ -269,9 +278,9 @@ func (r *round) removeLogFiles(ctx context.Context) {
 // mayExpire reports whether this round may remove expired files. That is allowed in the hours of the setting
 // deleteWhen, when the disk is filling up, and after an operator has requested a cleaning through CleanSoon.
 //
-// After CleanSoon, mayExpire also sets r.now to the time of the machine's clock. So messages expire by that clock even
-// if it has just jumped forward, which retention would normally ignore. An operator who requests a cleaning is assumed
-// to know that the clock is right.
+// After CleanSoon, mayExpire also sets r.now to the time of the machine's clock. Normally, retention ignores a forward
+// jump of that clock for some time. After CleanSoon, the jump counts at once and can make messages expire. An operator
+// who requests a cleaning is assumed to know that the clock is right.
 func (r *round) mayExpire() bool {
 	c := r.c
 	day, _ := c.o.Clock()
@@ -341,11 +350,12 @@ func (r *round) tooLarge() bool {
 	return r.cfg.ReservedBytes > 0 && c.log.Max()-c.log.Min()+c.queues.Bytes() > r.cfg.ReservedBytes
 }
 
-// early decides whether the oldest log file may be removed to gain space, although it has not expired. The arguments
-// are the physical offset at which the file ends, and the reason for the removal: CauseSize or CauseDisk.
+// early is the check before an unexpired log file is removed to gain space. The argument "next" is the physical offset
+// at which the oldest file ends. The argument "why" is CauseSize or CauseDisk.
 //
-// It returns the given reason if the file may be removed, or "" if Options.MayRemoveEarly forbids that. For example, a
-// slave keeps the messages that its master still has, so that a failover does not lose them.
+// The method returns that cause if Options.MayRemoveEarly allows the removal, and "" otherwise. For example,
+// MayRemoveEarly forbids a slave to remove messages that its master still has. If the master fails, the slave must
+// serve these messages.
 func (r *round) early(next int64, why Cause) Cause {
 	c := r.c
 	if c.o.MayRemoveEarly == nil {
@@ -366,8 +376,8 @@ func (r *round) early(next int64, why Cause) Cause {
 	return ""
 }
 
-// delivered reports whether the log below the given physical offset is free of messages that the broker itself still
-// has to deliver. An example is a delayed message that is not due yet.
+// delivered returns false if a message below the given physical offset still waits for the broker itself to deliver it.
+// An example is a delayed message that is not due yet.
 func (r *round) delivered(next int64) bool {
 	return r.c.o.Undelivered == nil || r.c.o.Undelivered() >= next
 }
@@ -401,9 +411,9 @@ func startsOf(queues []Queue) []queueStart {
 	return list
 }
 
-// reportRemoved calls Options.Removed with the messages that each queue has just lost. To find them, it compares the
-// lowest readable offset of each queue with the earlier offset in the argument "before". It then stores the current
-// offsets in that slice, for the next call.
+// reportRemoved tells Options.Removed which messages were just removed from each queue. The slice "before" holds the
+// lowest readable offset that each queue had before the removal. For example, if that offset was 10 and is now 25, the
+// method reports [10, 25). It then stores 25 in the slice, for the next call.
 func (r *round) reportRemoved(before []queueStart, why Cause) {
 	var removals []Removal
 	for i, b := range before {

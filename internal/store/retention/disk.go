@@ -86,10 +86,13 @@ func (c *Cleaner) MeasureDisks() {
 // RoomFor allows data only up to 83 %. The margin covers data that was written since the disk was last measured.
 const roomMargin = 2
 
-// RoomFor returns an error if adding the given number of bytes to the log would make its disk too full. A disk is too
-// full at the usage at which the store begins to remove unexpired messages or to refuse new ones. RoomFor stays below
-// that usage by roomMargin. The check also protects other stores on the same disk, which would react to a full disk in
-// the same way.
+// RoomFor returns an error if adding the given number of bytes to the log would fill its disk beyond a limit. The limit
+// is roomMargin below the lower of these two settings:
+//   - diskSpaceWarningLevelRatio, above which the store refuses new messages.
+//   - diskSpaceCleanForciblyRatio, above which the store removes unexpired messages. This setting counts only if
+//     Config.CleanForcibly is true.
+//
+// The check also protects other stores on the same disk, which would refuse or remove messages too.
 func (c *Cleaner) RoomFor(bytes int64) error {
 	u := c.disks.log.Load()
 	cfg := c.o.Config()
@@ -134,8 +137,9 @@ func UsedPercent(u *vfs.Usage) int {
 // stillAbove measures the disks again, and reports whether the usage of any disk is still above the given level, in
 // percent.
 //
-// If the disk that holds the queues is above the level, stillAbove first removes the obsolete queue files and key index
-// files. That may free enough space, so that no further messages have to be removed.
+// If the usage of the queues' disk is above the level, stillAbove first tries to free space there. It removes the queue
+// files and key index files whose messages are no longer in the log. If that is enough, no further messages have to be
+// removed.
 func (c *Cleaner) stillAbove(level int) bool {
 	if UsedPercent(c.disks.queues.Load()) > level {
 		c.removeExpiredQueueFiles(context.Background())
@@ -151,9 +155,8 @@ func (c *Cleaner) cleaningHelps(level int) bool {
 	files := c.log.Files()
 	gain := int64(files.Len()-1) * files.FileSize()
 	derived := c.queues.Bytes()
-	// The disk usage is measured separately for the log and for the queues. If both results are equal, or one is
-	// unknown, assume that the log and the queues share a disk. The removed log files and the removed queue and index
-	// files then all free space on that one disk.
+	// Assume that the log and the queues share a disk if their usages are equal, or if one is unknown. A shared disk
+	// gains the space of the log files plus the space of the queue and index files.
 	if log == nil || queues == nil || *log == *queues {
 		return reaches(log, gain+derived, level)
 	}

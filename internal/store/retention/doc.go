@@ -20,10 +20,10 @@
 //
 // # Decisions
 //
-// To hide the expired messages of a topic with its own retention time, the store keeps one physical offset for the
-// whole topic: messages below it have expired. All topics with the same retention time share the computation of that
-// offset. So the work does not grow with the number of queues, as it would with one offset for each queue. The code is
-// in topics.go.
+// The topic start, below which a topic's messages are hidden, is one physical offset for all queues of the topic. So
+// the work of finding the expired messages does not grow with the number of queues. Topics with the same retention time
+// also share that work. For example, one search of the log serves all topics that keep messages for an hour. The code
+// is in topics.go.
 //
 // A log file is as old as its newest message. Instead of searching for that message, retention uses the store time of
 // the first record of the next file, which was written right afterwards. The file's modification time is not used,

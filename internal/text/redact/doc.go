@@ -7,10 +7,12 @@
 // the path of an HTTP URL, a segment is secret if it looks like a token: it contains a UUID, or at least 16 letters and
 // digits in a row that look random. A shorter token in the path stays visible.
 //
-// Most code need not call this package, because secrets are hidden automatically in three places. Handler hides them in
-// a server's log, Writer in the error output of commands, and config.Shown in displayed settings.
+// Most code need not call this package, because secrets are hidden automatically in three places:
+//   - A server's log passes through [Handler].
+//   - The error output of commands passes through [Writer].
+//   - Settings pass through the function config.Shown before they are displayed.
 //
 // In two cases the secrets are not hidden automatically, so you must call this package yourself:
 //   - You shorten a URL, or quote a malformed URL. The logger may then not recognize the text as a URL.
-//   - You return an error that contains a URL to a client or an application. Nothing checks such errors for secrets.
+//   - You give a client or an application an error whose text contains a URL. Nothing checks such errors for secrets.
 package redact

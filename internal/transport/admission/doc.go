@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package admission holds the rules that apply to a client's connection, whichever protocol the client speaks. The
-// servers for the remoting protocol, gRPC and HTTP all use this package, so they all see the same address for a client.
+// Package admission holds the connection handling that the servers for the remoting protocol, gRPC and HTTP share. For
+// example, it finds the real address of a client that connects through a load balancer. So a client has the same
+// address whichever protocol it speaks.
 //
 // The package has three main types:
 //   - Peer finds the address of the client. Behind a trusted load balancer, that address is in the PROXY header.

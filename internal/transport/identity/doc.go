@@ -6,20 +6,21 @@
 // A host name can lead to the wrong server, because DNS may return an old address that now belongs to another server.
 // The TCP connection still succeeds, so the caller would keep using the wrong server.
 //
-// To detect a wrong server, a server (the caller) checks each connection that it opens to another member of its cluster
-// by host name. It first sends the request GET_SERVER_IDENTITY, which asks for that member's server id.
+// So a server checks the connection whenever it dials the host name of another member of its cluster. This server, the
+// caller, first sends the request GET_SERVER_IDENTITY. The other server answers with its server id.
 //
-// The caller compares the id that the other server reports with the id that it expects. There are three outcomes:
-//   - Confirmed: it is the id of the expected server. The connection is used.
-//   - Refused: it is the id of another server, which has a different host name. The connection is closed, as if the
-//     expected server were down.
-//   - Unconfirmed: the caller cannot tell whether it has reached the right server. The connection is used, but it is
-//     closed if the host name later resolves to another address.
+// The check has three possible outcomes:
+//   - Confirmed: the answer has the expected id. The connection is used.
+//   - Refused: the answer comes from another server, which has a different host name. The connection is closed, as if
+//     the expected server were down.
+//   - Unconfirmed: the caller has no ids to compare, or the comparison proves nothing. The connection is used, but it
+//     is closed if the host name later resolves to another address.
 //
-// In these cases, for example, the caller cannot tell whether it has reached the right server:
+// For example, a connection is unconfirmed in these cases:
 //   - The other server runs an older release, which reports no server id.
-//   - The other server has replaced the expected server, and uses the same host name.
-//   - The caller does not know which server id to expect. Controllers keep the list of ids, and the caller runs none.
+//   - The other server has a different id but the expected host name. It may have replaced the expected server.
+//   - The caller does not know which id to expect. The controllers keep the list of ids, and the caller's process does
+//     not contain a controller.
 //
 // Connections to IP addresses are not checked. If an IP address leads to the wrong server, closing the connection would
 // not help, because the next attempt would reach the same server.

@@ -24,9 +24,9 @@ type callTable struct {
 
 	retired bool // new calls are refused, and the connection closes when the pending calls have ended
 
-	// single is used to detect a client that sends one request at a time. It counts how many calls in a row have ended
-	// while no other call was pending. Once the count reaches callsBeforePause, each caller may read its own response
-	// from the socket, which saves waking the reader goroutine. The type readTurn decides who reads.
+	// single is a counter that detects a client that sends one request at a time. It counts how many calls in a row
+	// have ended while no other call was pending. When the count reaches callsBeforePause, the reader goroutine may
+	// pause. Each caller then reads its own response from the socket, so the reader need not wake up. See readTurn.
 	//
 	// This counter is written under mu, and read without the lock.
 	single atomic.Int64
@@ -39,7 +39,7 @@ type call struct {
 	// deadline is when the call fails with ErrTimeout. If it is zero, the call waits until the response arrives or the
 	// caller's context ends.
 	deadline time.Time
-	// borrowed is true if the callback gets the response without a copy. The response then points into the read buffer,
+	// borrowed is true if the response is not copied for the callback. The response then points into the read buffer,
 	// and is valid only until the callback returns.
 	borrowed bool
 	// reads is a flag that says who reads the response from the socket: the goroutine that sent the request (true), or
@@ -111,8 +111,8 @@ func (c *Conn) waitBelowLimit(ctx context.Context, deadline time.Time) error {
 // either the response, which it may keep, or an error that wraps ErrTimeout, ErrClosed, ErrTooLarge or ErrPeerSlow.
 //
 // The callback must not block. It usually runs on the goroutine that reads the connection, so blocking would delay the
-// responses to all other calls. That goroutine may even belong to the application, because Conn.Call sometimes reads
-// the connection itself.
+// responses to all other calls. A goroutine that waits in Conn.Call sometimes does this reading. That Call then cannot
+// return until the callback has returned.
 //
 // If the request cannot be sent, the callback may run before Go returns.
 func (c *Conn) Go(req *Command, timeout time.Duration, done func(*Command, error)) {
@@ -121,13 +121,15 @@ func (c *Conn) Go(req *Command, timeout time.Duration, done func(*Command, error
 	}
 }
 
-// Queue is like Conn.Go, but only buffers the request, so that many requests can be written together. The response that
-// the callback receives points into the connection's read buffer. So it is valid only until the callback returns.
+// Queue is like Conn.Go, but leaves the request in a buffer for Flush to write. So many requests can be written
+// together.
 //
-// Call Flush to write the buffered requests. In two places you can omit Flush, because the goroutine that reads the
-// connection runs your code and flushes afterwards:
+// You must call Flush afterwards, except in two places. There, the goroutine that reads the connection runs your code
+// and then flushes:
 //   - In the connection's request handler.
 //   - In the callback of a request that has received a response.
+//
+// The response points into the connection's read buffer, so it is valid only until the callback returns.
 func (c *Conn) Queue(req *Command, timeout time.Duration, done func(*Command, error)) {
 	k := call{done: done, deadline: time.Now().Add(timeout), borrowed: true}
 	if _, err := c.start(req, k, false); err != nil {
@@ -298,7 +300,7 @@ func (t *callTable) failAll(err error) {
 	}
 }
 
-// setTimerLocked sets the timer so that the next check for calls that have timed out runs at the given time.
+// setTimerLocked sets the timer to fire at the given time. The timer then fails the calls that have timed out.
 func (t *callTable) setTimerLocked(c *Conn, at time.Time) {
 	t.next = at
 	if t.timer == nil {

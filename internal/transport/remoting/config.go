@@ -97,23 +97,25 @@ type Config struct {
 	Silent      func(*Conn)
 	SilentAfter time.Duration
 
-	// FullHold is how long a stopping server delays its responses to an active client that does not support the
-	// response code GO_AWAY. The delay makes the client's threads wait, so that they stop sending. A client is active
-	// if it has sent a request in the last 5 s. If FullHold is zero, the delay is short: it ends as soon as the client
-	// pauses.
+	// FullHold is how long a stopping server delays its responses before it closes a connection. A client thread cannot
+	// send again while it waits for a response. FullHold applies to clients that do not support the response code
+	// GO_AWAY, and have sent a request in the last 5 s.
 	//
-	// Set FullHold to protect client threads that sleep between their sends. After a short delay, such a thread might
-	// wake up and send just as the connection closes, and the send would fail. With a long delay, the thread sends
-	// while the connection is still open, and gets its response.
+	// If FullHold is zero, the server ends the delay once the responses are ready and no request has arrived for 30 ms.
+	// That is enough for threads that send without a break, because they are all waiting by then.
+	//
+	// Set FullHold to protect client threads that sleep between their sends. For example, a thread sleeps for 100 ms:
+	//   - Without FullHold, the server may close the connection just as the thread wakes up and sends. The send fails.
+	//   - With a FullHold of 1 s, the thread sends while the connection is still open, and gets its response.
 	FullHold time.Duration
 
-	// callGap is the longest time between two responses for which a client still counts as busy.
+	// callGap decides when a client counts as busy: each response must arrive within callGap of the previous one.
 	//
 	// While a busy client sends one request at a time, each caller reads its own response from the socket. This saves
 	// the cost of waking the connection's reader goroutine. The type readTurn decides who reads.
 	callGap time.Duration
-	// holdLimit is set only by tests. It is how long a stopping server delays its responses to clients that do not
-	// support GO_AWAY. Zero selects the default, which is the package constant of the same name.
+	// holdLimit is the longest time that a stopping server delays its responses when FullHold does not apply. Unlike
+	// with FullHold, the delay ends early if the client stops sending. Only tests set this field. Zero means 200 ms.
 	holdLimit time.Duration
 }
 

@@ -34,8 +34,8 @@ type Conn struct {
 	handler  Handler
 	accepted bool // true on the server side, false on the side that has dialled
 
-	// sender determines the IP address and port of the client. If the client connects through a load balancer, they are
-	// read from the PROXY header at the start of the connection. Only the reader goroutine uses the field.
+	// sender is the value that finds and holds the client's IP address and port. Behind a load balancer, it takes both
+	// from the PROXY header at the start of the connection. Only the reader goroutine uses the field.
 	sender admission.Peer
 
 	peerCertificates []*x509.Certificate // the client's certificates; set before its first request is handled
@@ -88,9 +88,9 @@ type Conn struct {
 type remoteAddr struct {
 	text string
 	port netip.AddrPort
-	// origin describes the client if it has connected through package listener, which serves all brokers on one port.
-	// The peer of this connection may then be a server that only relays the client's requests. For all other
-	// connections, this field is nil.
+	// origin describes a client of package listener, and is nil for all other connections. A listener accepts requests
+	// for all brokers on one port, and relays those for brokers on other servers. On a connection that carries relayed
+	// requests, the peer is the listener's server, and origin describes the real client.
 	origin *Origin
 }
 
@@ -104,9 +104,10 @@ func NewConn(nc net.Conn, h Handler, cfg Config) *Conn {
 }
 
 // startConn returns a connection on the socket nc, and starts its reader goroutine.
-//   - The watchdog checks the connection for timeouts.
+//   - The handler h gets the peer's requests.
+//   - The watchdog w checks the connection for timeouts.
 //   - The argument "accepted" is true on the server side, and false on the side that has dialled.
-//   - The callback is called when the connection has ended.
+//   - The function "ended" is called when the connection has ended.
 func startConn(nc net.Conn, h Handler, cfg *Config, w *watchdog, accepted bool, ended func()) *Conn {
 	raw := rawConn(nc)
 	if !accepted {
@@ -162,8 +163,8 @@ func (c *Conn) end(reason error) {
 	defer close(c.done)
 	c.out.waitSent()
 	c.shut(reason)
-	// Wait until c.reason is set. If another goroutine has begun to close the connection first, c.shut returns at once,
-	// possibly before that goroutine has stored the reason.
+	// Wait until c.reason is set. Only the first caller of c.shut sets c.reason, and then closes c.quit. That caller
+	// may be another goroutine, which may not have finished yet.
 	<-c.quit
 	c.watchdog.remove(c)
 	c.in.drop()
@@ -320,9 +321,10 @@ func (c *Conn) notePeer(cmd *Command) {
 	}
 }
 
-// responseSerializer returns the header format, JSON or binary, for a response. The argument s is the format of the
-// request, and is usually also the result. But once the peer has sent any JSON header, all responses use JSON, as those
-// of RocketMQ's servers do by default.
+// responseSerializer returns the header format for a response. The argument s is the format of the request.
+//   - A peer that has sent only binary headers gets binary headers, which are smaller.
+//   - A peer that has ever sent a JSON header gets JSON. This matches RocketMQ's servers, which by default answer every
+//     request in JSON.
 func (c *Conn) responseSerializer(s Serializer) Serializer {
 	if c.speaksJSON.Load() {
 		return JSON

@@ -28,8 +28,8 @@
 //   - On the client side, the lock readTurn.mu decides which goroutine may read the socket. The goroutine that holds
 //     this lock may take other locks.
 //
-// The lock readTurn.mu cannot cause a deadlock, because only the connection's reader goroutine ever waits for it. A
-// goroutine that wants to read the response to its own request only calls TryLock.
+// The lock readTurn.mu cannot cause a deadlock, because no goroutine waits for it while holding another lock. The
+// connection's reader goroutine holds no other lock when it waits. All other goroutines use TryLock, which never waits.
 //
 // # Rules for handlers
 //
@@ -51,8 +51,10 @@
 // share, such as the broker's empty success response okAnswer.
 //
 // A callback that is passed to Conn.Go or Conn.Queue must not block. The goroutine that runs it serves other requests
-// too, so they would all wait. The same rule applies to a store.Waiter, the callback through which the store reports
-// the result of an append. That callback may even run while a lock of the commit log is held.
+// too, so they would all wait.
+//
+// A broker's handler that appends a message gets the result later, through a callback of type store.Waiter. That
+// callback must not block either. It may even run while a lock of the commit log is held.
 //
 // # Stopping
 //

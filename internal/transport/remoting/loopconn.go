@@ -73,9 +73,9 @@ func (l *loopConn) HandleInput(peerClosed bool) (r eventloop.Result) {
 	}
 	var full bool
 	r.Bytes, full, r.Err = c.in.tryFill()
-	// A stopping server interrupts the read by setting a deadline in the past (see stopReading). So the read error does
-	// not mean that the connection is broken. Clear the error, and move the connection to its own goroutine, which
-	// closes it gracefully.
+	// If the server is stopping, a read error does not mean that the connection is broken: stopReading interrupts reads
+	// on purpose. Move the connection from the event loop to its own goroutine, which closes it gracefully. A graceful
+	// close blocks, so it cannot run on the event loop.
 	if r.Err != nil && c.draining.Load() {
 		r.Err = nil
 		r.Detach = true

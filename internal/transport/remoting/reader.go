@@ -70,8 +70,8 @@ func (c *Conn) batch() error {
 }
 
 // framesAndFlush handles the complete frames in the read buffer, calls the hook Config.AfterBatch, and writes the
-// responses. The first result is true if it has stopped early because too many responses are waiting for the peer to
-// read them.
+// responses. If too many responses are waiting for the peer to read them, the method stops early and returns slow =
+// true.
 func (c *Conn) framesAndFlush() (slow bool, err error) {
 	handled, slow, err := c.frames()
 	if handled {
@@ -148,10 +148,10 @@ func (c *Conn) handle(frame []byte) error {
 		return err
 	}
 	if cmd.IsResponse() {
-		// If the response comes from a server, remember that server's language, version and header format.
+		// Only a client learns its peer's language, version and header format from a response.
 		//
-		// Do not remember them if it is a client's response to a request of the server. A client responds in the format
-		// of the request, so its response does not show which format the client prefers.
+		// A server gets responses too, for example when it asks a consumer for its running info. But a client responds
+		// in the format of the request. So the response does not show which format the client prefers.
 		if !c.accepted {
 			c.notePeer(cmd)
 		}
@@ -216,17 +216,16 @@ const (
 	// lingerTime is how long a stopping server waits, after its last response, for the client to close the connection.
 	// After that time, the server closes the connection itself.
 	lingerTime = 200 * time.Millisecond
-	// activeTime is how long a client counts as active after its last request. An active client may send another
-	// request just as a stopping server closes the connection. So the server takes two precautions for active clients:
-	//   - If Config.FullHold is set, the server delays its responses for the duration in that field, even if the client
-	//     pauses. A client thread cannot send while it waits for a response. This applies only to clients that do not
-	//     support GO_AWAY.
-	//   - The server makes Java clients repeat their unanswered requests at another broker.
+	// activeTime is how long a client counts as active after its last request. An active client may send again just as
+	// a stopping server closes the connection. So the server takes two precautions:
+	//   - If an active client does not support GO_AWAY, the server delays its responses for Config.FullHold, if set. A
+	//     client thread cannot send again while it waits for a response.
+	//   - If an active client is a Java client, the server makes it repeat its unanswered requests at another broker.
 	activeTime = 5 * time.Second
 )
 
-// drain closes a client's connection gracefully when the server stops. It is used for all clients except Goddard's own,
-// which close their connections themselves when the server sends them a shutdown notice with announceStop.
+// drain closes a client's connection gracefully when the server stops. Goddard's own clients do not need it. The method
+// Conn.announceStop sends them a shutdown notice, and they close their connections themselves.
 //
 // If the server simply closed the socket, a request that is just being sent would get no response. A Java client would
 // then report an error or wait for its timeout. So the server first makes the client stop sending, and closes the
@@ -263,11 +262,14 @@ func (c *Conn) drain() error {
 	if err := c.unreadBatch(); err != nil {
 		return err
 	}
-	// Send an active Java client an invalid frame, on purpose. The client reacts by closing the connection and
-	// repeating its unanswered requests at another broker.
+	// Send an active Java client an invalid frame, on purpose. The Java client reacts to such a frame by closing the
+	// connection and repeating its unanswered requests at another broker.
 	//
-	// This is needed because the stopping server now discards new requests, but the client may still send some. For
-	// example, it may send asynchronously, or it may resume after a pause for garbage collection.
+	// Without the frame, this could happen:
+	//  1. The client sends one more request. For example, it sends asynchronously, or garbage collection has delayed
+	//     one of its threads.
+	//  2. The server discards the request, because c.ignoring is set.
+	//  3. The client waits for a response until its timeout.
 	//
 	// Do not send the frame to a client that has been idle for activeTime. Such a client is unlikely to have a request
 	// on its way, and the frame would only make it log an error.
@@ -295,12 +297,11 @@ func (c *Conn) drain() error {
 // readUntilQuiet handles requests until the client has stopped sending. That is the case when all requests are answered
 // and the connection has been silent for some time. The argument "quiet" is the length of that silence.
 //
-// A busy client may never be silent, so the argument "limit" says how long to wait for silence. After that time,
-// readUntilQuiet returns as soon as all requests are answered and the socket has no more data to read.
-//
-// The argument "holds" is true if the caller is delaying all responses on this connection. The delay must not last
-// long, because the client is waiting. So in this case readUntilQuiet returns once the time limit has passed, even if
-// requests are still unanswered or arriving.
+// A busy client may never be silent for that long. So the rule changes after the duration "limit":
+//   - If "holds" is true, the caller is delaying all responses, and the client must not wait much longer.
+//     readUntilQuiet returns even if requests are still unanswered or arriving.
+//   - Otherwise readUntilQuiet returns when all requests are answered and the socket is empty, even for an instant.
+//     This wait has no time limit of its own, but ends if the connection is closed.
 func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holds bool) error {
 	began := time.Now()
 	for {

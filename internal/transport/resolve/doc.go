@@ -4,9 +4,12 @@
 // Package resolve connects to servers by host name. It caches addresses, so that a slow or failed DNS server does not
 // prevent connections between servers that have reached each other before.
 //
-// A DNS lookup runs in the background, and continues even if the connection attempt times out. This matters when the
-// first DNS server is down: the operating system asks the second DNS server only after five seconds. A connection
-// attempt times out sooner, so a lookup that was cancelled with it would never succeed.
+// A DNS lookup runs in the background, and continues even if the connection attempt times out. Otherwise no lookup
+// could succeed while the first DNS server is down:
+//  1. The operating system waits five seconds for the first DNS server.
+//  2. Meanwhile, the connection attempt times out.
+//  3. The operating system asks the second DNS server, and the answer goes into the cache.
+//  4. The next connection attempt uses the cached address.
 //
 // For each host name, the cache keeps the addresses from the last successful lookup. Lookups are repeated to notice new
 // addresses. If a lookup returns the same addresses as before, the pause before the next lookup doubles, up to a limit.

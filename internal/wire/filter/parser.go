@@ -17,9 +17,10 @@ const (
 	// MaxDepth limits how deeply parentheses and operators, including unary + and -, may be nested. A chain such as
 	// "a AND b AND c" counts as one level, and so does a chain of ORs.
 	MaxDepth = 200
-	// MaxCost limits the work of evaluating an expression for one message. Each operator, such as the ">" in "a > 3",
-	// adds 1 to the cost of the expression. The exceptions are AND and OR, which are free, and CONTAINS, which adds
-	// searchCost.
+	// MaxCost limits the work of evaluating an expression for one message. Each operator adds to the cost:
+	//   - The operators AND and OR add nothing.
+	//   - CONTAINS adds 16 (searchCost).
+	//   - Any other operator, such as the ">" in "a > 3", adds 1.
 	MaxCost = 4096
 )
 
@@ -58,8 +59,9 @@ type parser struct {
 	depth int
 	// cost estimates the work of evaluating the part of the expression that was parsed so far. MaxCost limits it.
 	cost int
-	// check is true in strict mode, which the exported function Check uses. In strict mode, the parser also refuses
-	// likely mistakes that RocketMQ accepts, such as text after the end of the expression.
+	// check is true if the parser is in strict mode. Strict mode refuses some expressions that RocketMQ accepts,
+	// because they are probably mistakes. An example is text after the end of the expression. The function Check uses
+	// strict mode, and Compile does not.
 	check bool
 	names []string
 	slots map[string]uint16
@@ -239,8 +241,8 @@ func (p *parser) list(separator tokenKind, o op, part func() (operand, error)) (
 // part returns the syntax node for x, which is one operand of an AND or an OR. It returns an error if x cannot be true
 // or false, for example if x is a number.
 //
-// In strict mode (p.check), a constant in an AND must be true. For example, "a = 1 AND FALSE" is refused, because no
-// message could match it.
+// The function Check parses in strict mode (p.check), where a constant operand of AND must be true. For example, Check
+// refuses "a = 1 AND FALSE", because no message could match it. Compile accepts that expression.
 func (p *parser) part(x operand, o op) (*node, error) {
 	n, err := p.condition(x)
 	if err == nil && o == opAnd {

@@ -129,12 +129,15 @@ func isV6(host netip.AddrPort) bool { return host.Addr().Is6() && !host.Addr().I
 //	+-----------------+-----------------+-----------------+-----------------+--------+
 //	| born ms         | born ip    port | store ms        | store ip   port | retried|
 //	+-----------------+-----------------+-----------------+-----------------+--------+
-//	 76                84       88                        1 (V2: 2)         2
+//	 76                84       88
 //	+-----------------+--------+-----------------+-------+--------+--------+------------+
 //	| prepared offset | length | body            | length| topic  | length | properties |
 //	+-----------------+--------+-----------------+-------+--------+--------+------------+
 //
-// Numbers are big-endian. The drawing shows IPv4 addresses, which take 8 bytes together with their port. An IPv6
+// The numbers above the fields are byte positions. The fields after the body have no fixed position. The length of the
+// topic takes 1 byte, or 2 bytes in the V2 layout. The length of the properties takes 2 bytes.
+//
+// Integers are big-endian. The drawing shows IPv4 addresses, which take 8 bytes together with their port. An IPv6
 // address and its port take 20 bytes, so all later fields move by 12 bytes. AppendRecord sets a bit in sysFlag for each
 // IPv6 address.
 //

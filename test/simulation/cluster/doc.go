@@ -5,10 +5,14 @@
 // one process, in the virtual time of testing/synctest. Their disks, network and object store are in memory (see
 // package virtual).
 //
-// Each run has a random seed, which determines the layout of the cluster and the features to test. A feature is a
-// setting, a kind of client traffic, an operator's task (an operation) or a fault. Topics and consumer groups are
-// auto-created, and a broker with a full disk may remove messages before they expire. For about a minute, faults are
-// injected while operations act on any of the topics and consumer groups. Then all faults are repaired.
+// A run has three steps:
+//  1. A random seed selects the layout of the cluster and the features to test. A feature is a setting, a kind of
+//     client traffic, an operator's task (an operation) or a fault.
+//  2. For about a minute, the run injects faults. Meanwhile, operations act on any of the topics and consumer groups.
+//  3. The run repairs all faults.
+//
+// The simulated brokers auto-create topics and consumer groups. They may also remove unexpired messages when a disk is
+// full.
 //
 // A checker, called the model, records the results that the clients and the simulated operator have received. It
 // verifies these guarantees:
@@ -18,8 +22,8 @@
 //   - The offsets of a queue never go back.
 //   - A pull consumer starts at the offset that its group has committed last. The check is in model_commits_test.go.
 //   - A key stays in one queue of its topic, and ordered groups get the messages of a key in order.
-//   - A lane is a second consumer group that takes over some of a group's messages. Each message is handled by either
-//     the group or the lane, never by both. The check is in operation_lanes_test.go.
+//   - If a canary consumer group (a consumer lane) takes over some messages of another group, exactly one of the two
+//     groups handles each message. The check is in operation_lanes_test.go.
 //   - No message arrives before it is due.
 //   - Anything that was deleted, purged, recalled or rolled back never reappears.
 //   - An operation that has reported success has had its effect.
@@ -31,11 +35,14 @@
 //     fault_flip_test.go.
 //   - In a rolling restart, no send fails and no delivery takes more than 5 s. The check is in rolling_restart_test.go.
 //
-// The manual allows exceptions to the guarantees above. For example, compaction removes the older messages of a key, so
-// consumers may never get them. For each exception, model_rules_test.go has a rule that quotes the manual and keeps the
-// checker from reporting a failure. A rule applies only if its cause, such as a compaction, has happened at a time when
-// it could affect the message. The last line of the run's event log (its history) shows to how many messages each rule
-// has applied.
+// The user manual in docs/ allows exceptions to these guarantees. For each exception, model_rules_test.go has a rule
+// that quotes the manual. The checker accepts a broken guarantee only if a rule explains it.
+//
+// A rule applies to a message only if the rule's cause could have affected that message at the time. For
+// example, compaction can explain a missing message if a later message has the same key.
+//
+// Each run keeps a log of its events, called the history. The last line shows how many messages each rule has
+// explained.
 //
 // A seed determines the schedule of faults and operations, but not the order of goroutines, so a failure may need
 // several runs to appear again. A failed run prints the history of what happened, and saves the logs of all servers and
@@ -46,7 +53,10 @@
 //	make simulation                                                       new seeds
 //	go test ./test/simulation/cluster -run Seeds -seed 17 -count 5        one seed, five times
 //	go test ./test/simulation/cluster -run Seeds -seeds 9 -with pop,kill  random seeds with these features
-//	go test ./test/simulation/cluster -run Seeds -only single,pop -v -history
+//	go test ./test/simulation/cluster -run Seeds -only single,pop         a single server, and no feature but pop
+//	go test ./test/simulation/cluster -run Seeds -v -history              print the history even if the run passes
+//
+// A scenario is a test that follows a fixed script instead of random operations and faults; see scenario_*_test.go.
 //
 // To add a feature to the simulation, such as a new fault or kind of traffic, write a file that calls the function
 // "register". Give the file no build tag. feature_test.go describes the callbacks that a feature can provide, and
