@@ -35,9 +35,10 @@ type Decision struct {
 // topic, from the controllers, and applies it without a request from the caller.
 func (d *Decision) Covers(group string) bool { return slices.Contains(d.Groups, group) }
 
-// withScope returns a copy of an admin request, with the fields of the given protocol.Scope added to its header. A
-// broker that gets these fields does not simply execute the request. Depending on the fields, it either asks the
-// controllers to record the change, or waits until it has applied a change that they have recorded.
+// withScope returns a copy of an admin request with extra header fields, which protocol.Scope defines. A tool sends the
+// same change twice, with different fields:
+//  1. With Scope.Groups, the broker asks the controllers to record the change for those broker groups.
+//  2. With Scope.Decided, the broker responds once it has applied that recorded change.
 func withScope(req *remoting.Command, scope *protocol.Scope) *remoting.Command {
 	fields := header.Collect(header.Of(scope))
 	if req.Header != nil {
@@ -67,9 +68,11 @@ func (d *Decision) Request(req *remoting.Command) *remoting.Command {
 // The request reaches the controllers through a broker. Decide tries one broker after another, until one reports that
 // the change is recorded.
 //
-// The argument "required" matters if the controllers do not answer. If it is true, Decide returns an error. If it is
-// false, Decide returns a Decision with an empty Position, which means "not recorded". The caller must then send the
-// change to each broker itself.
+// The argument "required" is true if the change may be made only through the controllers. If the controllers do not
+// answer, there are two cases:
+//   - If "required" is true, Decide returns an error.
+//   - Otherwise Decide succeeds, but leaves Decision.Position empty to show that nothing was recorded. The caller must
+//     then send the change to each broker itself.
 //
 // If a broker refuses the change, Decide always returns that error.
 //
@@ -112,7 +115,8 @@ func (a *Conn) Decide(
 			if !required || answered || i < len(brokers)-1 {
 				continue
 			}
-			// No master has taken the request, and the change must not be made without the controllers.
+			// The request must reach the controllers, but no master has taken it, and b is the last broker to try.
+			// ChangeMaster waits until b's group has a master, and sends the request to that master.
 			resp, err = a.ChangeMaster(ctx, &b, scoped)
 		}
 		answered = true
@@ -139,8 +143,9 @@ func (a *Conn) Decide(
 	return d, nil
 }
 
-// isNoLongerMaster reports whether the broker b has probably refused req because b is no longer the master. It always
-// returns false for a request that changes broker settings, because a slave would have accepted that request.
+// isNoLongerMaster reports whether the name servers have stopped listing b as the master of its broker group. If so,
+// that is the likely reason why req has failed. The result is always false for a request that changes broker settings,
+// because slaves accept that request too.
 func (a *Conn) isNoLongerMaster(ctx context.Context, b Broker, req *remoting.Command) bool {
 	return req.Code != protocol.UpdateBrokerConfig && a.masterOf(ctx, &b) != b.Addr
 }
@@ -221,8 +226,8 @@ func (a *Conn) Confirm(
 		}
 		if err != nil && ctx.Err() == nil && d.Covers(b.Name) && NeedsOtherMaster(err) {
 			later <- b.Name
-			// The broker group has not applied the change yet. Clear the name, so that changeMasters does not list this
-			// broker as done.
+			// The broker group has not applied the change yet, so b must not be in the result. changeMasters leaves out
+			// every broker whose name is empty.
 			b.Name = ""
 			return nil
 		}

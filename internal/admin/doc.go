@@ -5,10 +5,13 @@
 // Target selects a whole cluster or one broker. The package corresponds to RocketMQ's class DefaultMQAdminExt, on which
 // mqadmin is built.
 //
-// The operations are functions that take a Conn. They are in one subpackage for each subject, in this order:
-// topicadmin, groupadmin, messageadmin, userrequest, safety, clusteradmin, accessadmin. Each of these packages imports
-// only packages that come before it. The Go SDK imports the first four. So these four must not import server code,
-// which would otherwise become part of every application that uses the SDK.
+// The operations are functions that take a Conn. Each subject has its own subpackage. A subpackage in this list may
+// import the ones to its left, but not the ones to its right:
+//
+//	topicadmin, groupadmin, messageadmin, userrequest, safety, clusteradmin, accessadmin
+//
+// The Go SDK imports the first four. So these four must not import server code, which would otherwise become part of
+// every application that uses the SDK.
 //
 // A change is sent to every master that it concerns. If some masters fail, the error lists which masters have applied
 // the change and which have not. If no broker answers a query, the result is an error. An empty result would wrongly

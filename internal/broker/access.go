@@ -33,8 +33,7 @@ func requestRights() map[int32]router.Rights {
 	group := []string{"group"}
 	consumerGroup := []string{"consumerGroup"}
 
-	// Requests of producers, except sends. The access check for sends, needSend, is set where their handlers are
-	// registered.
+	// Requests of producers. Sends are not listed here: routes.go sets their access check, needSend.
 	set(router.Rights{Stored: true}, protocol.EndTransaction, protocol.ViewMessageByID, protocol.ResumeCheckHalfMessage)
 	set(router.Rights{Topic: topic}, protocol.RecallMessage, protocol.QueryMessage, protocol.SearchMessages)
 	set(router.Rights{Stored: true, Note: "other topics are not searched"}, protocol.QueryAllTopics)
@@ -121,14 +120,15 @@ func requestRights() map[int32]router.Rights {
 	return all
 }
 
-// noteLane is a sentence for the documentation of access rights. A consumer lane is a consumer group that receives some
-// messages in place of another group, its base group. Changing a lane affects what the base group receives, so the
-// caller needs a right on both groups. laneChanges.checkRights enforces this.
+// noteLane is a sentence for the documentation of access rights. laneChanges.checkRights enforces the rule.
+//
+// A consumer lane takes a share of another consumer group's messages, for example 5 percent in a canary release. The
+// other group is the base group. A change to the lane affects both groups, so the caller needs a right on both.
 const noteLane = "a consumer lane also needs Create on its base group"
 
-// needs is a helper for building the access check of a request. Each of its methods adds a requirement: the caller must
-// have the permission needs.actions on the named topic or consumer group. An empty name stands for all topics or all
-// consumer groups.
+// needs is a helper for building the access check of a request. The field "actions" holds permissions, such as
+// auth.Sub. Each method makes the check require these permissions on a topic or consumer group. An empty name stands
+// for all topics or all consumer groups.
 type needs struct {
 	check   *auth.Check
 	actions auth.Actions
@@ -137,11 +137,14 @@ type needs struct {
 func (n needs) topic(name string) { n.check.Need(n.actions, auth.Topic, []byte(name)) }
 func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(name)) }
 
-// both adds two requirements to the access check: the caller needs n.actions on the topic, and on the consumer group.
+// both is a method that requires the permissions in n.actions on a topic and on a consumer group.
 //
-// Do not use this method for a request that could return the retried messages of another consumer group. Several groups
-// can share one retry topic, and this method does not check the caller's rights on the other groups. See
-// auth.Check.AsMember.
+// Use it only for requests that cannot return the retried messages of another group. For other requests, call n.topic
+// and n.group.
+//
+// The reason is that the names of retry topics can collide. For example, %RETRY%a_b serves the group "a_b", and also
+// the POP consumers of group "a" in topic "b". This method calls auth.Check.AsMember, which skips the check of the
+// caller's rights on the other group.
 func (n needs) both(topic, group string) {
 	n.check.AsMember([]byte(group))
 	n.topic(topic)

@@ -34,8 +34,8 @@ type storedAccess struct {
 // storedAccesses lists, by request code, the requests that refer to a stored message by its physical offset. Before
 // handling such a request, the broker reads the message and checks the caller's rights on the message's topic.
 //
-// The rights for QUERY_ALL_TOPICS also depend on the topics of stored messages (router.Rights.Stored). But that request
-// is not listed, because its handler searches only the topics that the caller may read.
+// QUERY_ALL_TOPICS is not listed, although it is marked with router.Rights.Stored too. That request searches many
+// topics for a message. Its handler checks the rights itself, and skips the topics that the caller may not read.
 var storedAccesses = map[int32]storedAccess{
 	protocol.ViewMessageByID: {auth.Sub, func(f header.Fields) (int64, error) {
 		var h protocol.ViewRequest
@@ -126,16 +126,17 @@ func (c *storedCheck) before(handle router.HandlerFunc, inline bool) router.Hand
 func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	guard := c.gate.Guard
 	caller := auth.Caller(c.gate.Caller(x))
-	// mustBeQueued is true if the offset must point at a real record, that is, a record that has an entry in a consume
-	// queue. This is required of every request that returns or copies a record, unless access control only logs its
-	// refusals.
+	// mustBeQueued is true if the record at the offset must have an entry in a consume queue. The entry proves that the
+	// broker wrote a record there. Every request that returns or copies a record needs this proof, unless access
+	// control only logs its refusals.
 	//
-	// Verifying the offset prevents the following attack. A client sends a message whose body looks like the header of
-	// a long record, and then asks for the record at the offset of that body. This fake record would include the next
-	// messages in the log, which may belong to other topics.
+	// Without the proof, a client could read other topics:
+	//  1. The client sends a message whose body looks like the header of a long record.
+	//  2. The client asks for the record at the offset of that body.
+	//  3. The broker returns this fake record. It includes the next messages in the log, whatever their topics.
 	//
-	// The offset is verified even if the caller has all rights. Such a caller may be the gRPC endpoint, which passes on
-	// the requests of ordinary clients with the rights of a server.
+	// A caller with all rights needs the proof too. The gRPC endpoint has all rights, but its offsets come from
+	// ordinary clients. Such a client could make the same attack through the endpoint.
 	mustBeQueued := c.actions == auth.Sub && !guard.LogOnly()
 	if !mustBeQueued && guard.Unrestricted(caller) {
 		return nil
@@ -150,8 +151,8 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	}
 	// logBegin is the first offset of the local log. Older records are read from the tiered store.
 	//
-	// For a local record, IsQueued below verifies that the offset is the start of a record, and does not point into a
-	// message body. The tiered store never returns data from such a wrong offset, so its records skip IsQueued.
+	// An offset in the local log could point into a message body, so the code below checks it with IsQueued. Older
+	// offsets need no such check. The tiered store returns data only if a record starts at the offset.
 	logBegin, _ := c.store.LogRange()
 	encoded, err := c.store.View(offset)
 	var record message.Record
@@ -182,8 +183,8 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 // withRightToParent adds a permission check to the handler of a request about a lite group. A lite group is a consumer
 // group that reads the lite topics of one parent topic.
 //
-// The response lists lite topics, which belong to the group's parent topic. So the caller needs the right Get or Sub on
-// that parent topic.
+// The group's attribute lite.bind.topic names the parent topic. The caller needs the permission auth.Get or auth.Sub on
+// that topic, because the response lists its lite topics.
 func (b *Broker) withRightToParent(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		var req protocol.LiteInfoHeader

@@ -91,9 +91,9 @@ type Deps struct {
 	Slaves net.Listener
 	// Server is the id of the server that runs this broker. The broker reports it to the controllers when it registers.
 	Server string
-	// Groups is the number of broker groups that this server is configured to run. The broker does not use the number
-	// itself, but reports it when it registers with the controllers. The controllers then ask each server of the
-	// cluster to run at least that many broker groups.
+	// Groups is the number of broker groups that this server is configured to run. The broker only reports the number
+	// when it registers with the controllers. The controllers keep a single number for all servers of the cluster. They
+	// raise that number if a server reports a higher one.
 	Groups int
 	// ClockOffset, if set, returns how far the clock of this machine is ahead of the clocks of most other servers. The
 	// broker reports a large offset to the controllers.
@@ -134,8 +134,8 @@ type Deps struct {
 	// together with its own handlers.
 	Routes []router.Route
 
-	// KeyValues returns the key-value settings of the name server in this process, so that a cluster that mirrors this
-	// one can copy them.
+	// KeyValues returns the key-value settings of the name server in this process. If the broker's cluster has a
+	// mirror, the mirror copies these settings through the broker.
 	KeyValues func() map[string]map[string]string
 
 	// Version is the version of the binary, which the broker reports in its runtime information.
@@ -148,12 +148,13 @@ type Deps struct {
 	// reopened is the reason why the process has closed the broker and is now opening it again. It is nil when the
 	// process opens the broker for the first time.
 	reopened *role.ReopenError
-	// started is the time when the [Server] that runs this broker was opened. It stays the same when the Server reopens
-	// the broker. It is zero for a broker that is not run by a Server.
+	// started is the time when [Open] was called. The broker computes its uptime from this time. A [Server] may close
+	// and reopen its broker, for example to truncate the log, but started stays the same. It is zero for a broker that
+	// is not run by a Server.
 	started time.Time
 
-	// ScrubParts lists data outside the store that the broker also checks when it periodically scans its own data for
-	// damage (see package scrub). It may be empty.
+	// ScrubParts adds checks to the broker's periodic scan for damaged data (see package scrub). These checks cover
+	// files outside the store, such as those of the controller and the name server. ScrubParts may be empty.
 	ScrubParts []scrub.Part
 }
 
@@ -211,9 +212,10 @@ type Broker struct {
 
 	// The following parts connect to name servers, controllers and other brokers.
 	//
-	// b.registrations is used only to register this broker with name servers, and b.client for everything else. A
-	// registration with many topics can take a second, and a name server may also be a controller. On a shared
-	// connection, a heartbeat to that controller would wait behind the registration, and could time out.
+	// There are two clients, so that a registration cannot delay a heartbeat. The client b.registrations only registers
+	// this broker with name servers, and b.client sends all other requests. One server can be both a name server and a
+	// controller, so a single client would use one connection for both. A heartbeat could then time out behind a
+	// registration, which can take a second with many topics.
 	client        *remoting.Client
 	registrations *remoting.Client
 	nameServers   *route.NameServers
@@ -268,8 +270,8 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	// Controller mode needs the addresses of the controllers. Config.Validate cannot check that, because a server also
-	// calls Validate earlier in its start, before it has learned those addresses.
+	// This check cannot be part of Config.Validate. A starting server validates its settings first. Only afterwards
+	// does it get the addresses from its own controller, and add them to the settings.
 	if cfg.Replication.Controller && len(cfg.Replication.Controllers) == 0 {
 		return nil, errors.New("enableControllerMode=true needs controllerAddr, the addresses of the controllers")
 	}
@@ -304,15 +306,17 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.openPop,
 		b.createLite,
 		b.openPurges,
-		// startRole replays the changes that are recorded in the log into the tables of b.state. So it must come after
-		// all steps that add a table to b.state.
+		// startRole must come after all steps that add a table, such as the topics, to b.state. The log contains
+		// changes to these tables, and startRole applies those changes.
 		b.startRole,
 		b.openScrubber,
 		b.createParts,
 		b.createServers,
 	} {
-		// If ctx is canceled before the store is open, skip the remaining steps, because each of them may wait for a
-		// slow disk. Once the store is open, ignore ctx: the later steps must apply what recovery has found in the log.
+		// The effect of a canceled ctx depends on whether the store is open:
+		//   - Before the store is open, New skips the remaining steps. Each of them may wait for a slow disk.
+		//   - Afterwards, New runs all steps. The recovered log may hold changes to topics and offsets that the tables
+		//     do not have yet. The later steps must apply these changes.
 		err := ctx.Err()
 		if err == nil || b.store != nil {
 			err = step(ctx, &d)
@@ -361,9 +365,9 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := remoting.DefaultConfig()
 	rc.Logger = b.log
 	rc.Sign = router.Signer(b.gate.Guard.Credentials())
-	// Declare Go as this client's language. Other servers recognize Goddard's own clients by language and version.
-	// That matters when a server shuts down: it asks only Goddard's own clients to close their connections (see
-	// remoting.Server.Shutdown).
+	// Declare Go as the language, so that other servers recognize this broker as Goddard by language and version. A
+	// stopping server then lets this broker finish its requests and close the connection itself. If the server closed
+	// the connection, this broker might not know whether its last request was executed. See remoting.Server.Shutdown.
 	rc.Language = remoting.LanguageGo
 	b.client = remoting.NewClient(nil, d.Key.Dial, rc)
 	b.registrations = remoting.NewClient(nil, d.Key.Dial, rc)

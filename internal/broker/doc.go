@@ -47,31 +47,47 @@
 // # Lock order
 //
 // In the following list, "a > b" means that a goroutine may lock b while it holds a. A name in parentheses says in
-// which package or call the two locks are held together.
+// which package or call the two locks are held together. "The tables" means the locks of topic.Table, group.Table,
+// offset.Table and the broker's other tables. Log is commitlog.Log.
 //
-//	settingsHandler.mu > config.Live.mu, topic.Table.mu, Registrar.mu
+// Settings, topics and consumer groups:
+//
+//	settingsHandler.mu > config.Live.mu, topic.Table.mu, registration.Registrar.mu
 //	topic.Table.mu, group.Table.mu > the locks of nametable.Table, statefile.Journal.mu
-//	topic.Table.mu > offset.Table.mu                    (Hooks.Created)
-//	consumerGroup.mu, producerGroup.mu > Members.mu
-//	offset.Table.writing > offset.Table.mu > entry.mu
-//	generations.committing > group.Table.mu, topic.Table.mu, offset.Table.mu
-//	offset.Table.writing, progress.writing > Log.syncing
-//	Broadcast.mu > offset.Table.mu
-//	Checker.checking > Checker.mu and the tables
-//	lagMetrics.mu > the tables and the store
-//	Scheduler.mu > progress.mu, queueTable.mu           (delay)
-//	Index.syncing, Scheduler.mu > Index.mu > Log.mu     (timer)
-//	longpoll shard.mu > runner.mu
-//	replicas.mu > releaser.releasing                    (Store.SetRelease)
-//	replicas.mu, Master.mu > failover.mu                (replication.Group)
-//	releaser.mu > failover.mu                           (Store.ConfirmWith)
-//	logRepair.mu > Repairer.restoring, LostParts.mu     (Store.Read and others)
-//	topic.Table.mu, group.Table.mu, Modes.mu, Locks.mu > Recorder.mu > Log.mu  (statelog)
-//	Applier.applying > the tables                       (statelog)
+//	group.consumerGroup.mu, group.producerGroup.mu > group.Members.mu
 //	group.Filters.changing, group.Filters.writing > group.Filters.mu
-//	Log.writing > Scheduler.mu, shard.mu, pending.mu    (store.State.Arrived)
-//	Log.writing > Applier.mu                            (Deps.State)
-//	group.notifying > the locks of a connection, pending.mu (waiters)
+//	groupcheck.Checker.checking > groupcheck.Checker.mu and the tables
+//	lagMetrics.mu > the tables and the store
+//
+// Consumer offsets:
+//
+//	topic.Table.mu > offset.Table.mu  (topic.Hooks.Created)
+//	offset.Table.writing > offset.Table.mu > offset.entry.mu
+//	offset.generations.committing > group.Table.mu, topic.Table.mu, offset.Table.mu
+//	offset.Table.writing > Log.syncing
+//	offset.Broadcast.mu > offset.Table.mu
+//
+// Delayed messages:
+//
+//	delay.progress.writing > Log.syncing
+//	delay.Scheduler.mu > delay.progress.mu, store.queueTable.mu
+//	timer.Index.syncing, timer.Scheduler.mu > timer.Index.mu > Log.mu
+//
+// Replication and repair:
+//
+//	role.replicas.mu > commitlog.releaser.releasing  (Store.SetRelease)
+//	role.replicas.mu, replication.Master.mu > role.failover.mu  (replication.Group)
+//	commitlog.releaser.mu > role.failover.mu  (Store.ConfirmWith)
+//	role.logRepair.mu > store.Repairer.restoring, replication.LostParts.mu  (Store.Read and others)
+//	topic.Table.mu, group.Table.mu, group.Modes.mu, group.Locks.mu > statelog.Recorder.mu > Log.mu
+//	statelog.Applier.applying > the tables
+//
+// Notifications about new records:
+//
+//	Log.writing > delay.Scheduler.mu, longpoll.shard.mu, transaction.pending.mu  (store.State.Arrived)
+//	Log.writing > statelog.Applier.mu  (store.Deps.State)
+//	longpoll.shard.mu > longpoll.runner.mu
+//	commitlog.group.notifying > the locks of a connection, transaction.pending.mu  (store.Waiter)
 //
 // An append holds Log.mu, the lock of the commit log, only while it copies the record into the log's write buffer.
 //
@@ -101,10 +117,9 @@
 // begins when the topic is created again, the offsets are reset, or the consumer group is deleted. The master ignores
 // offsets from older generations.
 //
-// When a new generation of consumer offsets begins, for example at an offset reset, the current end offset of the log
-// becomes the generation's number. The log keeps growing across elections, so a later generation has a higher number,
-// and no separate counter is needed. When a topic is created again, the topic's settings record where the log ends at
-// that moment. That position serves as the number of the new generation.
+// The number of a generation is the position at which the commit log ended when the generation began. The log keeps
+// growing across elections, so a later generation has a higher number. No separate counter is needed. The same rule
+// applies to a topic that is created again. In that case, the position is stored in the settings of the topic.
 //
 // The broker registers with each name server on a separate goroutine (package registration), so that a slow name server
 // does not delay the others. Changes that happen during a registration are sent together in the next one. After a

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// routeMargin is how much longer than shutdownWaitTimeSeconds Drain waits for clients. In this extra time, the name
-	// servers learn of the new master, and a client's request for the new route completes.
+	// routeMargin is extra time that Drain waits for clients. It is added to the setting shutdownWaitTimeSeconds. In
+	// this time, the name servers learn of the new master, and a client's request for the new route completes.
 	routeMargin = time.Second
 	// drainInterval is the pause between two calls of HasSlowClients, while Drain waits for clients to move to the new
 	// master.
@@ -26,8 +26,10 @@ const (
 // this broker forwards its clients' requests to the new master. Drain blocks until the clients have had time to refresh
 // their routes and find the new master.
 //
-// If this broker is not the master, or no other broker takes over, Drain does not wait for clients, and the broker
-// keeps serving them. In every case, a broker with controllers asks them not to elect it.
+// Drain does not wait for clients if this broker is not the master, or if no other broker takes over. This broker then
+// serves its clients as before.
+//
+// If the broker group has controllers, Drain always asks the controllers not to elect this broker.
 func (s *Server) Drain() {
 	b := s.Broker()
 	if !b.role.HandOver() {
@@ -47,13 +49,15 @@ func (s *Server) Drain() {
 	}
 }
 
-// HasSlowClients reports whether this master has clients that would be slow to find a new master. Drain waits for such
-// clients.
+// HasSlowClients reports whether this master has RocketMQ clients that connect directly with the remoting protocol.
+// These clients are slow to find a new master: they refresh their routes only every 30 s, even after an error. Drain
+// gives them time for that refresh.
 //
-// The slow clients are RocketMQ's clients that connect directly to the broker with the remoting protocol. They refresh
-// their routes only every 30 s, even after an error. Goddard's SDK reaches the new master at once. So do clients whose
-// requests a server forwards for them, from its gRPC endpoint or from an additional client port (a listener).
-// Connections without heartbeats belong to tools, and are ignored.
+// These clients do not count:
+//   - Goddard's SDK, which finds the new master at once.
+//   - Clients of the gRPC endpoint, or of a listener (an extra port that an operator has opened for clients). The
+//     Goddard server to which they connect forwards their requests, and finds the new master at once.
+//   - Tools, which send no heartbeats.
 func (s *Server) HasSlowClients() (found bool) {
 	b := s.Broker()
 	if b.cfg.Load().Stop.Wait == 0 || !b.role.IsMaster() {

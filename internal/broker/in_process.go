@@ -82,13 +82,17 @@ func (p InProcess) Pop(ctx context.Context, from netip.AddrPort, req *protocol.P
 	return p.b.popHere(ctx, req)
 }
 
-// popHere serves a pop like pop.Service.Pop, but returns an error as soon as the broker has stopped.
+// popHere serves a pop for a caller in this process. If the broker stops, popHere returns an error without waiting for
+// the pop to finish.
 //
-// This keeps the caller from hanging during a stop. A pop waits until the slaves have recorded which messages it has
-// taken. If the slaves do not answer, pop.Service.Pop would not return until the store is closed.
+// Calling pop.Service.Pop instead could cause a deadlock:
+//  1. The pop waits until the slaves have recorded which messages were popped.
+//  2. If the slaves do not answer, that wait ends only when the store is closed.
+//  3. Shutdown closes the store only after all calls of InProcess have returned.
 //
-// The returned messages count against the memory budget. If ctx carries a budget.Reservation, popHere adds their size
-// to it, so that they are counted until the caller releases that reservation.
+// If ctx carries a budget.Reservation, popHere adds the size of the returned messages to it. The messages then count
+// against the server's memory limit until the caller releases the reservation. Without a reservation, they are not
+// counted.
 func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protocol.PopResult, error) {
 	type outcome struct {
 		result *protocol.PopResult
@@ -96,9 +100,9 @@ func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protoco
 	}
 	done := make(chan outcome, 1)
 	callers := budget.FromContext(ctx)
-	// Give the pop its own memory reservation, because the pop can outlive this call: if the broker stops, popHere
-	// returns while the pop still runs, and the caller may release its reservation. If the pop finishes normally, its
-	// bytes are moved to the caller's reservation.
+	// The pop uses a separate reservation, because the pop may still run after popHere has returned. The caller's
+	// reservation may be released by then, and nobody would release bytes that the pop added later. If the pop finishes
+	// first, popHere moves the reserved bytes to the caller's reservation.
 	memory := callers.Account().Reservation()
 	cancel := b.Pop().StartPop(req, callerHere(ctx.Done()), &memory, func(r *protocol.PopResult, err error) {
 		done <- outcome{r, err}
@@ -120,8 +124,8 @@ func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protoco
 	}
 }
 
-// callerHere represents a caller in this process as a pop.Peer, the sender of a pop request. It is the Done channel of
-// the caller's context. Once the channel is closed, the caller is no longer waiting for a response.
+// callerHere is the Done channel of the context of a caller in this process. The type implements pop.Peer, so that
+// package pop can see when the caller has stopped waiting for a response.
 type callerHere <-chan struct{}
 
 func (callerHere) String() string { return "this process" }

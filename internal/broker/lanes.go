@@ -13,8 +13,8 @@ import (
 // may block. Requests that do not block, such as most sends and pulls, need no lane: they run on the goroutine that
 // reads the connection.
 type lanes struct {
-	// send is the worker pool for send requests that create a topic. It also runs send-backs, with which consumers
-	// return failed messages.
+	// send is the worker pool for producers' messages that must wait, for example until their topic is auto-created.
+	// The pool also handles the failed messages that consumers return for a retry.
 	send        *router.Lane
 	pull        *router.Lane // runs pulls that read from disk
 	transaction *router.Lane // runs commits and rollbacks whose half message is not in memory

@@ -6,8 +6,8 @@
 // An obstacle is a reason why a server may not stop now. An obstacle is permanent if it remains even when all servers
 // are healthy. An example is that the server runs the only replica of a broker group.
 //
-// The answer that a server may stop assumes that the other servers keep running. If one of them stops, the caller must
-// ask again.
+// The answer "may stop" is valid only while the other servers keep running. If one of them stops, the caller must ask
+// again.
 //
 // Two callers may ask at the same time, one about server A and one about server B. Both could be told "may stop",
 // although only one of the two servers may. To prevent that, each caller first marks its server as about to stop. This

@@ -4,7 +4,9 @@
 // Package userrequest sends the admin requests that list and change a cluster's user accounts. It also chooses to which
 // brokers each request goes.
 //
-// The caller supplies the Go types for the JSON bodies of the user requests. Package accessadmin supplies those of the
-// server's package auth, and the Go SDK supplies this package's User and Command. This package cannot import auth
-// itself, because that would add server code to every application that uses the SDK.
+// The requests and responses have JSON bodies. The caller chooses the Go types for these bodies:
+//   - Package accessadmin uses the server's own types, such as auth.User.
+//   - The Go SDK uses the types User and Command from this package.
+//
+// This package must not import auth. That import would add server code to every application that uses the SDK.
 package userrequest

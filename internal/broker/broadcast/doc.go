@@ -6,38 +6,54 @@
 //
 // # Terms
 //
-//   - A member is the progress of one consumer in the topics of a group. It is stored as a subgroup.Subgroup. Package
-//     pop tracks its offsets and unacknowledged messages under an internal group name, which protocol.MemberGroup
-//     builds.
-//   - The client of a member is the process that currently receives the member's messages. A restarted process has a
-//     new client id, but should continue where it has stopped. So a new client can take over (adopt) the member of an
-//     earlier client on the same host.
+//   - A member is the broker's record of how far one consumer has read the topics of a group. A member is not a
+//     process: it remains when the consumer stops.
+//   - The client of a member is the process that currently reads from that member's offsets.
 //   - A member is present while its client is connected or has recently asked for messages. Otherwise it has departed.
+//   - To adopt a member means to become its new client. A restarted process has a new client id, so it must adopt its
+//     old member to continue where it stopped.
 //
-// # Rules
+// Each member is stored as a subgroup.Subgroup. Package pop tracks the member's offsets and unacknowledged messages
+// under an internal group name, which protocol.MemberGroup builds.
 //
-//   - A new client continues from the stored progress of a client on the same host that has gone away. In other words,
-//     it adopts a departed member. If there is none to adopt, the client gets a new member. A member cannot be adopted
-//     if its old client has asked for messages after the new client's first request. The two clients then ran at the
-//     same time, so the new one is not a restart of the old one.
-//   - When a machine fails, the broker still sees its connections as open for a while, so its old member cannot be
-//     adopted yet. The restarted client therefore gets a new member at first. Once the old member counts as departed,
-//     the client adopts the old member and gives up the new one.
-//   - An adoption never skips messages. Suppose that the new client first asked for messages at 10:00, and the adopted
-//     member has already read messages that were stored after 10:00. The member's offsets then go back to 10:00. So if
-//     the broker wrongly takes a client for departed, messages may be delivered twice, but none is lost.
-//   - All members share the retry and dead-letter topics of the group. The property ORIGIN_MEMBER of a retried message
-//     says which member must receive it.
-//   - The group also has offsets under its own name. For each topic, progress.go copies them from the slowest present
-//     member that reads the topic. So the code for lag, for draining a broker and for retention need not know about
-//     members. Departed members are left out, so that they cannot keep the group's offsets from advancing.
-//   - A group may have unread messages when an operator sets deliver.to=all. The group's offsets in a topic then stay
-//     unchanged until the first member reads that topic, and that member starts at these offsets. So one member gets
-//     the unread messages, as it would without the attribute. This needs no extra state and no time limit.
+// # Adoption
 //
-// The master replicates each member's identifying number, client id and start time to its slaves. It does not replicate
-// whether a member's client is still there. So after a failover, the new master gives all clients time to connect. It
-// also restarts the timeout after which a member without a client is deleted.
+// A new client adopts a departed member whose old client ran on the same host. If there is no such member, the client
+// gets a new member.
+//
+// A member cannot be adopted if its old client has asked for messages after the new client's first request. The two
+// clients then ran at the same time, so the new one is not a restart of the old one.
+//
+// After a machine fails, the adoption happens late:
+//  1. The broker still sees the old client's connection as open, so the old member is still present.
+//  2. The restarted client gets a new member.
+//  3. The old member departs. The client adopts the old member and gives up the new one.
+//
+// An adoption never skips messages. Suppose that the new client first asked at 10:00, and the old client received
+// messages stored until 10:01. The broker then moves the adopted member's offsets back to 10:00. So a wrong adoption
+// may deliver messages twice, but loses none.
+//
+// # Retries
+//
+// All members share the retry and dead-letter topics of the group. The property ORIGIN_MEMBER of a retried message says
+// which member must receive it.
+//
+// # The group's own offsets
+//
+// The group also has offsets under its own name. For each topic, progress.go copies them from the slowest present
+// member that reads the topic. So the code for lag, for draining a broker and for retention need not know about
+// members. Departed members are left out, so that they cannot keep the group's offsets from advancing.
+//
+// A group may have unread messages when an operator sets deliver.to=all. Only one consumer gets these messages, as in
+// an ordinary group. The group's offsets in a topic stay unchanged until the first member reads that topic. That member
+// starts at these offsets. This needs no extra state and no time limit.
+//
+// # Failover
+//
+// The master replicates each member's number, its client id, and the time of that client's first request. The slaves do
+// not learn which members are present. So a new master treats all members as present for a while. Each client can then
+// reconnect before another client adopts its member. The new master also restarts the timeout after which a departed
+// member is deleted.
 //
 // Lock order: Service.changing, then Service.mu, then the locks of group.Members.
 //

@@ -15,36 +15,43 @@
 //   - A cut-over is the point in the log at which a lane's rule starts to apply, is replaced, or stops applying. It is
 //     a physical offset, so one value serves all queues. The manual calls it a switch point. It has nothing to do with
 //     the cut-over to a mirror.
-//   - To roll back means to give an active lane a share of 0 percent.
-//   - To fall back means to end the rule of a lane that has no consumers, so that the lane takes no new messages.
+//   - To roll back means to give a lane a share of 0 percent. The lane gets no new messages, but stays active and keeps
+//     its unfinished messages.
+//   - To fall back means that the base takes over from a lane that has no consumers. The base gets the new messages,
+//     and also the lane's unfinished messages.
 //   - To return messages means to copy the unfinished messages of a lane to the retry topic of its base.
 //
 // # The states of a lane
 //
 // A consumer lane passes through these states:
-//   - Defined: the user has created the lane, but it takes no messages yet.
-//   - Active: from a certain point in the log (a cut-over), the lane takes the messages that match its rule. Another
-//     cut-over ends the rule if the lane is deleted, or if it falls back because it has no consumers.
-//   - Returning: the rule has ended, and the lane's unfinished messages are being copied to its base group.
-//   - Fallen back or deleted: the lane takes no messages. It becomes active again if a consumer joins the lane that has
-//     fallen back, or if the deleted lane is created again.
-//   - Retired: the lane is deleted and has returned all messages. Its offsets and retry topics are deleted too.
+//  1. Defined: the user has created the lane, but it takes no messages yet.
+//  2. Active: the lane takes the messages that match its rule. This state begins and ends with a cut-over. It ends when
+//     the user deletes the lane, or when the lane has had no consumers for too long.
+//  3. Returning: new messages go to the base. The master copies the lane's unfinished messages to the base too.
+//
+// The state after Returning depends on why the lane stopped:
+//   - Fallen back: the lane had no consumers. It becomes active again when a consumer joins it.
+//   - Retired: the user deleted the lane. The master has now deleted the lane's offsets and retry topics too.
+//
+// A deleted lane becomes active again if the user creates it again.
 //
 // Each master stores the actual state of its consumer lanes in a subgroup.Table. The code in reconcile.go compares that
 // state with what the user has configured, and moves each lane to its next state. All progress is stored in that table
 // and in the consumer offsets, so a new master continues where the previous master has stopped.
 //
-// One goroutine makes all changes to the state of the lanes. The only exception is Service.RemoveGroup, which runs in
-// the request that deletes a base group together with its offsets. It drops the rules of the group's deleted lanes.
+// The rules of a deleted lane stay stored, so that the base still skips the messages that the lane took.
+// Service.RemoveGroup drops these rules when the base is deleted together with its offsets. The rules of lanes that
+// still exist are kept. RemoveGroup runs on the goroutine of the request. A single background goroutine makes all other
+// changes to the state of the lanes.
 //
 // When the rule that selects a lane's messages changes, cutover.go stops delivery to the base group and all its lanes
 // until the new rule is committed. Without this pause, a message could be lost. Suppose that the base group skips a
 // message because the new rule gives it to a lane, and a failover then loses the rule but keeps the message. The
 // message belongs to the base group again, but that group has already moved past it.
 //
-// When a lane ends, its unfinished messages are normally copied to the retry topic of its base group. But retries
-// arrive out of order. So if the base group or one of its lanes consumes in order, nothing is copied. Instead, a lane
-// can end (fall back or be deleted) only after it has read all its messages.
+// A lane cannot return messages if any group of its family consumes in order, because retries arrive out of order. Such
+// a lane cannot fall back or be deleted while it has unread messages. The messages wait until a consumer of the lane
+// reads them, or an operator skips them.
 //
 // When a lane is added, or its filter or percentage changes, the later messages of a key may go to a different group
 // than the earlier ones. Groups that consume in order must still process the earlier messages first. So for such

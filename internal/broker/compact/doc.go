@@ -16,9 +16,13 @@
 //     because it cannot copy the part of the log that the master has already deleted.
 //   - In a fetch, a replica reads a queue from the master, to fill a gap or to replace a damaged segment (fetch.go).
 //
-// The drawing shows which offsets of a queue are in its segment files, and which are in the log. The messages below the
-// offset Clean have been compacted, so that each key has at most one message there. The messages below the offset Next
-// have been copied to segments, so the log no longer has to keep them.
+// The drawing shows where the messages of a queue are stored. Each "=" is a message. Each space between them is a
+// message that compaction has removed.
+//   - Below the offset Clean, the messages have been compacted. Each key has at most one message there.
+//   - Below the offset Next, the messages have been copied to segments. The log no longer has to keep them, but they
+//     stay there too until retention removes them.
+//
+// For example:
 //
 //	queue offsets   0            Clean       Next
 //	segments        |= = =  =  = =|===========|

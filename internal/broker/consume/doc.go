@@ -38,9 +38,10 @@
 // When a message arrives, PendingPulls.Arrived resumes the held pulls whose tag filter matches it. The other pulls of
 // the queue are resumed after 3 s (DefaultMissDelay), so that their consumers can move their offsets past the message.
 //
-// Every new message resumes a held pull that has an SQL92 expression, because the tag does not show whether the
-// expression matches. The resumed pull evaluates the expression itself, and is held again if no message matches. This
-// keeps the evaluation off the goroutine that writes the log. Expensive expressions run on a few separate goroutines.
+// A new message resumes all held pulls of its queue that have an SQL92 expression. Each resumed pull evaluates its own
+// expression, and is held again if no message matches. Expensive expressions run on a few separate goroutines.
+// PendingPulls.Arrived does not evaluate expressions, because its caller is the goroutine that writes the log. Arrived
+// sees only the tag, which does not show whether an expression matches.
 //
 // A pull that finds no message is held, which means that it waits until a new message wakes it. But a message that
 // arrives after the read, and before the pull is held, would not wake the pull. So Reader.addPending checks the queue

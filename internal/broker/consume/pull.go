@@ -67,9 +67,10 @@ var ErrWouldBlock = errors.New("the pull would block")
 // pulling holds the state of one attempt to serve a pull. A pull that waits for messages makes a new attempt each time
 // it wakes up. Values of this type are reused through a pool.
 type pulling struct {
-	// req is the pull request, with the queue offset at which to read now. Its byte slices, such as the topic name, are
-	// not copies. When the pull first runs, they point into the buffer of the received request. When it runs again
-	// after waiting for messages, they point into the buffer pulling.names.
+	// req is the pull request. In a held pull, req.QueueOffset may have moved past messages that the filter rejected.
+	//
+	// Do not keep the byte slices of req, such as the topic name, after this attempt. They point into a buffer that is
+	// reused: the received request in the first attempt, and the field "names" in later attempts.
 	req   Request
 	reply Reply
 	// held is the waiting pull that this attempt resumes. It is nil in the first attempt to serve a pull.
@@ -81,7 +82,7 @@ type pulling struct {
 	// puller identifies the consumer, so that the broker can track its offset in broadcasting mode. In other modes,
 	// puller.Client is empty.
 	puller offset.Puller
-	// cold is true if the messages of this pull count as read from disk in the broker's statistics.
+	// cold is true if the pull probably reads from disk. This estimate is used only for the broker's statistics.
 	cold    bool
 	read    store.ReadRequest
 	limited bool          // true if the consumer group has a rate limit
@@ -294,8 +295,8 @@ func (h *Reader) setPulled(p *pulling) {
 	h.d.Offsets.SetPulled(p.req.Topic, p.req.Group, p.req.QueueID, h.pullAt(p, p.result.Next))
 }
 
-// pullAt returns what the table of consumer offsets records about the pull p: the current time, the pull's connection,
-// and the queue offset "next", at which the consumer's following pull will start.
+// pullAt builds an offset.Pull that describes p. The caller passes the result to the table of consumer offsets. The
+// argument "next" is the queue offset at which the consumer will continue.
 func (h *Reader) pullAt(p *pulling, next int64) offset.Pull {
 	return offset.Pull{
 		Next:    next,
@@ -329,16 +330,16 @@ func (h *Reader) setNoMessage(p *pulling) {
 // keepOffset replaces the result "offset moved" by "no new message" if this broker cannot be sure that the consumer's
 // offset is invalid. The consumer then asks for the same offset again.
 //
-// Normally, a consumer that asks for an offset outside the queue is told to move to another offset. But a slave that
-// lags, for example, does not have the newest messages yet. An offset beyond the end of its queue may be valid at the
-// master. If the slave moved the consumer back, the consumer would receive messages twice. A wrong move forward would
-// skip messages.
+// Normally, a consumer that asks for an offset outside the queue is told to move. But the offset may be valid at
+// another replica:
+//   - This broker may lack the newest messages. If the consumer moved back, it would receive messages twice.
+//   - This broker may lack the oldest messages. If the consumer moved forward, it would skip messages.
 func (h *Reader) keepOffset(p *pulling) {
 	if pullCode(p.result.Status, p.read.Offset) != protocol.PullOffsetMoved {
 		return
 	}
-	// The pull may ask for an offset among the messages that this broker has stored but does not show to consumers yet.
-	// Such an offset is valid, because another replica may already have delivered those messages.
+	// A broker hides a stored message from consumers until it knows that the message is committed. Another replica may
+	// know that earlier, and deliver the message. So an offset among the hidden messages is valid.
 	unconfirmed := p.read.Offset > p.result.Max && p.read.Offset <= h.d.Store.NextOffset(p.read.Topic, p.read.QueueID)
 	mayLag := !h.d.Role.IsMaster() && !p.cfg.CheckOffsets
 	if unconfirmed || mayLag || h.d.Role.Settling() || h.d.Role.Isolation() != nil {
@@ -369,8 +370,7 @@ func (h *Reader) complete(p *pulling) {
 		// A consumer that is far behind is normally told to pull from a slave. There are two exceptions:
 		//   - Its group has a rate limit. The slave would apply the limit separately, so the group would get twice its
 		//     rate.
-		//   - The messages are divided between its group and other groups (consumer lanes), as in a canary release.
-		//     Slaves do not serve these groups.
+		//   - Its group takes part in a canary release. Slaves serve none of the groups in such a release.
 		if r.SuggestSlave && !p.limited && !p.divided {
 			p.answer.Header.SuggestBrokerID = p.group.WhichBrokerWhenConsumeSlowly
 		}

@@ -75,8 +75,9 @@ func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
 	}
 	h.admitSide(p)
 	if p.topic.IsRetry() && retry.IsRecorded(p.topic) {
-		// Several consumer groups can share a retry topic. If this group is one of them, add a filter so that it sees
-		// only its own retried messages. Other readers, such as tools, see all messages.
+		// Let a group that owns this retry topic see only its own retried messages. Other readers, such as tools, see
+		// all messages. The topic can have several owners, because names can collide. For example, %RETRY%a_b serves
+		// the group "a_b", and also the POP consumers of group "a" in topic "b".
 		if _, fits := protocol.RetryOwnerFor(p.topic.TopicName, p.group.GroupName); fits {
 			p.read.Filter = &retry.Filter{Topic: p.topic.TopicName, Group: p.group.GroupName, Next: p.read.Filter}
 		}
@@ -172,11 +173,11 @@ func (h *Reader) recheck(p *pulling) *pullRefusal {
 	return nil
 }
 
-// isMember reports whether the client on the connection conn counts as a member of a consumer group.
+// isMember reports whether the client on conn counts as a member of a consumer group. The setting
+// rejectPullConsumerEnable uses this test to reject pull consumers that have not joined their group.
 //
-// The answer depends on the kind of group:
-//   - In a group of pull consumers, the client must have joined the group with a heartbeat on conn.
-//   - In a group of push consumers, the connection is not checked, and the result is always true.
+//   - In a group of pull consumers, the client must have joined with a heartbeat on conn.
+//   - In a group of push consumers, every client counts as a member. The setting is aimed at pull consumers.
 //   - If the group has no members, the first argument is nil and the result is false.
 func isMember(consumers *group.Consumers, conn Peer) bool {
 	return consumers != nil && (consumers.Type != protocol.ConsumeActively ||
@@ -187,8 +188,8 @@ func groupOffline() *pullRefusal {
 	return refusePull(protocol.SubscriptionNotExist, "the consumer's group info not exist%s", protocol.HelpSuffix)
 }
 
-// subscription sets the filter of a pull, from the subscription in the request or from the heartbeats of the consumer
-// group's members.
+// subscription is the step that sets the filter of a pull. If the request carries a subscription, the filter comes from
+// the request. Otherwise the filter comes from the heartbeats of the consumer group's members.
 //
 // Members of a group may have different subscriptions for a while, for example during a deployment. A pull is then
 // filtered by the subscription of the member that sent it. With another member's subscription, the pull could skip
@@ -238,15 +239,17 @@ func (h *Reader) subscription(p *pulling, consumers *group.Consumers) *pullRefus
 // them. RocketMQ's clients do so because the broker filters only by the hash of the tag, and two tags can have the same
 // hash.
 //
-// The result matters when the broker does not know the client's current filter, for example because the pull has a
-// newer subscription version than the client's last heartbeat. If the client filters messages by itself, the broker can
-// safely send it all messages. For other clients, the broker refuses a pull whose subscription version is newer than
-// that of the consumer group.
+// The broker may not know a client's current filter. For example, the pull may have a newer subscription version than
+// that client's last heartbeat. There are two cases:
+//   - The client filters messages itself. The broker can safely send it all messages.
+//   - The client does not. The broker makes a second comparison, with the version of the whole consumer group. It
+//     refuses the pull if the pull's version is newer.
 //
-// If the broker refused every pull with an unknown subscription version, about one Java 5.x consumer in ten would stall
-// for 30 s after its start. A Java client gives its subscription a new version in its first rebalance. It skips the
-// heartbeat that announces this version if another of its threads is just sending a heartbeat. The broker then learns
-// the version only from the next periodic heartbeat.
+// The first case prevents a stall in about one of ten starts of a Java 5.x consumer:
+//  1. The client gives its subscription a new version in its first rebalance.
+//  2. Another thread is sending a heartbeat at that moment. So the client skips the heartbeat with the new version.
+//  3. The broker learns the version only from the next periodic heartbeat. If the broker refused the pulls until then,
+//     the consumer would stall for 30 s.
 func filtersItself(req *protocol.PullRequest) bool {
 	return string(req.ExpressionType) == protocol.ExpressionTag && len(req.Subscription) == 0
 }

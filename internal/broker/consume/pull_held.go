@@ -33,8 +33,8 @@ type heldPull struct {
 	group    string
 	filter   Filter
 	maxCount int32
-	// large is the number of messages that a Goddard client asks for when it wants more than the broker's default limit
-	// for one pull (the request field LargeMessages). It has an effect only if it is greater than maxCount.
+	// large is a copy of the request field LargeMessages, which only Goddard's clients set. If the value is greater
+	// than maxCount, the pull may return that many messages, even beyond the broker's default limit.
 	large int32
 	// client is the consumer's client id. It is set only in broadcasting mode.
 	client  string
@@ -47,7 +47,8 @@ type heldPull struct {
 	requested  int64
 	until      int64 // the latest time at which the pull is answered, in Unix nanoseconds
 	maySuspend bool
-	// waiting is true once the pull has been held to wait for messages.
+	// waiting is true once the pull has waited for messages. It is false if the pull has waited only for memory, or for
+	// a goroutine that runs slow filters.
 	waiting bool
 }
 
@@ -110,10 +111,11 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 	switch {
 	case held == nil && wait:
 		held = h.newHeld(p)
-		// The requested offset may lie before this broker's first message. Normally the consumer is then told to skip
-		// forward. But if another replica may still have the older messages, Reader.keepOffset has changed the result
-		// to "no new message", and the pull is held. A new message at the end of the queue would not help this pull, so
-		// resume the pull only when its timeout ends.
+		// If the offset lies before this broker's first message, resume the pull only when its timeout ends. A new
+		// message at the end of the queue would not help this pull.
+		//
+		// Such a pull is held because another replica may still have the older messages (see Reader.keepOffset). The
+		// consumer keeps its offset, and asks again after the timeout.
 		if p.result.Min > p.read.Offset {
 			held.DeadlineOnly = true
 		}
@@ -124,8 +126,8 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 		// New messages have arrived, but the SQL92 filter or the rules of a canary release have rejected all of them.
 		// Keep holding the pull, and let the next attempt start after the rejected messages.
 		//
-		// Also bring the deadline forward. The client can move its offset past the rejected messages only when it gets
-		// a response, and until then they count as lag.
+		// Also make the deadline earlier. The rejected messages count as lag until the client moves its offset past
+		// them. The client can do that only after a response.
 		if held.Offset == held.requested {
 			held.Deadline = min(held.Deadline, longpoll.Now()+int64(longpoll.DefaultMissDelay))
 		}

@@ -11,37 +11,40 @@
 //
 // When the master's table differs from a definition (an entry in the metadata), the master must find out which of the
 // two has changed. So it compares both with the agreement, a saved copy of their state when they were last equal:
-//
-//	changed since the agreement   what the master does
-//	only the definition           It changes its table. Its slaves copy the table as usual.
-//	only the master's table       It reports the change to the controllers.
-//	both                          It reports its own change, because it has confirmed that change to a client.
+//   - If only the definition has changed, the master copies the definition into its table. The slaves then copy the
+//     table as usual.
+//   - If only the table has changed, the master reports the change to the controllers, which update the definition.
+//   - If both have changed, the master reports its change too, and the change to the definition is overwritten. The
+//     master's change wins because the master has already told a client that this change succeeded.
 //
 // # Terms
 //
 //   - A definition is the entry of a topic or consumer group in the cluster's metadata. See metadata.Definition.
 //   - An agreement is a saved copy of the settings of a topic or consumer group, from the last time when the master and
 //     the cluster's metadata had the same settings. Every broker of the broker group stores the agreements.
-//   - An import happens when a broker group gets controllers for the first time, or gets new ones. The master then
-//     reports the group's topics and consumer groups to these controllers. An import changes nothing that the broker
-//     group already has.
-//   - A marker is a position in the log. The master wrote everything before this position while its copy of the
-//     metadata was known to be up to date. Markers are stored with the agreements.
+//   - In an import, the controllers take a broker group's existing topics and consumer groups into the metadata. The
+//     master starts an import when its broker group gets its first controllers, or new ones. An import changes nothing
+//     that the broker group already has.
+//   - A marker is a log position that limits which messages the deletion of a topic may remove (see below). Markers are
+//     stored with the agreements.
 //
-// A master that learns late of a topic's deletion must not delete newer messages. Suppose that a topic is deleted and
-// created again while the master cannot reach the controllers. The messages that the master stores meanwhile may be
-// meant for the new topic. So the master remembers the log position up to which its metadata was known to be current
-// (the marker), and keeps the messages after that position. See freshness.go.
+// # Deleted topics
 //
-// A name alone does not identify a topic, because a topic can be deleted and created again under the same name. The old
-// and the new topic are told apart as follows:
-//   - In the metadata, a topic is identified by the id of the cluster (called the source), and by the time when the
-//     previous topic of that name was deleted.
-//   - In a broker group, a topic is identified by the log position at which it began.
+// A master may learn late that a topic was deleted and created again, for example after a network failure. The messages
+// that the master stored meanwhile may be meant for the new topic. The master protects them as follows (see
+// freshness.go):
+//  1. The master regularly notes where its log ends. It then asks the controllers whether its metadata is up to date.
+//  2. If the answer is yes, the master saves the noted position as a marker.
+//  3. When the master later learns of a deletion, it keeps the messages after the marker.
 //
-// A broker saves the last state of a topic on which it agreed with the cluster's metadata (the agreement). That state
-// includes the topic's identity in the metadata and its starting position in the log. So the broker can tell whether
-// its topic is the one that the metadata describes, or another topic of the same name.
+// A topic that is created again has the same name as the deleted topic. To tell such topics apart, the agreement of a
+// topic also stores three values:
+//   - The cluster's id, which the code calls the source. Another id means that the metadata is from another cluster.
+//   - The time when a topic of this name was last deleted. A later time in the metadata means a new deletion.
+//   - The log position at which the topic began. A later position in the broker's table means that the broker has
+//     created the topic again.
+//
+// These values show whether the broker's table and the metadata still describe the same topic.
 //
 // A master deletes a topic only if the cluster's metadata explicitly records the deletion. A topic that is merely
 // missing from the metadata is kept. If a topic was deleted and then created again, the recorded deletion of the old

@@ -7,9 +7,9 @@
 // Two messages are duplicates if they have the same identity. Depending on the topic's settings, identity.go computes
 // the identity either from the message id and the content, or from the message keys.
 //
-// Each topic with deduplication has a hash table in memory, which the code calls a window (table.go). The table's key
-// is the hash of a message's identity: its id and content, or its message keys. The value is the physical offset of the
-// first message with that identity.
+// Each topic with deduplication has a hash table in memory (table.go). The table maps the hash of an identity to the
+// physical offset of the first message with that identity. The table covers the messages of the deduplication window,
+// so the code also calls the table itself a window.
 //
 // If the deduplication table already has the hash of a new message, verify.go reads the earlier record with that hash
 // from the log. The new message is a duplicate only if that record is committed, is within the deduplication window,

@@ -72,8 +72,9 @@ type Members struct {
 	conns map[Peer]*connGroups
 	// producing maps the client id of each producer to the producer's newest connection.
 	producing map[string]Peer
-	// moving holds the client ids of the producers that have left a stopping server. For a limited time, the broker
-	// expects these producers to reconnect through another server.
+	// moving is a map whose keys are the client ids of producers that should soon reconnect. Another server forwarded
+	// their requests to this broker, and that server is stopping. For a limited time, a reply message for such a
+	// producer waits until the producer has reconnected (see ProducerMoves).
 	//
 	// The value is a counter, because a producer may move again within that time. Each move adds 1, and starts a timer
 	// that subtracts 1 again. The entry is removed when the counter reaches 0.
@@ -151,9 +152,9 @@ func (m *Members) Disconnect(conn Peer) {
 	}
 }
 
-// Expire removes clients from the groups for which their heartbeats have timed out. It closes a client's connection
-// once the client is in no group any more. (RocketMQ closes the connection even if the client is still in another
-// group.)
+// Expire removes a client from a group if the client has sent no heartbeat for that group within MembersOptions.Expiry.
+// Once the client is in no group, Expire closes its connection. (RocketMQ closes the connection even if the client is
+// still in another group.)
 //
 // When a consumer is removed because of a timeout, the other members of its group are not notified. They notice that it
 // is gone at their next rebalance.
@@ -254,8 +255,8 @@ func (m *Members) resize(c *member, size int) {
 	c.size = size
 }
 
-// note updates the record of which consumer groups and producer groups a connection has joined. It calls f to make the
-// change. When the connection closes, Disconnect uses the record to remove the client from those groups.
+// note is a helper that calls f to change m.conns[conn]. That entry lists the groups that the client on conn has
+// joined. When the connection closes, Disconnect removes the client from those groups.
 func (m *Members) note(conn Peer, f func(*connGroups)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

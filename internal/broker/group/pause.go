@@ -68,8 +68,10 @@ func (c *Consumers) Paused(g *Config, clientID string) bool {
 	return g.Pauses(clientID, addr)
 }
 
-// OnConn returns the client id of the member that has sent heartbeats on a connection, or "". It ignores the clients of
-// a proxy, because they share their connection. c may be nil.
+// OnConn returns the client id of the member that has sent heartbeats on a connection, or "". c may be nil.
+//
+// OnConn ignores clients behind a proxy. A proxy uses one connection for many clients, so that connection does not
+// identify a client.
 func (c *Consumers) OnConn(conn uint64) string {
 	if c == nil {
 		return ""

@@ -56,12 +56,12 @@ type Options struct {
 	// Now returns the current time. If it is nil, the table uses time.Now.
 	Now func() time.Time
 
-	// Record replicates the changes of the table. The table calls it for each change, in order, with the encoded
-	// change. Each slave passes these bytes to its own Table.Apply. Record must not block or call methods of the Table.
-	//
-	// Committed blocks until the slaves have all changes that the table has passed to the callback "Record". Either
-	// callback may be nil.
-	Record    func(change []byte)
+	// Record is a callback that queues an encoded change of the table for replication. The table calls it for each
+	// change, in order. Each slave later passes the bytes to its own Table.Apply. The callback must not block or call
+	// methods of the Table. It may be nil.
+	Record func(change []byte)
+	// Committed is a callback that waits until the slaves have all changes that were passed to Options.Record. It may
+	// be nil.
 	Committed func() error
 
 	// Changed, if set, is called after a group was created or its settings were changed. It must not block.
@@ -87,8 +87,9 @@ type Table struct {
 	// on that topic. The inner maps are never modified.
 	forbidden *nametable.Table[map[string]int32]
 	full      faultlog.Fault // limits the log messages about reaching Options.Limit
-	// creations maps the name of each consumer group that was created since the start to the sequence number (uint64)
-	// of its creation in the journal. It is changed with mu held.
+	// creations is a map with an entry for each consumer group that was created after Open. The key is the group's
+	// name. The value (uint64) is the sequence number of the creation in the journal, the file that logs this table's
+	// changes. Durable uses the number to check whether the group is on disk. The map is changed with mu held.
 	creations sync.Map
 }
 
@@ -168,20 +169,19 @@ func (t *Table) Find(name string) *Config {
 	return t.create(name)
 }
 
-// FindFor is like Find for a request of a client: it returns the settings of a consumer group, and auto-creates the
-// group if it is missing. It does not allocate if the group exists.
+// FindFor returns the settings of the consumer group that a client asks for. It does not allocate if the group exists.
 //
-// If the client has already disconnected, FindFor creates no group. An operator may have deleted the group after the
-// client left, and a delayed request of that client must not create it again.
+// Unlike [Table.Find], it auto-creates a missing group only while the client is still connected. An operator may have
+// deleted the group after the client left. A delayed request of that client must not create the group again.
 func (t *Table) FindFor(client Asker, name []byte) *Config {
 	if c := t.GetBytes(name); c != nil {
 		return c
 	}
-	// The group does not exist. Auto-create it only if the client is still connected.
-	//
-	// This check must come after the lookup. In the opposite order, the check could pass, then the client could
-	// disconnect and an operator could delete the group. The lookup would find nothing, and this request would create
-	// the deleted group again.
+	// A request of a client that has left must not bring back a deleted group. This check must come after the lookup.
+	// The opposite order would allow this race:
+	//  1. The check finds that the client is connected.
+	//  2. The client disconnects, and an operator deletes the group.
+	//  3. The lookup finds nothing, and this request creates the group again.
 	if client.PeerClosed() {
 		return nil
 	}

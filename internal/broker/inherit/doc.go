@@ -1,30 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package inherit copies some broker settings from a master to its replicas and mirrors, so that these settings stay in
-// effect after a failover. A replica saves the copied settings beside its log, and keeps them when it becomes the
-// master.
+// Package inherit copies settings from a master to the brokers that copy its log. These brokers are its replicas, and
+// its mirrors in another cluster. Each of them saves the settings beside its log, and keeps them when it becomes the
+// master. So the settings stay in effect after a failover.
 //
-// A replica copies only those settings of its master that concern the stored data. Settings that concern a single
-// server are not copied. Each setting has a config.Scope that says which kind it is.
+// Only settings that concern the stored data are copied, such as messageDelayLevel. Settings of a single server, such
+// as addresses and paths, are not copied. Each setting has a config.Scope that says which kind it is.
 //
 // # Terms
 //
 //   - An own setting is one that an operator has set on this broker, for example with a flag or in a file. The broker
-//     keeps this value even if the master has another value. Such a difference is reported before a planned change of
-//     master makes this broker the master.
+//     keeps this value even if the master has another value. Such a difference can block a planned change of master to
+//     this broker. The operator then gets an error that names the setting.
 //   - An inherited setting is one that no operator has set on this broker. The broker uses the value that it last
 //     copied from a master. If it has copied none, it uses the default.
 //   - A removed setting was an own setting at an earlier start of this broker, but the operator no longer sets it.
 //
-// To remove a setting, an operator must remove it from every broker of the broker group. Suppose that all brokers run
-// with a flag, and one broker is restarted without it. That broker inherits the value as long as any other broker still
-// has the flag, so a forgotten flag changes nothing. Once all brokers have been restarted without the flag, the setting
-// returns to its default.
+// A removed setting returns to its default only when no broker of the broker group sets it any more. Until then, the
+// broker inherits the value. So nothing changes if an operator restarts one broker and forgets to pass a flag. The
+// exception is a master without controllers, which uses the default at once.
 //
-// In one case, the master's value overrides a value that an operator has set on the replica. Some settings decide how
-// the queues are built from the log (they have the scope config.Index). If the master has switched on such a setting,
-// the replica switches it on too, because it needs the setting to build its queues from the copied log.
+// If the master has enableLmq or enableMultiDispatch switched on, the replica switches that setting on too. The replica
+// needs these settings to build its queues from the copied log. They have the scope config.Index. This is the only case
+// in which the master's value overrides an own setting.
 //
 // A replica reads its master's settings with the request GET_BROKER_CONFIG, which Java brokers and earlier releases
 // answer too. The replica sends this request:

@@ -9,9 +9,9 @@
 // and each client of the group subscribes to some of its lite topics. In a wildcard group, each client is subscribed to
 // all of them.
 //
-// This package chooses the lite topic from which a client gets its next messages. For that, it tracks which lite topics
-// are "ready": they may have a message for the client. It turns the client's pop request into an ordered pop from a
-// ready lite topic. Package pop then reads the messages, and tracks them until they are acknowledged.
+// A lite topic is called "ready" if it may have a message for a client. When the client sends a pop request, this
+// package chooses a ready lite topic. Package pop then reads the messages, and tracks them until they are acknowledged.
+// The pop is always an ordered pop, because the messages of a lite topic must be consumed in order.
 //
 // This package stores nothing on disk. Clients repeat their subscriptions every 30 seconds, so the broker learns them
 // again soon after a restart.

@@ -98,9 +98,9 @@ func (l *PendingPulls) shard(topic string, queueID int32) *shard {
 // Hold adds p to the held pulls. A message that arrives from now on resumes p. A message that arrived just before the
 // call does not. So after Hold, the caller must check the queue again, and call Wake if there is a new message.
 //
-// Hold returns ErrFull if the connection already holds too many pulls. Config.Capacity limits the pulls of all
-// connections together. To leave room for other connections, a connection may add a pull only while its number of held
-// pulls is below the unused capacity. For example, with a capacity of 1000, one connection can hold at most 500 pulls.
+// Config.Capacity is the number of slots for held pulls, which all connections share. Hold returns ErrFull if p's
+// connection already uses at least as many slots as are still free. This leaves slots for other connections. For
+// example, a single connection can use 500 of 1000 slots, because then only 500 are free.
 func (l *PendingPulls) Hold(p *Pull) error {
 	if !l.held.Take(p.ConnID, l.cfg.Capacity()) {
 		return ErrFull
@@ -243,13 +243,14 @@ func (l *PendingPulls) resumeLocked(s *shard, p *Pull) {
 	if p.Slow {
 		r = &l.slow
 	}
-	// Queuing the pull cannot fail here. The capacity is unlimited, and the workers' queues are closed only after the
-	// last held pull has been resumed.
+	// r.add fails only if the workers' queue is full or closed. With the limit math.MaxInt, the queue is never full.
+	// The queue is closed only after the last held pull has been resumed.
 	_ = r.add(p, math.MaxInt)
 }
 
-// ResumeNow queues a pull to be run in the background as soon as possible, even if no new message has arrived. It is
-// meant for pulls with slow filters, which run on separate worker goroutines so that they do not delay other requests.
+// ResumeNow hands a pull with a slow filter to a worker goroutine, without waiting for a new message. The worker runs
+// the pull by calling Resume, as it does for a held pull. Such pulls have their own workers, so that they do not delay
+// other requests.
 //
 // ResumeNow returns ErrFull if the queue of these workers already has Config.Capacity pulls.
 func (l *PendingPulls) ResumeNow(p *Pull) error {
@@ -301,9 +302,9 @@ func (l *PendingPulls) Run(ctx context.Context) error {
 			timer.Reset(untilTick(due, now))
 			continue
 		}
-		// Reset nextDue before the deadlines of the pending pulls are checked. During the check, Hold may add a pull
-		// and store its deadline in nextDue. A reset after the check would erase that deadline, and the pull would not
-		// be resumed on time.
+		// nextDue holds the time of the next call of expire. Clear it first, and then call expire. While expire runs,
+		// Hold may add a pull and store that pull's deadline in nextDue. Clearing nextDue afterwards would erase the
+		// deadline, and the pull would be resumed late.
 		l.nextDue.Store(math.MaxInt64)
 		if due := l.expire(now); due != math.MaxInt64 {
 			l.expect(due)
