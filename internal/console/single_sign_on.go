@@ -45,9 +45,9 @@ func newSignOn(c *Console) (*signOn, error) {
 	return s, err
 }
 
-// checkLogoutFormat returns an error if the cluster cannot yet store the time of a logout, which ends the user's
-// sessions on all servers. Storing that time requires data format V6, so every master must have finished the upgrade to
-// that format.
+// checkLogoutFormat returns an error if the cluster cannot yet store the time of a logout. Storing that time requires
+// that every master has finished the upgrade to data format V6. All servers use the stored time to reject the user's
+// sessions from before the logout.
 func checkLogoutFormat(snaps []*snapshot) error {
 	for _, snap := range snaps {
 		for _, n := range snap.Nodes {
@@ -62,7 +62,8 @@ func checkLogoutFormat(snaps []*snapshot) error {
 
 func userFor(p sso.Person) user { return user{Name: p.Name, Role: role(p.Role), person: &p} }
 
-// SingleSignOn reports whether the identity provider has authenticated the user, who then has no password here.
+// SingleSignOn reports whether the identity provider has authenticated the user. The console stores no password for
+// such a user.
 func (u user) SingleSignOn() bool { return u.person != nil }
 
 // attribute adds the user's name to ctx, if the user has logged in through single sign-on. Requests that are sent with
@@ -125,9 +126,9 @@ func signOnRefusal(err error) error {
 
 // addRoutes registers the HTTP handlers for single sign-on, and makes the login page offer single sign-on.
 func (s *signOn) addRoutes(mux *http.ServeMux, pages *pages) {
-	// The login must begin at the host name to which the identity provider later sends the browser back. The first step
-	// of the login sets a cookie, and the browser returns that cookie only to the same host name. So use an absolute
-	// link, in case the user has opened the console under another name.
+	// Use an absolute link, so that the login begins at the host name of the callback URL. The user may have opened the
+	// console under another name. The first step of the login sets a cookie that the callback needs, and the browser
+	// sends that cookie only to the same host name.
 	pages.signOnURL = s.URL(sso.BeginPath)
 	fail := func(w http.ResponseWriter, r *http.Request, next string, err error) {
 		err = signOnRefusal(err)

@@ -46,11 +46,11 @@
 //
 //	forwarder       passes requests on to the leader
 //	registry        registers brokers, and changes in-sync sets
-//	heartbeats      answers heartbeats, and extends the leases of masters
+//	heartbeats      answers heartbeats, and extends leases (a master's time-limited right to acknowledge messages)
 //	queries         describes the cluster to tools
 //	elections       elects masters
 //	healthGuard     regularly checks which servers work much worse than the others
-//	upgrades        raises the data format of the cluster
+//	upgrades        allows a newer version of the data format when an upgrade is finished
 //	placer          places broker groups on servers
 //	sharedMetadata  reads and changes topics, consumer groups, settings and users
 //
@@ -71,34 +71,32 @@
 //     generates a random string and saves it with its data. When it registers, it also sends the strings of its earlier
 //     starts. An old copy of the data lacks the string of the last registration. Reason for not simply counting the
 //     starts: a broker that was restored from a backup could reach the expected count just by starting again.
-//   - If the controllers have refused a change of the in-sync set once, they refuse the same request at any later time
-//     (State.alter). Reason: a delayed duplicate of the request may still arrive. If it succeeded, it would change the
-//     set without the master's knowledge.
-//   - If a master asks to remove all its followers from the in-sync set, the leading controller keeps those that still
-//     run, so that new messages still get a second copy. It answers with success anyway, and increases the set's
-//     version (registry.proposeSet). Reason: each request names the version that it replaces, so the new version makes
-//     a delayed duplicate of the request invalid. After a refusal, the version would be unchanged, and the duplicate
-//     could still succeed later.
+//   - State.alter refuses a change of the in-sync set only for a cause that cannot go away, such as an outdated version
+//     of the set. Reason: a delayed duplicate of the request must fail too. Otherwise it would change the set without
+//     the master's knowledge.
+//   - A master may ask to remove all its followers from the in-sync set. The leader keeps those that still run, so that
+//     new messages still get a second copy. But it answers with success, and increases the set's version
+//     (registry.proposeSet). Reason: "the followers still run" is a cause that can go away, so a refusal would break
+//     the previous rule. The new version makes every duplicate of the request outdated.
 //   - A broker sends its cluster's id with its requests, and forwarder.ofThisCluster refuses the id of another cluster.
 //     Reason: otherwise a controller that was started with another cluster's data directory could tell the broker to
 //     follow the wrong master.
 //
 // These decisions concern the election of masters:
 //
-//   - If only one broker of a new group has messages, that broker becomes the first master. If several have messages,
-//     an operator decides (Liveness.chooseFirst). Reason: the other brokers must copy the master's log, so they would
-//     lose any messages of their own that differ from it.
-//   - If all members of the in-sync set have lost power with ASYNC_FLUSH, the controllers wait until all are back, and
-//     elect the broker with the longest log (Liveness.allLostMemory). Even that log may lack the last messages. Reason
-//     for electing the broker anyway: an operator who chooses ASYNC_FLUSH accepts that a power cut loses the last
-//     messages.
+//   - A broker can bring messages into a new group, for example from its time as a single server. If only one broker
+//     does so, it becomes the first master. If several do, an operator decides (Liveness.chooseFirst). Reason: the
+//     other brokers must copy the master's log, so they would lose their own messages that differ from it.
+//   - With ASYNC_FLUSH, a power cut can make all members of the in-sync set lose their last messages. The controllers
+//     then wait until all members are back. They elect the broker with the longest log, although even that log may be
+//     incomplete (Liveness.allLostMemory). Reason: an operator who chooses ASYNC_FLUSH accepts this loss.
 //   - A controller whose process was paused restarts all timeouts (Liveness.Check). Reason: it has not yet read the
 //     heartbeats that arrived during the pause, so running brokers would look as if they had failed.
 //
 // These decisions concern the distribution of masters and replicas over the servers:
 //
-//   - If every server has every broker group (State.Placement is nil), no group has a fixed preferred master. Masters
-//     are balanced between two servers when their numbers of masters differ by at least two (spread.go). For example,
+//   - If every server has every broker group (State.Placement is nil), no group has a fixed preferred master. The
+//     controllers move a master from server A to server B if A has at least two more masters (spread.go). For example,
 //     3 and 1 masters become 2 and 2, but 2 and 1 stay as they are. Reason: each move makes the difference smaller, so
 //     masters never move back and forth.
 //   - If each broker group is on only some of the servers (State.Placement is set), each group has a preferred master
@@ -110,17 +108,18 @@
 //
 // These decisions concern the raft cluster that the controllers form:
 //
-//   - The controllers find a server with a changed address by its id, even before the new address is stored in raft
-//     (addresses.go). Reason: only a leader can store addresses. If all servers get new addresses at once, they must
-//     find each other first, or they could never elect that leader.
+//   - Each message between controllers carries the sender's id and address. So a controller learns when another server
+//     has a new address, and uses that address before raft has stored it (addresses.go). Reason: only a leader can
+//     store addresses. If all servers get new addresses at once, they must find each other before they can elect a
+//     leader.
 //   - In a cluster of two servers, only one controller votes in raft. In a cluster of three, all three vote (see the
 //     function "voters"). Reason: with two voters, a majority would need both servers, so the failure of either would
 //     stop the controllers.
 //   - When the leader's port refuses connections, the other controllers start an election at once, the lowest id first
 //     (exitWatcher.ended). Reason: waiting for raft's timeout would take a second.
-//   - A server whose flag --join lists only itself waits 1.5 s before it creates a cluster (joiner.join). Reason: the
-//     server may already belong to a cluster, and have lost its disk. That cluster's controllers contact the server
-//     during the wait, so the server rejoins them and creates no second cluster.
+//   - A server whose flag --join lists only itself waits 1.5 s before it creates a cluster (joiner.join). Reason: a
+//     member of an existing cluster looks like a new server after it has lost its disk. That cluster's controllers
+//     contact the server during the wait, so the server rejoins them and creates no second cluster.
 //   - A server with an empty disk gets a new controller id (membership.admit). Reason: it may have voted under its old
 //     id, and has forgotten that vote. With the old id, it could vote twice in the same election.
 //   - A controller with damaged files also gets a new id, and does not use the intact rest of its log (rejoin.go).

@@ -21,8 +21,8 @@ type State struct {
 	ID string `json:"id"`
 	// Cluster is the name of the broker cluster.
 	Cluster string `json:"cluster"`
-	// DefaultGroup is the default name of a server's first broker group. It applies if the server's settings name no
-	// broker group.
+	// DefaultGroup is the name of the broker group with which the cluster begins, usually "broker-a". All servers use
+	// this name as the default of the setting brokerName.
 	DefaultGroup string `json:"defaultGroup"`
 	// GroupCount is the number of broker groups that each server runs. ServerGroups returns their names. GroupCount is
 	// 0 while the cluster is so new that no server has reported the number.
@@ -39,9 +39,8 @@ type State struct {
 
 	// Placement assigns the broker groups to servers. If it is nil, every server has every group.
 	Placement *Placement `json:"placement,omitempty"`
-	// Released lists the brokers that are no longer needed, because their replica has been moved to another server. A
-	// server may delete the store of a broker in this list. Each entry is the Replica.Instance of a broker, and the
-	// newest entry is last.
+	// Released is the list of brokers whose stores may be deleted. A broker is added when its group has moved away from
+	// the broker's server. Each entry is the Replica.Instance of a broker, and the newest entry is last.
 	Released []string `json:"released,omitempty"`
 
 	// Mirror holds the state of a mirror, which is a cluster that copies another cluster. It is nil unless this cluster
@@ -62,7 +61,8 @@ type State struct {
 	// Format is the highest version of the data format that the servers of the cluster may write. It is set when an
 	// empty cluster is created, and when an operator declares an upgrade finished.
 	//
-	// If Format is 0, the servers may write the formats up to dataformat.LastAutomatic.
+	// If Format is 0, the limit is version 4 (dataformat.LastAutomatic). Up to that version, a server begins to write a
+	// newer format as soon as a feature needs it, without waiting for an operator.
 	Format int `json:"dataFormat,omitempty"`
 	// RefuseFormat4 exists only to cause a JSON decoding error in old versions of Goddard, which lack the field Format.
 	// The error keeps them from loading this state. RefuseFormat4 is set whenever Format is set.
@@ -113,8 +113,8 @@ type Replica struct {
 	// Instance identifies the registered process of the broker. It is a random string that the process generated at its
 	// start. For a Java broker, it is the registerCheckCode from the broker's request for an id.
 	Instance string `json:"instance"`
-	// Server is the id of the server on which the broker runs, or "" if that is unknown. If the server is listed in
-	// State.Nodes, the id is its Node.ID, which the function nodeName has converted to text.
+	// Server is the id of the server on which the broker runs, written in base 36, or "" if that is unknown. A server
+	// with a controller uses the controller's id (Node.ID). A server without a controller uses a random number.
 	Server string `json:"server"`
 	// Suspect is the reason why the broker may have lost messages, or "" if there is none. Only members of the in-sync
 	// set can be suspect.
@@ -126,13 +126,15 @@ type Replica struct {
 	// Lease is true if the broker, as master, needs a lease: a permission from the controllers to acknowledge messages
 	// for a limited time. Brokers that run with allAckInSyncStateSet=false need a lease.
 	Lease bool `json:"lease"`
-	// Since is the last epoch (a master's term of office) in which this broker must not be master or follower. It keeps
-	// a broker that may have lost data from continuing in the same epoch. Before the loss, the broker may have been
-	// that epoch's master, and have written messages that it now lacks.
+	// Since is the oldest epoch in which the broker may be a follower. The broker may be the master only in later
+	// epochs. For example, if Since is 5, it may follow from epoch 5 on, and be the master from epoch 6 on.
 	//
-	// Since is set to the group's present epoch in two cases:
+	// This rule is for a broker that may have lost data. It may have been the master of epoch 5, and now lack messages
+	// that it wrote then. It must not write different messages with the same epoch and offsets.
+	//
+	// The field is set to the group's present epoch in two cases:
 	//   - The broker is added to the group. It could be a former member that has lost its disk.
-	//   - The broker's mark "may have lost messages" (Suspect) is cleared, because it is outside the in-sync set.
+	//   - The broker may have lost messages (Suspect), and is now outside the in-sync set. See clearSuspects.
 	Since int32 `json:"since"`
 }
 
@@ -149,8 +151,8 @@ type Node struct {
 // a replica of every group.
 const MaxGroups = 16
 
-// ServerGroups returns the names of the broker groups that have a broker on every server of the cluster: the default
-// group, then broker-b, broker-c and so on.
+// ServerGroups returns the names of the broker groups that have a broker on every server of the cluster. The list
+// begins with State.DefaultGroup. Usually the names are broker-a, broker-b, broker-c and so on.
 func (s *State) ServerGroups() []string {
 	return s.groupNames(max(s.GroupCount, s.Mirror.count(), 1))
 }
@@ -168,9 +170,9 @@ func (s *State) setNode(n Node) {
 
 // removeNode removes a server from the cluster, and adds its id to State.Removed.
 //
-// The first election of a broker group waits for the servers that had messages of the group when the cluster was
-// created (Group.Origin and Group.Holders). removeNode deletes the server from these fields too, so that no election
-// waits forever for a removed server.
+// removeNode also deletes the server from Group.Origin and Group.Holders. These fields name the servers that brought
+// messages into the new cluster, for example from their time as a single server. A group's first election waits for
+// these servers, so it would wait forever for a removed server.
 func (s *State) removeNode(id uint64) {
 	s.Nodes = slices.DeleteFunc(s.Nodes, func(n Node) bool { return n.ID == id })
 	for _, g := range s.Groups {
@@ -339,9 +341,11 @@ func (s *State) hasRoom() error {
 	return nil
 }
 
-// maxEpoch is the highest epoch that a broker may report in its registration, unless its group already has a higher
-// epoch. Each election increases the epoch, which is an int32. Without this limit, a broker could report an epoch
-// near the maximum of int32, and no further election would be possible.
+// maxEpoch limits the epoch that a broker may report in its registration. The limit is maxEpoch or the group's present
+// epoch, whichever is higher.
+//
+// Each election increases the epoch, which is an int32. Without a limit, a broker could report an epoch near the
+// maximum of int32, and no further election would be possible.
 const maxEpoch = 1 << 30
 
 // Register is the event that a broker process has started (request CONTROLLER_REGISTER_BROKER, 1003). Most fields
@@ -354,18 +358,21 @@ type Register struct {
 	// Instance identifies the broker's process. It is a random string that the process generated at its start. It is ""
 	// for a RocketMQ broker.
 	Instance string
-	// Previous lists the random Instance strings of the broker's earlier processes. The list begins with the last
-	// process that registered successfully, and continues with each process that has started since.
+	// Previous is a list of the Instance strings from the broker's earlier starts, without the present start. The
+	// broker keeps the list in its store. The first entry is from the last start that completed its registration. The
+	// other entries are from later starts that did not complete it.
 	//
-	// The controllers use Previous to detect a broker that was restored from an old backup. For example, a backup is
-	// made during process A, and process B registers later. The controllers now store B. The restored broker lists only
-	// A in Previous, and the missing B shows that its data is old.
+	// The controllers use the list to detect a broker that was restored from an old backup:
+	//  1. A broker registers with the Instance "A". An operator makes a backup of its store.
+	//  2. The broker restarts, and registers with "B". The controllers save "B" in Replica.Instance.
+	//  3. The operator restores the backup. At its next start, the broker sends only "A" in Previous.
+	//  4. The controllers see that "B" is missing, so they know that the broker's data is old.
 	Previous []string
 	Suspect  string
 	Epoch    int32
 	LogEnd   int64
-	// Server is the id of the server on which the broker runs, or "" if that is unknown. If the server is listed in
-	// State.Nodes, the id is its Node.ID, which the function nodeName has converted to text.
+	// Server is the id of the server on which the broker runs, written in base 36, or "" if that is unknown. A server
+	// with a controller uses the controller's id (Node.ID). A server without a controller uses a random number.
 	Server string
 	// Groups is the number of broker groups that the broker's server is configured to run. If that server belongs to
 	// the cluster, State.GroupCount is raised to at least this number.
@@ -419,13 +426,13 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	case r.Instance == e.Instance: // This process is already registered, and has only repeated its request.
 		return g, r, nil
 	case r.Registration > 0 && !slices.Contains(e.Previous, r.Instance):
-		// The request's list of earlier processes (Previous) lacks the process that last registered under this broker
-		// id. There are two possible causes: the broker has started from a copy or an old backup of its data, or the
-		// request comes from an earlier process and was delayed in the network.
-		//
-		// Refuse the registration and change nothing. If the request was only delayed, accepting it would displace the
-		// broker's running process. If the broker really has old data, it reacts to the refusal by registering again
-		// with Register.Suspect set ("may have lost messages").
+		// The sender does not know the last start that was registered under its broker id. Refuse the registration and
+		// change nothing. There are two possible causes:
+		//   - The broker runs on a copy or an old backup of its store. e.Previous is read from that store, so it lacks
+		//     the later starts. After the refusal, the broker registers again with Suspect set ("may have lost
+		//     messages").
+		//   - An earlier process of the broker sent the request, and the network delayed it. Accepting the request
+		//     would overwrite the registration of the process that runs now.
 		return g, r, protocol.Errorf(protocol.ControllerBrokerIDInvalid, "broker %d has an old copy of its data", r.ID)
 	}
 	r.Registration++
@@ -438,10 +445,12 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	r.Suspect = cmp.Or(r.Suspect, e.Suspect)
 	for _, old := range g.Replicas {
 		if old.Addr == r.Addr {
-			// Brokers with the same address run on the same server, so give them the same server id.
-			//
-			// The ids differ after a server's disk is replaced. The server then has a new id, and its broker registers
-			// as a new broker at the old address. The group still lists the old broker too, with the old server id.
+			// Brokers with the same address run on the same server, so give them the same server id. This matters after
+			// a server's disk is replaced:
+			//  1. The server gets a new id, and its broker registers as a new broker at the old address.
+			//  2. The group still lists the old broker, with the old server id.
+			//  3. An operator later removes the server. The removal finds the server's brokers by the new id, and must
+			//     find the old broker too.
 			old.Server = r.Server
 		}
 	}
@@ -541,8 +550,9 @@ type Alter struct {
 // alter replaces the in-sync set of a broker group. The request must come from the present master, and must name the
 // present version of the set.
 //
-// Once alter has refused a request, it also refuses every later duplicate of that request. So a duplicate that was
-// delayed in the network cannot change the in-sync set without the master's knowledge.
+// If alter refuses a request, a delayed duplicate fails too, and cannot change the set without the master's knowledge.
+// alter does not have to remember requests for this. Epochs, set versions and registration numbers only grow, so a
+// request with an outdated number stays outdated.
 func (s *State) alter(e *Alter) (*Group, error) {
 	g := s.Group(e.Group)
 	if g == nil {

@@ -9,7 +9,9 @@ package controller
 // the fault may be at the master, for example in its network link, and messages that only this master stores would then
 // be at risk. So the controllers agree only if they too find that the followers are gone. Until then, producers wait.
 //
-// Rule R10 of the formal model in test/model checks that a master does not continue alone while its followers run.
+// Rule R10 of the formal model in test/model checks that a master continues alone only if its followers count as gone.
+// The model does not say when that is. In this file, even followers that run count as gone after they have received
+// nothing for 10 s (unreachableAfter).
 
 import (
 	"slices"
@@ -27,14 +29,15 @@ const (
 	// repeatedly to continue without them. If these requests pause for longer than loneRequestGap, the controller
 	// assumes that the followers have recovered. The next request then counts as the start of a new outage.
 	loneRequestGap = 3 * time.Second
-	// strandedAfter is how long running followers may receive nothing from their master. After this time, the
-	// controllers assume that the fault is at the master, and replace it.
+	// strandedAfter is how long the controllers wait before they replace a master whose followers are alive but receive
+	// nothing. After this time, the controllers assume that the fault is at the master.
 	strandedAfter = 4 * time.Second
 	// unreachableAfter is how long a master must wait for followers that still run, but receive nothing from it. After
 	// this time, the master may continue without them.
 	//
-	// unreachableAfter is longer than strandedAfter, so that the controllers first try to end the outage by electing
-	// another master. If the followers still receive nothing after that election, the new master continues alone.
+	// The value is longer than strandedAfter, so that the controllers try another master first:
+	//  1. After 4 s (strandedAfter), the controllers replace the master.
+	//  2. After 10 s, if the followers still receive nothing, the new master continues alone.
 	unreachableAfter = 10 * time.Second
 )
 
@@ -45,24 +48,25 @@ type loneMaster struct {
 	asked time.Time
 	// epoch is the epoch of the master that last asked to continue without followers.
 	epoch int32
-	// logEnds maps each broker id to the offset at which that broker's log ended when the master last asked to continue
-	// without followers.
+	// logEnds maps each broker id to the end offset of that broker's log. It is updated at each request of the master.
+	// A higher offset at the next request shows that a follower is still copying.
 	logEnds map[int64]int64
 	// progress is the deadline by which some follower must have copied more of the master's log. After this deadline,
 	// the followers count as stalled.
 	//
-	// Whenever a follower's log grows, the deadline is extended to the present time plus twice the duration of that
-	// follower's disk sync. This gives a follower with a slow disk the time to finish its next write before it counts
-	// as stalled.
+	// The deadline is extended whenever a follower's log grows. The follower gets twice the average time that it needs
+	// for a disk sync. For example, if its syncs take 300 ms, the deadline is at least 600 ms from now. So a follower
+	// with a slow disk has time to finish its next write.
 	progress time.Time
-	// relieved is the epoch of the master that the controller has decided to replace in this outage, or 0 before that
-	// decision. It limits each outage to one replacement. If the followers still receive nothing from the next master,
-	// a second replacement would not help.
+	// relieved is an epoch number. It identifies the master that the controller has decided to replace, and is 0 before
+	// that decision. The controller replaces only one master while the followers stay out of contact. If they receive
+	// nothing from the next master either, a second replacement would not help.
 	relieved int32
 }
 
-// Keep checks a master's request e to remove all followers from the in-sync set. It returns the ids of the followers
-// that must stay in the set, because they may still be running. If e asks for any other change, Keep returns nil.
+// Keep returns the ids of the followers that must stay in the in-sync set, because they may still be running. The
+// argument e is a request in which the master asks to remove all its followers. For any other request, Keep returns
+// nil.
 //
 // The argument "trust" says whether heartbeat timeouts can be trusted. If it is true, a follower whose heartbeat has
 // timed out counts as failed, and may leave the set. The caller passes false if this controller may itself be cut off
@@ -72,9 +76,9 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trust bool) (kept []i
 	if master == nil || e.Epoch != g.Epoch || e.SetEpoch != g.SetEpoch || !slices.Equal(e.InSync, []int64{g.Master}) {
 		return nil
 	}
-	// Keeping followers in the in-sync set protects messages only if the master waits for all in-sync replicas. A
-	// master with allAckInSyncStateSet=false does not wait for all of them, so it may remove its followers. Only such
-	// a master needs a lease to acknowledge messages, so the field Lease identifies it.
+	// A master with allAckInSyncStateSet=false may remove its followers. The field Lease is true for exactly these
+	// masters. They acknowledge messages without waiting for the whole in-sync set, so keeping the followers in the set
+	// would not protect the messages.
 	if master.Lease {
 		return nil
 	}
@@ -128,8 +132,9 @@ func (l *Liveness) stalled(now time.Time, g *Group) time.Duration {
 
 // stranded reports whether the master of a group should be replaced because its followers receive nothing from it.
 //
-// During one outage, the result is true only for the first master. If the followers still receive nothing after that
-// master was replaced, the cause is elsewhere, and a second replacement would not help.
+// The result is true for only one master per outage. Suppose that the controllers replace master A with B, and the
+// followers still receive nothing. The result for B is false: the cause is elsewhere, and a second replacement would
+// not help.
 func (l *Liveness) stranded(now time.Time, g *Group) bool {
 	if l.stalled(now, g) < strandedAfter {
 		return false
@@ -149,9 +154,13 @@ func (l *Liveness) stranded(now time.Time, g *Group) bool {
 // removing them. This is safe, because a master uses the in-sync set in the response, and not the set that it asked
 // for.
 //
-// Refusing a request to remove running followers would be unsafe. A delayed duplicate of the request could succeed
-// later, and change the in-sync set without the master's knowledge. Accepting the request increases the version of the
-// set, so the duplicate has an old version and is rejected.
+// proposeSet must not simply refuse such a request, because this could then happen:
+//  1. The request is refused, so the version of the in-sync set stays the same.
+//  2. The followers' heartbeats time out, so the reason for the refusal is gone.
+//  3. A delayed duplicate of the request arrives. It removes the followers without the master's knowledge.
+//
+// A successful request increases the version even if all followers stay. The duplicate then names an old version, and
+// is refused.
 func (reg *registry) proposeSet(e *Alter, requested time.Time, done func(Result)) {
 	now := time.Now()
 	var kept, before []int64
@@ -166,8 +175,9 @@ func (reg *registry) proposeSet(e *Alter, requested time.Time, done func(Result)
 		// still seem to run. They may have crashed a moment ago, before the controller could notice. So delay the
 		// answer and check again.
 		//
-		// The first pause is only 1 ms, because the controller notices a crashed process within milliseconds, and
-		// producers are waiting. Later pauses grow up to one raft tick.
+		// The first pause is only 1 ms, because producers are waiting. If the followers have crashed, the controller
+		// notices that within milliseconds. Keep then returns nil, and the request goes ahead. Later pauses grow up to
+		// one raft tick.
 		pause := min(max(now.Sub(requested), time.Millisecond), tick)
 		time.AfterFunc(pause, func() { reg.consensus.call(func() { reg.proposeSet(e, requested, done) }) })
 		return

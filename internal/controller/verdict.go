@@ -20,16 +20,15 @@ import (
 const (
 	// reportLifetime is how long the controller uses the health report from a broker's last heartbeat.
 	//
-	// It is longer than the heartbeat timeout (masterTimeout), because a slow server may send its heartbeats late. If
-	// the report expired together with the heartbeat, the controller would have no data to show that the server is
-	// slow.
+	// The value is longer than the heartbeat timeout (masterTimeout), because a slow server may send its heartbeats
+	// late. Such a server counts as failed only until its next heartbeat arrives. The health check needs the report
+	// during these gaps too, to find out that the server is slow.
 	reportLifetime = 3 * time.Second
-	// verdictLifetime is the maximum age of a health check result (Liveness.Judge) that the controller still sends to
-	// brokers.
+	// verdictLifetime is how long the controller sends the result of a health check to brokers.
 	//
-	// The check normally runs several times within this time. So an older result means that this controller was
-	// blocked, probably by its disk. Another controller may be the leader by now, and the old result could contradict
-	// the new leader's result.
+	// The method Judge normally runs the check several times a second. If the last check is more than a second old,
+	// this controller was blocked, probably by its disk. Another controller may be the leader by now, and the old
+	// result could contradict the new leader's result.
 	verdictLifetime = time.Second
 )
 
@@ -96,8 +95,12 @@ func (l *Liveness) handicapOf(now time.Time, g *Group, r *Replica) handicap {
 	return healthy
 }
 
-// healthier reports whether the broker "to" is clearly healthier than the broker "from". The controllers replace a
-// master if another broker is healthier in this sense.
+// healthier reports whether the broker "to" is healthier than the broker "from". This is true in two cases:
+//   - "to" has the better rating. From best to worst, the ratings are healthy, impaired and disabled.
+//   - Both are healthy, or both are impaired. The disk usage of "from" is above its limit, and the disk usage of "to"
+//     is well below its limit.
+//
+// The controllers replace a master if another broker is healthier.
 //
 // Code that changes the master for another reason, such as balancing, must also use this check. If the present master
 // is healthier than the new one, skip the change, because the controllers would undo it at once.
@@ -106,9 +109,9 @@ func (l *Liveness) healthier(now time.Time, g *Group, to, from *Replica) bool {
 	if next != old || next == disabled {
 		return next < old
 	}
-	// The two brokers have the same health rating, but one of them may still have a nearly full disk. The health check
-	// rates at most a minority of the servers as impaired, even if more of them lack space. So compare the free disk
-	// space directly.
+	// The ratings are equal, so compare the disk usage. A server with a nearly full disk can still be rated healthy,
+	// because only a minority of the servers can be rated impaired. For example, if two of three servers lack space, at
+	// most one is rated impaired.
 	return health.LacksRoom(&l.contactOf(now, g, from).Health) && health.HasRoom(&l.contactOf(now, g, to).Health)
 }
 
@@ -164,13 +167,14 @@ func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 	return t.relief
 }
 
-// startingSet returns the in-sync set with which a new master begins. The last argument lists the candidates.
-// startingSet leaves out those that would slow the new master down:
+// startingSet returns the in-sync set with which a new master begins. It takes the brokers in the argument "live", and
+// leaves out those that would slow the new master down:
 //   - A broker whose server is slow.
-//   - The old master, if it is unhealthy. It has to reopen its store before it can copy from the new master.
+//   - The old master, if it is unhealthy. Every replaced master must reopen its store before it can copy messages. The
+//     new master should not have to wait while an unhealthy broker does this.
 //
-// The in-sync set must keep at least two members, and at least as many as the new master requires (MinCopies). If too
-// few brokers would remain, startingSet returns all candidates.
+// The set needs at least two members, and at least as many as the new master requires (MinCopies). If leaving brokers
+// out would make the set too small, startingSet returns all brokers in "live".
 func (l *Liveness) startingSet(now time.Time, g *Group, master *Replica, live []*Replica) []int64 {
 	prompt := slices.DeleteFunc(slices.Clone(live), func(r *Replica) bool {
 		if r == master {
@@ -256,7 +260,7 @@ func (l *Liveness) MissesMajority(now time.Time, s *State) bool {
 			}
 		}
 	}
-	// This is a shortcut for the usual case. The test below needs at least two servers with late heartbeats.
+	// Usually no heartbeat is late, so return early. The result can be true only if at least two servers are late.
 	if len(late) < 2 {
 		return false
 	}

@@ -12,13 +12,18 @@
 //     brokers to the listener.
 //   - A group port is an additional port that leads to one broker group. It serves old clients, whose requests do not
 //     name the broker.
-//   - A session is the connection of one client (session.go).
-//   - A link connects a session with one broker group (link.go). After a failover, the link leads to the new master.
 //   - The directory holds the current master of each broker group (directory.go).
-//   - A peer carries the requests of a link to the current master (peer.go). It uses function calls if the master runs
-//     in this process. Otherwise it uses a network connection, which no other session shares.
-//   - A tunnel is a session that leads to one particular server (tunnel.go). The goddard commands use tunnels, because
-//     they also send requests to replicas and controllers.
+//
+// A client's request passes through a session, a link and a peer, in this order:
+//
+//  1. A session is the connection of one client (session.go).
+//  2. A link connects a session with one broker group (link.go). The link stays the same after a failover.
+//  3. A peer is the link's connection to the current master (peer.go). After a failover, the link gets a new peer. A
+//     peer uses function calls if the master runs in this process. Otherwise it uses a network connection, which no
+//     other session shares.
+//
+// A tunnel is a session that leads to one particular server (tunnel.go). The goddard commands use tunnels, because they
+// also send requests to replicas and controllers.
 //
 // # Rules
 //
@@ -29,10 +34,12 @@
 //     From then on, the connection has only the rights of that client.
 //   - A request that may have reached a broker is never sent again, because the broker might execute it twice.
 //     Heartbeats are the exception, since repeating them is harmless (presence.go).
-//   - A request that names no broker either goes to all broker groups (all_groups.go) or is refused.
+//   - If a port leads to several broker groups and a request names no broker, the request code decides what happens.
+//     Some requests go to all groups, such as heartbeats and changes of topics (all_groups.go). For a few others, the
+//     listener finds the group itself, for example in the request's body. The rest are refused.
 //   - A stored message contains the address of its broker, and so does its offset id (the message id that the broker
 //     assigns). RocketMQ's tools connect to that address, which would bypass the listener. So in responses, the
 //     listener replaces the broker's address with its own address for that broker group (store_host.go). The message on
 //     disk is not changed.
-//   - No lock is held during a call to a broker (through the type peer) or to a connection.
+//   - The listener holds no lock while it calls a method of a peer or of a network connection.
 package listener

@@ -24,10 +24,13 @@ import (
 // long time.
 //
 // A controller elects the master of each broker group. If a controller runs in the same process, the name server
-// compares its routes with the elected masters, and so notices when a route is incomplete or outdated. The name server
-// then delays route queries until the missing brokers have registered. If these brokers do not register, the name
-// server makes its clients ask another name server. It still answers the queries that arrive, because the other name
-// servers may have failed, and an outdated route is better than none.
+// compares its routes with the elected masters. If a route is incomplete or outdated, the name server reacts as
+// follows:
+//  1. It delays route queries, to give the missing brokers time to register.
+//  2. If the brokers do not register, it answers with the routes that it has. The other name servers may have failed,
+//     and an outdated route is better than none.
+//  3. After it has answered, it closes the client's connection. The client then sends its next query to another name
+//     server.
 
 const (
 	// queryWait is the longest time that a client's query waits for a missing broker to register. It is shorter than
@@ -57,8 +60,8 @@ var errNoLeader = errors.New("its controller has no contact with a leader")
 // have elected.
 type masterCheck struct {
 	table *routeTable
-	// set is closed when SetMasters has connected the name server to a controller. watchRoutes waits on this channel,
-	// because it has nothing to check without a controller.
+	// set is a channel that SetMasters closes when it has connected the name server to a controller. watchRoutes waits
+	// on this channel, because it has nothing to check without a controller.
 	set chan struct{}
 	// stopping is true when the name server shuts down. A query that would have to wait for a master to register then
 	// gets an error instead.
@@ -100,12 +103,11 @@ func (s *Server) SetMasters(masters Masters) {
 	close(m.set)
 }
 
-// compare checks whether the route table has the masters that the controllers have elected.
+// compare compares the route table with the masters that the controllers have elected. It returns two separate results:
+//   - "wait" is true if the caller should delay route queries, because a missing broker is expected to register soon.
+//   - "outdated" is an error that says why the routes count as outdated, or nil if they do not.
 //
-// The result "wait" is true if the route table lacks a broker that is expected to register soon. Route queries should
-// then wait for that registration.
-//
-// The result "outdated" is nil normally. If the routes are outdated, it is an error that describes the cause.
+// If the route table is up to date, the results are false and nil.
 func (m *masterCheck) compare() (wait bool, outdated error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -123,7 +125,8 @@ func (m *masterCheck) compare() (wait bool, outdated error) {
 	//   - A whole broker group is newly missing from the route table.
 	//   - This server's controller has regained contact with the raft leader.
 	//
-	// Losing contact with the raft leader does not make queries wait, because it changes no route.
+	// No wait begins when this server's controller loses contact with the raft leader. That event changes no route, so
+	// there is no registration to wait for.
 	masterMissing := c.noMaster != "" && before.noMaster == ""
 	leaderIsBack := before.noLeader && known
 	if masterMissing || c.absent > before.absent || leaderIsBack {
@@ -160,9 +163,9 @@ type comparison struct {
 	absent int
 }
 
-// ownTopics is the number of topics that every master creates for itself: one is named after the cluster, and one after
-// the broker group. A new master registers these two topics first, and the topics of applications later. So if the
-// route table has at most two topics for a broker group, the master's registration is not complete yet.
+// ownTopics is the number of topics in a new master's first registration. One topic is named after the cluster, and one
+// after the broker group. The master registers all other topics later. These include system topics, so a complete
+// registration has more than two topics even if no application has created any.
 const ownTopics = 2
 
 // compare returns the difference between the route table and the elected masters. The argument "masters" maps the name
@@ -181,10 +184,13 @@ func (t *routeTable) compare(masters map[string]string) (c comparison) {
 	return c
 }
 
-// query returns the router.Route for a request that reads the route table. The given handler answers the request.
+// query wraps the handler of a request that reads the route table. It returns an entry for the request dispatcher
+// (package router). The wrapper adds these steps:
+//   - It records the connection as a client's connection, for closeClients.
+//   - It delays the request for at most queryWait if a missing broker is expected to register soon.
+//   - It marks the response if the routes are outdated.
 //
-// If a broker that is missing from the route table is expected to register soon, the request waits for that broker, for
-// at most queryWait. The handler may return router.ErrWouldBlock, and is then called again later.
+// The handler may return router.ErrWouldBlock, and is then called again later.
 func (m *masterCheck) query(
 	code int32, name string, access router.Access, handle router.HandlerFunc, lane *router.Lane,
 ) router.Route {
@@ -293,9 +299,9 @@ func (s *Server) watchRoutes(ctx context.Context) {
 // The argument "seen" maps the id of each connection to the time at which closeClients first saw it. closeClients
 // returns the updated map, which the caller passes to the next call.
 //
-// If the argument "unused" is true, closeClients also closes connections on which nothing was ever sent. This is needed
-// for Java clients of version 5. Every 3 s, they open a connection to each name server to which they have none. If that
-// unused connection stayed open, the client could send its next query on it, and get the outdated routes again.
+// If the argument "unused" is true, closeClients also closes connections on which nothing was ever sent. Java clients
+// of version 5 open such connections: every 3 s, they reconnect to all name servers from which they are disconnected. A
+// client could send its next query on that connection, and get the outdated routes again.
 func (s *Server) closeClients(seen map[uint64]time.Time, unused bool) map[uint64]time.Time {
 	now := time.Now()
 	open := map[uint64]time.Time{}

@@ -104,10 +104,10 @@ func (r *redirector) use(to protocol.Redirect) {
 	}
 }
 
-// set saves and applies a redirect, which names the mirror cluster to which this name server forwards clients' queries.
-// It refuses the new redirect in two cases:
+// set is the method that saves and applies a new redirect. A redirect names the mirror cluster to which this name
+// server forwards clients' queries. The method returns an error instead in these cases:
 //   - Clients are already redirected to a different mirror.
-//   - The new redirect comes from an older run of 'goddard mirror promote' than the redirect that is in effect.
+//   - The request is late: a newer run of 'goddard mirror promote' has already set its redirect.
 func (r *redirector) set(to protocol.Redirect) error {
 	r.writing.Lock()
 	defer r.writing.Unlock()
@@ -191,10 +191,12 @@ func (r *redirector) addTo(routes []router.Route, disk *router.Lane) []router.Ro
 	)
 }
 
-// before adds forwarding to the handler of a name server query. While clients are redirected to a mirror, the returned
-// handler forwards route queries to the mirror's name servers. Once the mirror has taken over (Redirect.Complete), the
-// handler also forwards queries for the lists of brokers and topics. A query that is not forwarded goes to the original
-// handler.
+// before is a wrapper for the handler of a name server query. The returned handler forwards some queries to the
+// mirror's name servers, and passes the rest to the original handler. What it forwards depends on the stage of the
+// cut-over:
+//  1. No redirect is set: nothing.
+//  2. A redirect is set, but the mirror is not promoted yet: route queries.
+//  3. The mirror is promoted (Redirect.Complete): route queries, and queries for the lists of brokers and topics.
 func (r *redirector) before(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		to := r.now.Load()

@@ -28,8 +28,7 @@ import (
 type routeTable struct {
 	// writing is the mutex that lets only one change of the table run at a time. It is locked before mu.
 	writing vsync.Mutex
-	// steps grows by one for each topic that is processed while the table is being changed. The method pauseLocked uses
-	// this count to release mu at regular intervals, so that queries can run during a long change. The mutex "writing"
+	// steps is a counter of the calls of pauseLocked, which uses it to pause at every 256th call. The mutex "writing"
 	// guards this field.
 	steps int
 
@@ -55,8 +54,8 @@ type routeTable struct {
 	// group changes in a way that affects routes. For example, a route that was cached at version 7 is outdated if one
 	// of its groups last changed at version 8 (brokerGroup.changed).
 	changes uint64
-	// lost keeps the queue counts of ordered topics for broker groups whose brokers are all down. Its keys are the
-	// broker name and the topic.
+	// lost is a map that lets routes include broker groups whose brokers are all down. It covers only ordered topics.
+	// lost[brokerName][topic] is the number of queues that the group had.
 	//
 	// Producers choose the queue for a sharding key from the topic's total number of queues. If that number dropped
 	// during an outage, keys would move to other queues, and their messages would get out of order. So the route of an
@@ -73,9 +72,11 @@ type topic struct {
 	queues []brokerQueues
 	// mappings holds the queue mappings of a static topic, by broker name. Other topics have none.
 	mappings map[string]*protocol.TopicQueueMappingInfo
-	// encoded caches the topic's route as JSON, in two forms: standard JSON, and the dialect that old RocketMQ clients
-	// need. The cache is cleared when queues or mappings change. Route queries fill it while they hold only the read
-	// lock of routeTable.mu, so the pointers are atomic.
+	// encoded is a cache of the topic's route. One entry is standard JSON, and the other is the JSON dialect of old
+	// RocketMQ clients. The cache is cleared when one of the two fields above changes.
+	//
+	// The pointers are atomic, because route queries fill the cache while they hold only the read lock of
+	// routeTable.mu.
 	encoded [2]atomic.Pointer[encodedRoute]
 }
 
@@ -97,8 +98,8 @@ type brokerGroup struct {
 	since time.Time
 	// touched is the time of the last registration under this broker name.
 	touched time.Time
-	// changed is the version number (routeTable.changes) of the last change of this group that affects routes. A cached
-	// route with this group is outdated if it has a lower version number.
+	// changed is a version number, copied from routeTable.changes at each update of this group that affects routes. For
+	// example, the value 8 means that the group's routes cached at version 7 or earlier are outdated.
 	changed  uint64
 	replaced replacementLog
 	// complete is true if each registration of the master lists all its topics. A topic that is missing from a
@@ -121,14 +122,16 @@ type liveBroker struct {
 	haAddr        string
 	filterServers []string
 	namespaces    bool // the broker has the setting enableNamespaces
-	// seq is the sequence number of this registration, from routeTable.seq. It lets the name server skip an
-	// unregistration that was queued before this registration.
+	// seq is the sequence number of this registration, from routeTable.seq. It protects the registration in this race:
+	//  1. The name server decides to unregister the broker, and puts that task in a queue.
+	//  2. The broker registers again, and gets a higher number.
+	//  3. The task runs. The higher number shows that the broker is back, so the task does not remove it.
 	seq uint64
-	// lacking holds the topics that the route table lacks although this broker may still have them. deleteTopic adds a
-	// topic here, because it removes only the route, and not the topic on the broker.
-	//
-	// While this set has entries, the name server tells the broker that its registration is outdated. The broker then
-	// registers its topics again, and each topic that it still has gets its route back.
+	// lacking is a set of topics that were deleted from the route table, but may still exist on this broker. It is used
+	// to restore their routes:
+	//  1. deleteTopic removes a topic's route, and adds the topic to this set.
+	//  2. While the set has entries, the name server tells the broker that its registration is outdated.
+	//  3. The broker registers its topics again. Each topic that it still has gets its route back.
 	lacking map[string]bool
 }
 
@@ -165,9 +168,8 @@ func (t *routeTable) pauseLocked() {
 	}
 }
 
-// lock locks the route table for a change. It takes routeTable.writing, which keeps other changes out, and
-// routeTable.mu, which keeps queries out. A long change needs both, because it calls pauseLocked, which releases mu
-// from time to time.
+// lock locks both mutexes of the route table for a change. A long change releases mu from time to time, so that queries
+// can run (pauseLocked). The mutex "writing" stays locked, so that no other change can begin during these pauses.
 func (t *routeTable) lock() {
 	t.writing.Lock()
 	t.mu.Lock()
@@ -310,8 +312,10 @@ func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 // registerTopic sets the queues of a topic in the route table. Each entry of the given list describes the topic's
 // queues on one broker.
 //
-// If the list names a broker that is not registered, a new topic is not created at all, and an existing topic is
-// updated only up to that broker. For example, if the list is A, B, C and B is not registered, only A is updated.
+// If the list names a broker that is not registered, registerTopic behaves like RocketMQ's name server. For example,
+// the list is A, B, C, and B is not registered:
+//   - If the topic is new, it is not created.
+//   - If the topic exists, only its queues on A are updated.
 func (t *routeTable) registerTopic(name string, queues []protocol.QueueData) {
 	t.lock()
 	defer t.unlock()

@@ -54,12 +54,13 @@
 //   - If the server is stopped while broker.New recovers a message store, the recovery is canceled. Nothing is lost,
 //     because the next start repeats it. Reason: recovery can take minutes, and an orchestrator would kill the process
 //     before the recovery ends.
-//   - A planned stop waits for clients to move to other servers if the server is behind a load balancer. It also waits
-//     if the server runs a master with remoting clients, which find the new master only at their next route refresh.
-//     Otherwise, it does not wait by default. drain.go implements this wait. Reason: waiting helps only if clients can
-//     move. The clients of a single server have no other server to move to.
-//   - After the wait for clients, the server waits up to 700 ms for requests in progress. Requests through package
-//     listener or the gRPC endpoint get a separate limit of 2 s if their clients can move to another server. A second
-//     SIGINT or SIGTERM ends the process immediately. Reason for the short limit: a single server should end within a
-//     second, and acknowledged messages are on disk anyway.
+//   - A planned stop first waits for clients to move to other servers (drain.go). By default, only two kinds of servers
+//     wait. One is a server behind a load balancer. The other runs a master with remoting clients, which find the new
+//     master only at their next route refresh. Reason: waiting helps only if clients can move. The clients of a single
+//     server have no other server to move to.
+//   - The server then waits up to 700 ms for requests in progress. Reason: a single server should end within a second,
+//     and acknowledged messages are on disk anyway.
+//   - If clients can move to another server, requests through package listener or the gRPC endpoint get up to 2 s. This
+//     time is in addition to the 700 ms. Reason: these requests may have to wait for an election.
+//   - A second SIGINT or SIGTERM ends the process immediately.
 package node

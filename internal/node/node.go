@@ -64,8 +64,8 @@ const (
 // not delay the stop, because they are answered at once.
 const finishTime = 700 * time.Millisecond
 
-// furtherRetry is how long a server waits before it tries again, after one of these steps has failed:
-//   - starting the broker of the server's second or later broker group
+// furtherRetry is how long a running server waits before it tries again, after one of these steps has failed:
+//   - starting a broker for a group that the controllers have assigned to this server
 //   - deleting the store of a broker group that has moved to another server
 const furtherRetry = 5 * time.Second
 
@@ -147,18 +147,18 @@ type node struct {
 	// grow passes the join requests of other servers to Run, while this server runs alone. When Run receives a request,
 	// it turns this server into a member of a cluster.
 	grow chan protocol.ControllerJoinRequest
-	// grown holds the request handlers of the controller that starts when this single server becomes a cluster. It is
-	// nil until then.
+	// grown is a map from request codes to the handlers of a controller that was started late. A single server runs
+	// without a controller until a second server asks to join it. It then starts a controller, and the two servers form
+	// a cluster. The pointer is nil until then.
 	grown atomic.Pointer[map[int32]router.HandlerFunc]
 	// ownID identifies this server to the other servers. It is the id of the server's controller. If the server runs no
 	// controller, it is a random number.
 	ownID  int64
 	member bool // the server already belonged to a cluster when it started
-	// joinedEarlier is true if the server had joined a cluster before this start. It differs from node.member when the
-	// controller's files are damaged. The controller must then join again, so node.member is false, but joinedEarlier
-	// is still true.
+	// joinedEarlier is true if the server had joined a cluster before this start, even if its controller's files are
+	// now damaged. The field "member" above is false after such damage, because the controller must join again.
 	joinedEarlier bool
-	// unjoined rate-limits the log lines about failed attempts of other servers to join this one.
+	// unjoined is a rate limiter for the log lines that say that another server could not join this one.
 	unjoined faultlog.Fault
 
 	history     *diagnostics.History
@@ -175,7 +175,8 @@ type node struct {
 	// entrances holds the parts that pass clients' requests on to the brokers: the gRPC endpoint, and the proxy ports
 	// of package listener. They are stopped together.
 	entrances []*part
-	// restored is the name of the server's first broker group if that group was restored from a backup.
+	// restored is the name of the broker group that was restored from a backup into the directory storePathRootDir, or
+	// "". That directory holds only one group. The server's other groups have directories of their own.
 	restored     string
 	brokerPort   int32          // the configured main port of the first broker
 	slavesPort   int32          // the configured replication port of the first broker
@@ -193,8 +194,9 @@ type node struct {
 	failed chan struct{} // closed when the first part fails
 }
 
-// MinFiles is the lowest limit on open files with which the server starts. With a lower limit, client connections could
-// use up the file descriptors that the server needs to reach the other servers.
+// MinFiles is the number of open files that the operating system must allow the process. If the limit is lower, the
+// server refuses to start. Client connections could otherwise use up the file descriptors that the server needs to
+// reach the other servers.
 //
 // RaiseFileLimit is the advice that tells the operator how to raise the limit on open files.
 const (

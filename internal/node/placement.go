@@ -38,8 +38,9 @@ func MostPlacedGroups(replicas int) int { return controller.MostPlacedGroups(rep
 // removalPoll is how often a server that has no brokers left asks whether the cluster has removed it.
 const removalPoll = 500 * time.Millisecond
 
-// storedBrokers finds the broker stores on this server's disk, and returns the instance ids that each store has saved.
-// An instance id is a random text that identifies one start of a broker. A store can have several such ids.
+// storedBrokers returns the instance ids that are saved in each store on this server's disk. An instance id is a random
+// text that identifies one start of a broker. A store keeps the id of the last start that the controllers accepted,
+// followed by the ids of later starts.
 //
 // The map's key is the broker group, as named by the store's directory. For example, "store-broker-b" has the key
 // "broker-b". The server's first store, "store", has the key "".
@@ -60,10 +61,11 @@ func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 	return stores
 }
 
-// serverReport describes this server for the controllers: its broker name, its rack, and the broker stores on its disk.
+// serverReport describes this server for the controllers: its setting brokerName, its rack, and the stores on its disk.
 // The server's own controller sends the report to the other controllers.
 //
-// The argument is the broker name. Pass protocol.AnyGroup if the server's brokers get their names from the cluster.
+// The argument is the value of brokerName. Pass protocol.AnyGroup if brokerName is not set, so that the server's
+// brokers get their names from the cluster.
 func (n *node) serverReport(group string) protocol.ServerReport {
 	var admitted []string
 	for _, instances := range storedBrokers(n.cfg.Env.FS(), n.cfg.Broker) {
@@ -72,7 +74,9 @@ func (n *node) serverReport(group string) protocol.ServerReport {
 	return protocol.ServerReport{Group: group, Rack: n.cfg.Rack, Stores: strings.Join(admitted, ",")}
 }
 
-// assigned reports whether the cluster decides which brokers this server runs.
+// assigned reports whether the controllers decide which brokers this server runs. Otherwise the server's own settings
+// decide. That is so if the server has no controller or no broker, or if its brokerName differs from the cluster's
+// default.
 func (n *node) assigned() bool {
 	return n.controller != nil && n.cfg.Broker != nil && n.inServerGroup()
 }
@@ -152,8 +156,9 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 	// A store is "released" if the controllers no longer need its data. Stop the broker of each released store, so that
 	// the store can be deleted below.
 	//
-	// A broker group may have moved to another server and then back. The group is then assigned to this server, but its
-	// old store here is still released. Stop that broker too. followAssignment starts it again with an empty store.
+	// Do this even if the store's group is assigned to this server. That happens when a group moves away, and returns
+	// before its old store is deleted. The old store must be deleted anyway. followAssignment then starts the broker
+	// with an empty store.
 	left := released()
 	for _, b := range slices.Clone(n.brokers) {
 		assigned := slices.ContainsFunc(a.Groups, func(g controller.AssignedGroup) bool { return g.Name == b.group })
@@ -166,11 +171,12 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 	}
 	undeleted := map[string]error{}
-	// Check again which stores may be deleted, because the answer may have changed before the brokers stopped.
-	//
-	// At each start, a broker generates a random id and saves it in its store. The controllers allow the deletion of a
-	// store by naming such an id. Suppose that they have named the id A, but the broker registered again with the id B
-	// just before it stopped. B has then replaced A in the store, so the store must be kept.
+	// Check again which stores may be deleted, because a broker may have rejoined its group since the first check. The
+	// controllers release a store by naming the random id of one start of its broker. This race is possible:
+	//  1. A broker restarts. Its store now holds the old id A and the new id B.
+	//  2. The controllers have released A, so the first check selects the store.
+	//  3. The broker registers with B before the loop above stops it. It removes A from its store.
+	//  4. The controllers now count the broker as a member of its group again, so the store must be kept.
 	for _, group := range released() {
 		// Load the broker's settings to find its store. The first argument of ownSettings only selects the broker's
 		// ports, which do not matter here, so pass 0.
@@ -184,9 +190,10 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 		root := loaded.Broker.Store.Root
 		var kept []string
-		// List what is left of the deleted store, for the log line below. Two kinds of files are not deleted: the saved
-		// copies of messages that were truncated from the commit log, and files that do not belong to the broker.
-		// Usually there are none, and the whole directory is gone. So an error of ReadDir is expected and ignored.
+		// List the remaining files for the log line below. Ignore an error of ReadDir, because usually the whole
+		// directory is gone. Discard leaves only two kinds of files:
+		//   - copies of messages that the broker saved when it truncated its commit log
+		//   - files that do not belong to the broker
 		entries, _ := n.cfg.Env.FS().ReadDir(root)
 		for _, e := range entries {
 			kept = append(kept, e.Name())

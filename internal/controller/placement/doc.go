@@ -11,5 +11,6 @@
 //   - A rack is a set of servers that can fail together. A server that was started without --rack counts as a rack with
 //     only that server.
 //   - The load of a server is the number of its replicas. The amount of data in a replica does not count.
-//   - The preferred master of a group is the replica that is the master while all servers run.
+//   - The preferred master of a group is the replica that should be the master according to the plan. Another replica
+//     can be the actual master, for example after a failover.
 package placement

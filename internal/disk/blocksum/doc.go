@@ -4,7 +4,7 @@
 // Package blocksum keeps checksums for files whose format has none, such as consume queues and the key index. RocketMQ
 // has no counterpart. docs/internals/formats/checksums.md describes the format.
 //
-//   - A block is a part of a file that has one checksum. A Layout says where the blocks begin.
+//   - A block is a part of a file. Each block has one checksum. A Layout says where the blocks begin.
 //   - A Table holds the checksums of one file, or of one sequence of files.
 //   - A Dir holds any number of tables in a few shared files (package pack). So a table needs no file and no file
 //     descriptor of its own.

@@ -5,8 +5,7 @@
 // docs/internals/formats/consumequeue.md describes the format.
 //
 //   - A stream is the sequence of bytes of one consume queue.
-//   - A page is a piece of a stream, PageSize bytes long. It needs disk space only for the bytes that were written. If
-//     the stream were stored with package segment instead, each page would be a file of its own.
+//   - A page is a piece of a stream, PageSize bytes long. It needs disk space only for the bytes that were written.
 //   - A record describes one change of a page: it holds the page's new content, or states that the page was removed.
 //     The records of all queues are appended to the same files. Only the last record of a page is valid.
 //
@@ -16,9 +15,9 @@
 // Compact frees the disk space of records that newer ones have replaced. It copies the records that are still valid
 // from the oldest file to the newest file, and then removes the oldest file.
 //
-// Compact does not copy a record that marks a page (a piece of a consume queue) as removed. Such a record is needed
-// only while earlier records of the page exist. Because Compact works on the oldest file, any earlier records are in
-// that same file, and are removed with it.
+// Compact does not copy a record that says "this page was removed". The only job of that record is to cancel the
+// earlier records of the page. Any such earlier records are in the oldest file too, so they disappear when Compact
+// removes that file.
 //
 // Changes become durable at each Sync, and whenever a file becomes full. A crash undoes all changes that have not
 // become durable yet.

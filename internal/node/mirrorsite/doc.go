@@ -8,9 +8,9 @@
 // the work that involves the controller and several brokers:
 //
 //   - source.go finds the broker groups of the source, and copies its users and settings.
-//   - requests.go serves the requests for the mirror's status and for the cut-over, which is the planned move to the
-//     mirror.
-//   - promotion.go chooses the first master of each group after the promotion.
+//   - requests.go serves the requests for the mirror's status and for a cut-over. A cut-over is the planned move of the
+//     clients to the mirror, and the promotion is one of its steps.
+//   - promotion.go promotes a broker group. As part of this, it chooses the group's first master.
 //   - return.go decides what happens to a data directory if its server has served clients before, and now starts as a
 //     mirror.
 package mirrorsite

@@ -91,8 +91,10 @@ func (p *promotion) leads(ctx context.Context) bool {
 }
 
 // lastServerWait limits how long a slow server can delay 'goddard mirror promote', which makes a mirror cluster serve
-// clients itself. As soon as one server reports that it has finished copying the source cluster, the other servers have
-// this much time to report too. The first master is then chosen. The limit does not apply with --force.
+// clients itself. The time begins when one server reports that it has finished copying the source cluster. When the
+// time is over, the first master is chosen without waiting for more reports.
+//
+// With --force, the promotion instead waits for all servers, for at most 3 s (reportTimeout).
 const lastServerWait = 300 * time.Millisecond
 
 // chooseFirst asks all servers of the mirror to finish copying the source, and returns the broker that will become the
@@ -146,12 +148,15 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 			rank[a.Server == self]-rank[b.Server == self],
 		)
 	})
-	// Prefer this server as the first master, because clients are already connected to it. So if another server was
-	// chosen above, ask this server again to finish copying, and choose it if it succeeds.
+	// Prefer the local server as the first master. If it was not chosen above, ask it once more to finish copying, and
+	// choose it if it succeeds.
 	//
-	// The other server's log may be longer, but choosing this server loses no messages. Without --force, a server
-	// reports success only if it has all messages of the source cluster. So the extra records in a longer log hold only
-	// internal state.
+	// The reason is that clients are already connected to the local server. A planned move gives them the mirror's
+	// routes before the promotion. These routes lead to the leader of the controllers, which is where this code runs.
+	//
+	// No message is lost, even if another server has a longer log. Without --force, a server reports success only if it
+	// has all messages of the source, and has copied its topics, consumer groups and offsets. The extra records in a
+	// longer log are not messages. They only describe changes of such broker state.
 	if first.Server != self && !p.request.Force {
 		again, cancel := context.WithTimeout(ctx, lastServerWait)
 		defer cancel()

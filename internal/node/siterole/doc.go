@@ -9,16 +9,20 @@
 //
 //   - Site: one of the two clusters, the source or its mirror.
 //   - Promotion: the mirror stops copying the source, and begins to serve clients.
-//   - Leftover flag, or kept flag: a --mirror flag that names the same site as it did at the server's previous start.
-//     The operator may simply have forgotten to remove the flag after the promotion.
+//   - Leftover flag, or kept flag: a --mirror flag on a promoted site that names the same source as at the server's
+//     previous start. The operator may simply have forgotten to remove the flag after the promotion.
 //   - Demotion: a site stops serving clients, renames its old files, and becomes a mirror (package oldsite).
 //   - Conflict: both sites accept messages for the same broker group. Only an operator can end a conflict, because two
 //     sites cannot form a majority that decides which site is right.
 //
-// If a cluster has kept serving clients after the other cluster was promoted, its servers ignore a --mirror flag that
-// is left over from an earlier start. For example:
+// Normally, a site is demoted at its start if --mirror names its own mirror, and that mirror has been promoted. But a
+// site ignores a leftover flag if the site has kept serving clients after that promotion. For example:
 //
-// Site A began as a mirror of site B, and was promoted. A's servers still have the --mirror flag that names B. Later, B
-// becomes a mirror of A, and is promoted to test disaster recovery, while A keeps serving the clients. A has the real
-// data, so a restart must not turn A into a mirror of B.
+//  1. Site A starts with a --mirror flag that names site B.
+//  2. A is promoted, and serves the clients. Nobody removes the flag.
+//  3. B becomes a mirror of A.
+//  4. An operator promotes B, only to test disaster recovery. The clients stay at A.
+//  5. A restarts. Its flag now names its own promoted mirror, so it looks as if B had replaced A.
+//
+// A has the real data, so it must ignore the flag and must not become a mirror of B.
 package siterole
