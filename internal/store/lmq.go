@@ -75,8 +75,9 @@ func splitLMQs(names []byte) []string {
 // Call CheckLMQs before appending a message. The store itself accepts a message with an invalid list, but adds it to no
 // LMQ.
 //
-// A Java broker accepts some invalid lists too, such as an ordinary name followed by an LMQ name. It then retries the
-// dispatch of that message forever, so none of its queues gets any later message.
+// An invalid list does more harm on a Java broker, which accepts, for example, an ordinary name followed by an LMQ
+// name. The Java broker retries the dispatch of such a message forever. No later message reaches any queue of that
+// broker.
 func CheckLMQs(topic string, list []byte) error {
 	if !usesLMQs(list, topic) {
 		return nil
@@ -151,10 +152,11 @@ func (a *appender) draftForLMQs(b *draftList, q *queue, m *Message, names []stri
 // the same order as a Java broker. If the message was delayed and is now due, the properties that requested the delay
 // are left out, as in Java.
 //
-// One property lists the message's offset in each LMQ. These offsets are not known yet, so they are set in three steps:
-//  1. lmqProperties writes "0" digits in place of each offset.
-//  2. It sets lmqs[i].Offset to the digits for LMQ i. That field is a subslice of the result, not a copy.
-//  3. During the append, the commit log writes the real offset into that subslice.
+// The property INNER_MULTI_QUEUE_OFFSET lists the message's offset in each LMQ, as decimal text. The offsets are not
+// known yet, so they are filled in later:
+//  1. lmqProperties writes a placeholder, such as "000", for each offset.
+//  2. lmqProperties points the byte slice lmqs[i].Offset at placeholder i, inside the returned properties.
+//  3. During the append, the commit log overwrites the placeholder through that slice.
 func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, seal bool) []byte {
 	var space []byte
 	digits := make([]int, len(lmqs))
@@ -286,20 +288,21 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 // store normally sets. But while LMQs are disabled, a sender can set it to any value, such as one billion. If LMQs are
 // enabled later, recovery would have to write a billion placeholders into the queue to reach that offset.
 func (q *queue) canBeLMQ(physicalOffset, offset int64) bool {
-	// An offset below the start of the queue is always accepted. Recovery reads the newest part of the log first, and
-	// goes back only if queues lack entries. So offset 3 can arrive when the queue starts at 100.
+	// Always accept an offset below the start of the queue, because recovery can meet older records after newer ones:
+	//  1. Recovery reads the newest part of the log, and rebuilds a lost queue from offset 100 on.
+	//  2. The queue lacks its earlier entries, so recovery reads the older part of the log.
+	//  3. There it finds the record with offset 3.
 	//
-	// An offset beyond the end of the queue leaves a gap. canLack accepts the gap if the log has enough space for the
-	// missing messages.
+	// An offset beyond the end of the queue is either made up, or follows messages that were lost. canLack checks
+	// whether such a loss is possible.
 	return q.Layout() == consumequeue.Simple && (offset < q.Start() || q.canLack(physicalOffset, offset))
 }
 
-// canLack reports whether the messages in a gap of the queue could have existed. Real messages can be lost, for example
-// in a damaged part of the log. The gap reaches from the end of the queue to the given queue offset. physicalOffset is
-// the log position of the message with that queue offset.
+// canLack reports whether lost messages can explain why a record's queue offset lies beyond the end of q. Messages can
+// be lost in a damaged part of the log, for example. The arguments are the record's log position and queue offset.
 //
-// The lost messages must fit into the log between the queue's last record and physicalOffset. A record takes at least
-// 80 bytes. So 800 bytes of log, for example, can explain a gap of 10 queue offsets, but not a gap of 11.
+// Suppose that q expects offset 20 next, but the record has offset 30. Then 10 messages are missing. Each would have
+// taken at least 80 bytes of log. So at least 800 bytes must lie between the last record of q and this record.
 func (q *queue) canLack(physicalOffset, offset int64) bool {
 	return offset-q.End() <= (physicalOffset-q.PhysicalEnd())/minRecordSize
 }

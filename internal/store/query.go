@@ -29,11 +29,11 @@ type QueryResult struct {
 	LastTimestamp int64
 	// LastPhysicalOffset is the position of the newest indexed message. RocketMQ calls it indexLastUpdatePhyoffset.
 	LastPhysicalOffset int64
-	// AllFrom is the physical offset from which the result is known to be complete. There are two cases:
-	//   - AllFrom is math.MaxInt64, so any match may be missing. For example, the query has stopped at its limit on
-	//     count, size or time.
-	//   - Otherwise the result has every match at or above AllFrom. Older matches may be missing, because the key index
-	//     may have been turned off when they were stored.
+	// AllFrom is a physical offset. The result contains every match at or above that offset. Older matches may be
+	// missing, because the key index may have been turned off when they were stored.
+	//
+	// If the query cannot promise this for any part of the log, AllFrom is math.MaxInt64. That happens, for example,
+	// when the query stops at its limit on count, size or time.
 	AllFrom int64
 	Topics  int  // is the number of topics that were searched
 	More    bool // is true if matches may be missing, because the query hit a limit or an unreadable record
@@ -62,7 +62,7 @@ type keySearch struct {
 // The argument "most" is the maximum number of messages. The result is also limited to 15 MiB, but always includes the
 // first match.
 //
-// If ctx ends, Query stops early. If this leaves out at least one matching message, QueryResult.More is true.
+// If ctx ends before the search is complete, Query stops. It sets QueryResult.More, because matches may be missing.
 //
 // If ctx carries a memory budget (budget.Reservation), Query reserves the memory for the result there, and waits while
 // the budget is used up. If the wait fails, the error may wrap budget.ErrNoMemory.
@@ -124,8 +124,8 @@ func (k *keySearch) query(ctx context.Context, topics []string, q search) (Query
 }
 
 // completeIndex adds missing records to the key index before a search. Two kinds of records can be missing:
-//   - The newest readable records. completeIndex adds them only if the index is at most maxQueryWait bytes behind the
-//     log. Otherwise the search runs without them.
+//   - The newest readable records. The query has to wait while they are indexed. So if they take more than 64 MiB of
+//     log (maxQueryWait), the search runs without them.
 //   - Records that the indexer has skipped because they were damaged. completeIndex tries to replace them in the log
 //     with copies from other brokers, so that the search can find them.
 func (k *keySearch) completeIndex(ctx context.Context) error {

@@ -220,9 +220,10 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 		}
 		offset, next := u.Offsets(n + int64(done))
 		if next <= x.r.Offset {
-			// Skip a queue entry that lies before the requested offset. In a batch queue, a read begins by searching
-			// for the entry with that offset. The search fails if it cannot read an entry. The read then starts at the
-			// beginning of the queue, and so meets earlier entries.
+			// Skip a queue entry that lies before the requested offset. This can happen in a batch queue:
+			//  1. The read searches the queue for the requested offset.
+			//  2. The search fails, because an entry is unreadable.
+			//  3. The read starts at the beginning of the queue instead.
 			done++
 			continue
 		}
@@ -311,11 +312,13 @@ func (x *reading) full(u consumequeue.Unit, count, bytes int) bool {
 // u is the unit (queue entry) that points to the record, and n is the index of u in its queue. The argument "units"
 // holds u and the following units, in encoded form. They allow one disk read to fetch the following records too.
 //
-// If u points to a wrong or unreadable record, u itself may be damaged. So readRecord tries to repair u:
-//   - If the repair changes u, the result is true. The caller must read u again now.
-//   - If the repair fails, the result is true and x.fault holds the error. A later read must start at u.
-//   - If u stays the same, the result is false. readRecord tries to repair an unreadable record instead, and skips the
-//     record if it is permanently lost.
+// readRecord returns true if u must be read again from the queue. That can happen when u points to a wrong or
+// unreadable record. The damage may be in u itself, so readRecord checks u first:
+//   - If u was damaged and is now repaired, the result is true. The caller must read u again now.
+//   - If checking or repairing u returns an error, the result is true and x.fault is set. A later read must start at u.
+//   - If no damage is found in u, the result is false.
+//
+// In the last case, readRecord tries to repair an unreadable record in the log. It skips a permanently lost record.
 func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTags bool) (again bool) {
 	log := x.local.log
 	had := len(x.dst)

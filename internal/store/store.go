@@ -196,7 +196,7 @@ func (s *Store) open(ctx context.Context) error {
 	// Java broker, for example, changes these files without updating the checksums, so intact data would look damaged.
 	// There are two signs of such a program:
 	//   - The checkpoint lacks the flag KeepsChecksums, which this store always writes.
-	//   - The abort file shows a crash of a broker that may be another program.
+	//   - A crash has left an abort file that lacks the final newline, which this store always writes.
 	keepSums := checkpoint.mark.KeepsChecksums && last != otherCrashed
 	if s.queueSums, err = blocksum.Open(s.deps.FS, cfg.queueChecksumDir(), keepSums, s.deps.Logger); err != nil {
 		return err

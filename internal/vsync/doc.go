@@ -18,9 +18,11 @@
 // sync.Cond, because that kind of wait does not stop the virtual clock. Waiting goroutines get the lock in the order of
 // their calls.
 //
-// For a lock in a package-level variable, use package sync. A vsync lock would fail there:
-//  1. All tests share the variable, so a goroutine of test A can wait while test B holds the lock. In virtual time,
-//     that goroutine waits on a sync.Cond inside the vsync lock.
-//  2. Test B unlocks, which wakes the goroutine through the sync.Cond.
-//  3. Package testing/synctest stops the program, because one test must not wake the goroutines of another.
+// For a lock in a package-level variable, use package sync. All tests share such a variable, and a shared vsync lock
+// can crash tests that run in virtual time:
+//  1. Test A holds the lock. A goroutine of test B waits for it, on the lock's sync.Cond.
+//  2. Test A unlocks, which wakes that goroutine.
+//  3. Package testing/synctest stops the program. It forbids one test to wake another through a sync.Cond.
+//
+// There is no such rule for a sync.Mutex.
 package vsync

@@ -10,7 +10,7 @@
 // The tests run whole servers on a simulated clock, and use these terms:
 //   - A case changes one table, and checks how a client sees that change. The cases are in cases_test.go.
 //   - An event happens to the servers after the changes, for example a failover. The events are in events_test.go.
-//   - A rule says that a state.Table which sets one field must also set another. The rules are in declarations_test.go.
+//   - A rule is one check of a declaration, such as "Flush requires Files". The rules are in declarations_test.go.
 //
 // The tests run each case with each event, and check that the change survives. A case that skips an event must state
 // the reason. The tests fail if a table has no case.

@@ -9,11 +9,11 @@
 // INTEROP_SERVER=oracle the same tests run against the Java server. This shows that the tests expect only what RocketMQ
 // does.
 //
-// While many JVMs start at once, a request can take longer than a client's timeout of 3 s, so that the client fails.
-// The tests take these precautions:
+// Many JVMs that start at once slow the machine down. A client can then fail, because a request exceeds its timeout of
+// 3 s. The tests take these precautions:
 //   - Tests that start many client processes run in parallel, but with at most one test for each CPU core. This is the
 //     default of "go test -parallel".
 //   - These tests restart a client that fails during its start.
-//   - A test that cannot restart its JVM does not call t.Parallel, so no other top-level test runs beside it. Its
-//     subtests may still run in parallel with each other.
+//   - A test that cannot restart its JVM does not call t.Parallel. So its JVM competes only with the test's own
+//     parallel subtests, never with other tests.
 package interop

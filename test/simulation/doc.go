@@ -3,10 +3,12 @@
 
 // Package simulation tests the rules of replication and failover with random sequences of events, called histories.
 //
-// The simulation runs production code only for the decisions about elections and replication: controller.State and
-// controller.Liveness (including how they move replicas between servers), replication.Replica and
-// replication.TruncateAt. Everything else is simulated. A log is a list in memory. The network delays, repeats and
-// loses requests. Processes and machines fail at any moment.
+// The simulation runs production code only for these decisions:
+//   - The controller elects masters and moves replicas between servers (controller.State and controller.Liveness).
+//   - A broker decides how to replicate, and where to cut its log (replication.Replica and replication.TruncateAt).
+//
+// Everything else is simulated. A log is a list in memory. The network delays, repeats and loses requests. Processes
+// and machines fail at any moment.
 //
 // The same seed always produces the same history (sequence of events). The subpackage cluster is a second simulation,
 // which runs whole servers. It therefore tries far fewer histories in the same time.

@@ -66,18 +66,19 @@ type Options struct {
 	// physical offset. An unexpired file may be removed only if it ends at or below that offset. If the callback is
 	// nil, there is no limit.
 	//
-	// The limit protects messages that the broker group still needs. For example, a slave returns the start of its
-	// master's log. The slave may become the master later, and consumers would then miss any messages that it has
-	// removed.
+	// The limit protects messages that the broker group still needs. On a slave, for example, the callback returns the
+	// offset at which the master's log starts. So the slave keeps every message that the master has. Otherwise
+	// consumers would miss messages after the slave becomes the master.
 	//
 	// The argument is true if the disk is too full, and false if the store exceeds fileReservedBytes. The callback may
 	// block, for example while a slave asks its master.
 	MayRemoveEarly func(diskFull bool) int64
 	Tier           Tier // is nil if the store has no tiered storage
-	// Removed and Cleaned are callbacks that report the removal of messages. Both may be nil.
-	//   - Removed runs after each removal, for example after each log file. So it can run many times in one call of
-	//     Clean.
-	//   - Cleaned runs once at the end of Clean, if Removed has run in that call.
+	// Removed and Cleaned are optional callbacks that report the removal of messages:
+	//   - The callback Removed runs after each removal, for example after each log file. So it can run many times in
+	//     one round of cleaning.
+	//   - The callback Cleaned runs once, at the end of a round that has removed messages. It never runs if the field
+	//     Removed is nil.
 	Removed func(r []Removal, why Cause)
 	Cleaned func()
 }
@@ -101,8 +102,8 @@ type Cleaner struct {
 
 	// times maps the start offset of a log file to the store time of its first record, in milliseconds.
 	times map[int64]int64
-	// expiredEnds records how far the log has expired for each retention time. For example, the entry for one hour is a
-	// log position below which all messages are more than one hour old.
+	// expiredEnds maps a retention time, such as one hour, to a log position. All messages below that position are
+	// older than the retention time.
 	expiredEnds map[time.Duration]timeOffset
 	// state is what the cleaner must remember across restarts, such as the log position at which each topic's readable
 	// messages begin. It equals the content of the file retention.json on disk.
@@ -131,8 +132,8 @@ func New(o Options, log Log, queues Queues) *Cleaner {
 	}
 }
 
-// manualRounds is the number of calls of Clean to which one call of CleanSoon applies. These calls may remove expired
-// files even outside the hours of the setting deleteWhen.
+// manualRounds is the number of cleaning rounds for which an operator's request (CleanSoon) stays in effect. These
+// rounds may remove expired files even outside the hours of the setting deleteWhen.
 const manualRounds = 20
 
 // CleanSoon allows the next calls of Cleaner.Clean to remove expired log files at any hour of the day. Normally they
@@ -156,8 +157,8 @@ type round struct {
 	// earlyEnd is the physical offset up to which log files may be removed before they expire. It caches the result of
 	// Options.MayRemoveEarly, and is nil until this round has called that function.
 	earlyEnd *int64
-	// earlyCause is the cache key of earlyEnd: CauseSize or CauseDisk. Options.MayRemoveEarly can return a different
-	// offset for each cause, so earlyEnd is valid only for this one.
+	// earlyCause records why space was short when earlyEnd was set: CauseSize or CauseDisk. If the reason changes, the
+	// round must call Options.MayRemoveEarly again, because the result depends on the reason.
 	earlyCause Cause
 }
 
@@ -201,9 +202,9 @@ func (c *Cleaner) Now() time.Time {
 	c.clockMu.Unlock()
 	switch event {
 	case clockJumped:
-		// Warn only if the jump is large enough to make all messages expire. Smaller jumps are normal, because downtime
-		// also looks like a jump. For example, the cleaner saves the time 10:00 on disk, and the broker stops. When the
-		// broker starts at 10:05, the cleaner sees a jump of five minutes.
+		// The machine's clock seems to have jumped forward. Warn only if the jump is large enough to make all messages
+		// expire. Smaller jumps are normal, because downtime looks the same. For example, a broker that stops at 10:00
+		// and starts at 10:05 sees a jump of five minutes.
 		level := slog.LevelInfo
 		if ahead >= c.o.Config().Reserved {
 			level = slog.LevelWarn
@@ -246,7 +247,8 @@ func (r *round) removeLogFiles(ctx context.Context) {
 		//  2. A crash loses these entries. Recovery cannot rebuild them, because the log file is gone.
 		//  3. A queue without newer messages starts at offset 0 again.
 		//
-		// If the disk is too full, remove the file even if the checkpoint fails.
+		// Accept this risk if the disk is too full. The checkpoint may fail for lack of space, and keeping the file
+		// would then leave the disk full.
 		if err := c.queues.Checkpoint(starts[1]); err != nil && why != CauseDisk {
 			c.o.Logger.Warn("cannot remove an old log file, because the checkpoint before it failed", "err", err)
 			return
@@ -275,12 +277,14 @@ func (r *round) removeLogFiles(ctx context.Context) {
 	}
 }
 
-// mayExpire reports whether this round may remove expired files. That is allowed in the hours of the setting
-// deleteWhen, when the disk is filling up, and after an operator has requested a cleaning through CleanSoon.
+// mayExpire reports whether this round may remove expired files. Any one of these conditions is enough:
+//   - The setting deleteWhen lists the current hour.
+//   - The disk is filling up.
+//   - An operator has requested a cleaning (CleanSoon).
 //
-// After CleanSoon, mayExpire also sets r.now to the time of the machine's clock. Normally, retention ignores a forward
-// jump of that clock for some time. After CleanSoon, the jump counts at once and can make messages expire. An operator
-// who requests a cleaning is assumed to know that the clock is right.
+// In the last case, mayExpire also sets r.now from the machine's clock. So a forward jump of that clock can make
+// messages expire at once, although retention normally ignores a jump for some time. The operator is assumed to know
+// that the clock is right.
 func (r *round) mayExpire() bool {
 	c := r.c
 	day, _ := c.o.Clock()
@@ -350,11 +354,12 @@ func (r *round) tooLarge() bool {
 	return r.cfg.ReservedBytes > 0 && c.log.Max()-c.log.Min()+c.queues.Bytes() > r.cfg.ReservedBytes
 }
 
-// early is the check before an unexpired log file is removed to gain space. The argument "next" is the physical offset
-// at which the oldest file ends. The argument "why" is CauseSize or CauseDisk.
+// early is a method that decides whether the oldest log file may be removed before it expires. The argument "next" is
+// the physical offset at which that file ends. The argument "why" is the reason for the removal: CauseSize or
+// CauseDisk.
 //
-// The method returns that cause if Options.MayRemoveEarly allows the removal, and "" otherwise. For example,
-// MayRemoveEarly forbids a slave to remove messages that its master still has. If the master fails, the slave must
+// The result equals "why" if the file may be removed. It is empty if Options.MayRemoveEarly protects the file. For
+// example, a slave's file is protected while the master still has its messages. If the master fails, the slave must
 // serve these messages.
 func (r *round) early(next int64, why Cause) Cause {
 	c := r.c

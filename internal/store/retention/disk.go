@@ -155,8 +155,8 @@ func (c *Cleaner) cleaningHelps(level int) bool {
 	files := c.log.Files()
 	gain := int64(files.Len()-1) * files.FileSize()
 	derived := c.queues.Bytes()
-	// Assume that the log and the queues share a disk if their usages are equal, or if one is unknown. A shared disk
-	// gains the space of the log files plus the space of the queue and index files.
+	// Assume that the log and the queues share a disk if their usages are equal, or if one is unknown. Removing log,
+	// queue and index files then frees space on the same disk, so add their sizes.
 	if log == nil || queues == nil || *log == *queues {
 		return reaches(log, gain+derived, level)
 	}

@@ -20,10 +20,10 @@
 //
 // # Decisions
 //
-// The topic start, below which a topic's messages are hidden, is one physical offset for all queues of the topic. So
-// the work of finding the expired messages does not grow with the number of queues. Topics with the same retention time
-// also share that work. For example, one search of the log serves all topics that keep messages for an hour. The code
-// is in topics.go.
+// All queues of a topic share one physical offset, below which the topic's messages have expired. So the work of
+// finding the expired messages does not grow with the number of queues. Topics with the same retention time also share
+// that work. For example, one search of the log serves all topics that keep messages for an hour. The code is in
+// topics.go.
 //
 // A log file is as old as its newest message. Instead of searching for that message, retention uses the store time of
 // the first record of the next file, which was written right afterwards. The file's modification time is not used,

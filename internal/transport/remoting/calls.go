@@ -24,9 +24,11 @@ type callTable struct {
 
 	retired bool // new calls are refused, and the connection closes when the pending calls have ended
 
-	// single is a counter that detects a client that sends one request at a time. It counts how many calls in a row
-	// have ended while no other call was pending. When the count reaches callsBeforePause, the reader goroutine may
-	// pause. Each caller then reads its own response from the socket, so the reader need not wake up. See readTurn.
+	// single is a counter that detects a client that sends one request at a time. When a call ends, the counter grows
+	// by one if no other call is pending. Otherwise it goes back to zero.
+	//
+	// From callsBeforePause on, callers may read their own responses, so that the reader goroutine need not wake up.
+	// See readTurn.
 	//
 	// This counter is written under mu, and read without the lock.
 	single atomic.Int64
@@ -110,9 +112,9 @@ func (c *Conn) waitBelowLimit(ctx context.Context, deadline time.Time) error {
 // Go sends a request without waiting for the response. It calls the given callback exactly once. The callback gets
 // either the response, which it may keep, or an error that wraps ErrTimeout, ErrClosed, ErrTooLarge or ErrPeerSlow.
 //
-// The callback must not block. It usually runs on the goroutine that reads the connection, so blocking would delay the
-// responses to all other calls. A goroutine that waits in Conn.Call sometimes does this reading. That Call then cannot
-// return until the callback has returned.
+// The callback must not block. It usually runs on the goroutine that reads the socket, so blocking would delay all
+// other responses. It could also block an unrelated goroutine inside Conn.Call. That method sometimes reads the socket
+// itself to save CPU time, and then runs the callbacks too.
 //
 // If the request cannot be sent, the callback may run before Go returns.
 func (c *Conn) Go(req *Command, timeout time.Duration, done func(*Command, error)) {
@@ -124,10 +126,10 @@ func (c *Conn) Go(req *Command, timeout time.Duration, done func(*Command, error
 // Queue is like Conn.Go, but leaves the request in a buffer for Flush to write. So many requests can be written
 // together.
 //
-// You must call Flush afterwards, except in two places. There, the goroutine that reads the connection runs your code
-// and then flushes:
-//   - In the connection's request handler.
-//   - In the callback of a request that has received a response.
+// You must call Flush afterwards. The flush is automatic only if you call Queue from one of these functions, which run
+// on the goroutine that reads the connection:
+//   - The connection's request handler.
+//   - The callback of a request that has received a response.
 //
 // The response points into the connection's read buffer, so it is valid only until the callback returns.
 func (c *Conn) Queue(req *Command, timeout time.Duration, done func(*Command, error)) {

@@ -97,25 +97,26 @@ type Config struct {
 	Silent      func(*Conn)
 	SilentAfter time.Duration
 
-	// FullHold is how long a stopping server delays its responses before it closes a connection. A client thread cannot
-	// send again while it waits for a response. FullHold applies to clients that do not support the response code
-	// GO_AWAY, and have sent a request in the last 5 s.
+	// FullHold is how long a stopping server delays its responses before it closes a connection. The goal is that no
+	// request is in transit when the connection closes. The delay achieves this because a client thread sends nothing
+	// while it waits for a response. FullHold applies to clients that do not support the response code GO_AWAY, and
+	// have sent a request in the last 5 s.
 	//
 	// If FullHold is zero, the server ends the delay once the responses are ready and no request has arrived for 30 ms.
-	// That is enough for threads that send without a break, because they are all waiting by then.
+	// That is enough for client threads that send in a tight loop. After 30 ms, each of them is waiting for a response.
 	//
 	// Set FullHold to protect client threads that sleep between their sends. For example, a thread sleeps for 100 ms:
 	//   - Without FullHold, the server may close the connection just as the thread wakes up and sends. The send fails.
 	//   - With a FullHold of 1 s, the thread sends while the connection is still open, and gets its response.
 	FullHold time.Duration
 
-	// callGap decides when a client counts as busy: each response must arrive within callGap of the previous one.
-	//
-	// While a busy client sends one request at a time, each caller reads its own response from the socket. This saves
-	// the cost of waking the connection's reader goroutine. The type readTurn decides who reads.
+	// callGap is the threshold for an optimization in clients that send one request at a time. If responses arrive at
+	// most callGap apart, each calling goroutine reads its own response from the socket. This saves the cost of waking
+	// the connection's reader goroutine. See readTurn.
 	callGap time.Duration
-	// holdLimit is the longest time that a stopping server delays its responses when FullHold does not apply. Unlike
-	// with FullHold, the delay ends early if the client stops sending. Only tests set this field. Zero means 200 ms.
+	// holdLimit is a setting for tests. If it is not zero, it replaces the constant holdLimit (200 ms). That constant
+	// limits how long a stopping server delays its responses to make a client stop sending. Neither value affects
+	// FullHold.
 	holdLimit time.Duration
 }
 

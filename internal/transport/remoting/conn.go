@@ -34,8 +34,8 @@ type Conn struct {
 	handler  Handler
 	accepted bool // true on the server side, false on the side that has dialled
 
-	// sender is the value that finds and holds the client's IP address and port. Behind a load balancer, it takes both
-	// from the PROXY header at the start of the connection. Only the reader goroutine uses the field.
+	// sender holds the client's IP address and port. Behind a load balancer, both come from the PROXY header at the
+	// start of the connection. Only the reader goroutine uses the field.
 	sender admission.Peer
 
 	peerCertificates []*x509.Certificate // the client's certificates; set before its first request is handled
@@ -88,9 +88,12 @@ type Conn struct {
 type remoteAddr struct {
 	text string
 	port netip.AddrPort
-	// origin describes a client of package listener, and is nil for all other connections. A listener accepts requests
-	// for all brokers on one port, and relays those for brokers on other servers. On a connection that carries relayed
-	// requests, the peer is the listener's server, and origin describes the real client.
+	// origin describes a client that has connected to a listener, which is one port that serves all brokers. Suppose
+	// that the client connects to the listener of server A, and A forwards its requests to a broker on server B:
+	//   - A sets origin on the connection from the client.
+	//   - B sets origin on the connection from A, so that the broker sees the real client.
+	//
+	// On all other connections, origin is nil.
 	origin *Origin
 }
 

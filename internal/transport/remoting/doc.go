@@ -28,8 +28,8 @@
 //   - On the client side, the lock readTurn.mu decides which goroutine may read the socket. The goroutine that holds
 //     this lock may take other locks.
 //
-// The lock readTurn.mu cannot cause a deadlock, because no goroutine waits for it while holding another lock. The
-// connection's reader goroutine holds no other lock when it waits. All other goroutines use TryLock, which never waits.
+// The second exception is safe. Only the connection's reader goroutine ever blocks to get readTurn.mu, and it holds no
+// other lock at that time. All other goroutines use TryLock.
 //
 // # Rules for handlers
 //

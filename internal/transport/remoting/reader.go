@@ -148,10 +148,11 @@ func (c *Conn) handle(frame []byte) error {
 		return err
 	}
 	if cmd.IsResponse() {
-		// Only a client learns its peer's language, version and header format from a response.
+		// Record the peer's language, version and header format, but only on the client side.
 		//
-		// A server gets responses too, for example when it asks a consumer for its running info. But a client responds
-		// in the format of the request. So the response does not show which format the client prefers.
+		// A server takes these values only from the client's requests. When the server sends a request, for example to
+		// get a consumer's running info, the client answers in the server's format. So that response does not show
+		// which format the client prefers.
 		if !c.accepted {
 			c.notePeer(cmd)
 		}
@@ -205,10 +206,11 @@ const (
 	// quietTime is how long a stopping server waits for another request on a connection. If none arrives, the server
 	// assumes that the client has stopped sending.
 	quietTime = 30 * time.Millisecond
-	// holdLimit is the longest time that a stopping server holds back its responses, to make a client stop sending. It
-	// applies to clients that do not support the response code GO_AWAY. The server still executes their requests. A
-	// client thread sends nothing while it waits for a response, so no new request is in transit when the connection
-	// closes.
+	// holdLimit is the longest time that a stopping server delays its responses to a client without GO_AWAY support.
+	// The delay ensures that no request is in transit when the connection closes:
+	//  1. The server executes the client's requests, but keeps the responses.
+	//  2. The client's threads wait for the responses, and so stop sending.
+	//  3. The server sends the responses and closes the connection.
 	holdLimit = 200 * time.Millisecond
 	// leaveLimit is how long a stopping server waits for a client to stop sending. It applies to clients that support
 	// the response code GO_AWAY, which tells them to use another connection.
@@ -217,15 +219,13 @@ const (
 	// After that time, the server closes the connection itself.
 	lingerTime = 200 * time.Millisecond
 	// activeTime is how long a client counts as active after its last request. An active client may send again just as
-	// a stopping server closes the connection. So the server takes two precautions:
-	//   - If an active client does not support GO_AWAY, the server delays its responses for Config.FullHold, if set. A
-	//     client thread cannot send again while it waits for a response.
-	//   - If an active client is a Java client, the server makes it repeat its unanswered requests at another broker.
+	// a stopping server closes the connection. So Conn.drain takes extra precautions for active clients, which are
+	// explained there and at Config.FullHold.
 	activeTime = 5 * time.Second
 )
 
-// drain closes a client's connection gracefully when the server stops. Goddard's own clients do not need it. The method
-// Conn.announceStop sends them a shutdown notice, and they close their connections themselves.
+// drain gracefully closes the connection of a RocketMQ client, such as the Java client, when the server stops.
+// Goddard's own clients get a shutdown notice instead (Conn.announceStop), and close their connections themselves.
 //
 // If the server simply closed the socket, a request that is just being sent would get no response. A Java client would
 // then report an error or wait for its timeout. So the server first makes the client stop sending, and closes the
@@ -297,11 +297,11 @@ func (c *Conn) drain() error {
 // readUntilQuiet handles requests until the client has stopped sending. That is the case when all requests are answered
 // and the connection has been silent for some time. The argument "quiet" is the length of that silence.
 //
-// A busy client may never be silent for that long. So the rule changes after the duration "limit":
-//   - If "holds" is true, the caller is delaying all responses, and the client must not wait much longer.
-//     readUntilQuiet returns even if requests are still unanswered or arriving.
-//   - Otherwise readUntilQuiet returns when all requests are answered and the socket is empty, even for an instant.
-//     This wait has no time limit of its own, but ends if the connection is closed.
+// A busy client may never be silent for that long. So after the duration "limit", readUntilQuiet stops waiting for
+// silence. What it does then depends on "holds", which is true if the caller is delaying all responses:
+//   - If "holds" is true, it returns even if requests are unanswered or arriving. The client needs its responses soon.
+//   - Otherwise it continues until all requests are answered and the socket is empty, even for an instant. That can
+//     take any length of time, unless the connection is closed.
 func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holds bool) error {
 	began := time.Now()
 	for {
@@ -310,8 +310,8 @@ func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holds bool) error {
 		}
 		answered := c.Unanswered() <= 0
 		late := time.Since(began) > limit
-		// Decide how long to wait for the client's next request. The wait gets shorter as the time limit approaches. It
-		// has a minimum, because a client that has just received a response needs a moment to send its next request.
+		// Wait for the next request for the duration "quiet", or for the rest of "limit" if that is shorter. But wait
+		// at least quietTime, because a client needs a moment after a response to send its next request.
 		wait := max(min(quiet, limit-time.Since(began)), quietTime)
 		if late && answered && !holds {
 			wait = 0

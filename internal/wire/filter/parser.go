@@ -241,8 +241,9 @@ func (p *parser) list(separator tokenKind, o op, part func() (operand, error)) (
 // part returns the syntax node for x, which is one operand of an AND or an OR. It returns an error if x cannot be true
 // or false, for example if x is a number.
 //
-// The function Check parses in strict mode (p.check), where a constant operand of AND must be true. For example, Check
-// refuses "a = 1 AND FALSE", because no message could match it. Compile accepts that expression.
+// If p.check is set, part also refuses a constant that keeps an AND from ever being true, as in "a = 1 AND FALSE". The
+// function Check sets p.check, to find mistakes in a consumer's filter. The function Compile does not, because a broker
+// must accept every filter that RocketMQ accepts.
 func (p *parser) part(x operand, o op) (*node, error) {
 	n, err := p.condition(x)
 	if err == nil && o == opAnd {

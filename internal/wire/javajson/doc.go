@@ -16,8 +16,8 @@
 // A struct tag can have these options after a comma:
 //   - "omitempty" omits the field if it has its zero value. Use it, for example, for a string that is null in Java
 //     and "" in Go.
-//   - "quoted" always writes the keys of a map as quoted strings, also in nested maps. Use it for fields in which
-//     fastjson 2 does not accept the unquoted keys of the dialect Bare.
+//   - "quoted" writes the keys of a map and its nested maps as quoted strings, even in the dialect Bare. Use it where
+//     fastjson 2 cannot read unquoted keys. An example is the field hostedQueues of a static topic's queue mapping.
 //
 // A type can control its own encoding by implementing these interfaces:
 //   - [Appender] encodes the value. Its method must have a value receiver, not a pointer receiver.

@@ -6,13 +6,15 @@
 //
 // # Terms
 //
-//   - A merged request is one SEND_MESSAGES. Unlike the messages of a batch, each of its messages has its own queue,
-//     system flags, born time and result. For each message, the broker stores the same record as for a SEND_MESSAGE_V2.
-//   - An offer tells a client that a broker accepts merged requests. To ask for an offer, the client sets [FlagAsk] in
-//     an ordinary send request. The broker makes the offer by adding [FieldOffer] to the response. Java brokers and
-//     Goddard 1.0 ignore the flag, so they make no offer.
-//   - To decline means to answer with the code [Declined], for the whole request or for one message. The broker has
-//     then stored nothing for these messages, and the client sends each of them in a request of its own.
+// A merged request is one SEND_MESSAGES. Unlike the messages of a batch, each of its messages has its own queue, system
+// flags, born time and result. For each message, the broker stores the same record as for a SEND_MESSAGE_V2.
+//
+// An offer is a broker's signal that it accepts merged requests. A client gets the offer in two steps:
+//  1. The client sets [FlagAsk] in an ordinary send request.
+//  2. The broker adds [FieldOffer] to the response. Java brokers and Goddard 1.0 ignore the flag, and add nothing.
+//
+// A broker can still decline a merged request, or one message in it, with the code [Declined]. A declined message is
+// not stored. The client sends it again in an ordinary request.
 //
 // The header of a merged request names the topic and the broker group in the same fields as an ordinary send. So a
 // server can check access rights, or forward the request to the right broker, without decoding the body. The signature

@@ -38,8 +38,9 @@
 // The user manual in docs/ allows exceptions to these guarantees. For each exception, model_rules_test.go has a rule
 // that quotes the manual. The checker accepts a broken guarantee only if a rule explains it.
 //
-// A rule applies to a message only if the rule's cause could have affected that message at the time. For
-// example, compaction can explain a missing message if a later message has the same key.
+// Each rule is about an event, such as a compaction or a power cut. The rule explains only the messages that the event
+// could have affected when it happened. For example, compaction explains a missing message only if a later message has
+// the same key.
 //
 // Each run keeps a log of its events, called the history. The last line shows how many messages each rule has
 // explained.
