@@ -119,10 +119,11 @@ func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visib
 	for _, m := range messages {
 		lists, stored := head, m.Property(message.PropPopCK)
 		_, mark := protocol.SplitPopRetryTopic(c.group, m.Topic)
-		// The properties of a message are limited to 32,767 bytes. So a retried message arrives in one of two forms:
-		//   - Normally the broker has added the receipt handle as a property, and has restored the original topic.
-		//   - If the handle did not fit, the message is unchanged and still names the retry topic. The consumer must
-		//     then build the handle here.
+		// A retried message comes from the retry topic. The broker normally changes such a message: it restores the
+		// original topic, and adds the receipt handle as a property.
+		//
+		// The broker leaves the message unchanged if the handle does not fit, because properties are limited to 32,767
+		// bytes. The message then still names the retry topic, and the consumer builds the handle here.
 		unchanged := m.Topic != c.topic && mark != protocol.NotRetried
 		if unchanged {
 			lists.StartOffsetInfo, lists.OrderCountInfo, stored = "", "", ""

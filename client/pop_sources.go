@@ -25,7 +25,8 @@ type popSources struct {
 	// broker does not respond.
 	//
 	// The last argument is "", or the attempt id of a failed POP request in ordered mode (see popTurn.attempt). That
-	// request may have locked queues. Without its id, the broker would not report the messages in those queues.
+	// request may have locked queues. The broker reports the messages of a locked queue only to the lock's owner. The
+	// id shows that this consumer is the owner.
 	await    func(ctx context.Context, broker, attempt string) bool
 	filtered bool // the subscription does not match all messages
 	watchers sync.WaitGroup
@@ -100,8 +101,10 @@ func (s *popSources) next(ctx context.Context, r *route.Route) (*popTurn, <-chan
 func (s *popSources) watch(ctx context.Context, broker string, misses int, attempt string) {
 	began := time.Now()
 	found := s.await(ctx, broker, attempt)
-	// A broker may report messages and yet return none, for example when too many are unacknowledged. To avoid a busy
-	// loop, pause after the third empty pop in a row. The pause doubles each time, from 1 ms to 256 ms.
+	// Pause after the third empty pop in a row. The pause doubles each time, from 1 ms to 256 ms.
+	//
+	// The pause prevents a busy loop. A NOTIFICATION response may report messages that the next pop does not get, for
+	// example because too many messages are unacknowledged.
 	if misses > 2 {
 		sleep.For(ctx, time.Millisecond<<min(misses-3, 8)-time.Since(began))
 	}
@@ -112,15 +115,17 @@ func (s *popSources) watch(ctx context.Context, broker string, misses int, attem
 	s.signalLocked()
 }
 
-// maxFilteredMisses caps the count of consecutive empty POP responses for a consumer with a filter. The pause before
-// the next POP request grows with that count, and this cap keeps the pause at 8 ms or less.
+// maxFilteredMisses caps the count of consecutive empty POP responses for a consumer with a filter. The count sets the
+// pause before the next POP request: 3, 4, 5 and 6 give 1, 2, 4 and 8 ms. Empty responses are normal with a filter, so
+// they must not cause a long pause.
 const maxFilteredMisses = 6
 
 // popped is called after each POP request, to record the result. The argument "found" is true if the response contained
 // messages.
 //
-// The argument "unheard" is set only if a request in ordered mode has failed, so that its response may be lost. It is
-// the attempt id of that request. The next request uses the same id.
+// The argument "unheard" is the attempt id of a request that has failed in ordered mode, and "" otherwise. The response
+// to that request may have been lost. The next request repeats the id, so that the broker returns the lost messages
+// again.
 func (s *popSources) popped(broker string, found bool, err error, unheard string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -131,9 +136,9 @@ func (s *popSources) popped(broker string, found bool, err error, unheard string
 	switch {
 	case found:
 		b.misses = 0
-	// With a filter, empty responses are normal, because the broker also announces messages that do not match. So limit
-	// b.misses in this case only. A high count would cause a long pause before the next POP request, and delay the next
-	// matching message.
+	// Cap b.misses, the count of empty or failed pops, if the consumer has a filter. Empty pops are then normal,
+	// because a NOTIFICATION response also reports messages that do not match. A high count would cause a long pause,
+	// and delay the next matching message.
 	case s.filtered && err == nil:
 		b.idle, b.misses = true, min(b.misses+1, maxFilteredMisses)
 	default:
@@ -155,8 +160,8 @@ func (s *popSources) signalLocked() {
 // close blocks until the goroutines that wait for messages at the brokers have returned. The caller must first cancel
 // the context that it has passed to popSources.next.
 func (s *popSources) close() {
-	// Lock and unlock s.mu, which is the only purpose of calling routeChanged here. This lets a running call of
-	// popSources.next finish first. That call could otherwise start a watcher after Wait has returned.
+	// Wait until a running call of popSources.next has finished. That call could otherwise start a goroutine after
+	// s.watchers.Wait has returned. The call holds s.mu, and routeChanged is used here only to wait for that mutex.
 	s.routeChanged(nil)
 	s.watchers.Wait()
 }

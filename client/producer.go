@@ -171,8 +171,10 @@ func (p *Producer) closedError(m *Message) *Error {
 
 // Send sends a message and blocks until a broker has stored it. The broker's settings decide whether that includes
 // flushing to disk and replication. If a broker is unreachable or refuses the message temporarily, Send retries at
-// other brokers, see [SendRetries]. A message with a ShardingKey never goes to another broker: it is sent to the queue
-// of its key, as with [Producer.SendTo].
+// other brokers, see [SendRetries].
+//
+// If the message has a ShardingKey, the key determines the queue. Send then never tries another broker, and follows the
+// retry rules of [Producer.SendTo].
 //
 // A topic may have a deduplication window: a period in which brokers recognize a repeated message and store it only
 // once, see [SendResult.Duplicate].
@@ -389,11 +391,9 @@ func (p *Producer) sendWithRetries(
 		}
 		tried = append(tried, q.Broker)
 		maybeStored = maybeStored || err.MaybeStored
-		// Remember the most recent error, to return it if all attempts fail.
-		//
-		// But keep the previous error if this attempt timed out before its request was sent (CodeTimeout without
-		// MaybeStored). Such a timeout only means that no time was left to connect. The previous error shows the real
-		// cause.
+		// Choose the error to return if all attempts fail. Each error replaces the previous one, except for a timeout
+		// before the request was sent (CodeTimeout without MaybeStored). Such a timeout only means that no time was
+		// left to connect. The previous error shows the real cause.
 		if last == nil || err.Code != CodeTimeout || err.MaybeStored {
 			last = err
 		}
@@ -500,8 +500,10 @@ func (p *Producer) updatedRoute(r *route.Route) *route.Route {
 
 // sendOnce makes one attempt to send the encoded message o to the queue q.
 //
-// SendAsync makes its first attempt without sendOnce, and saves an unsuccessful attempt in o.first. If that request was
-// sent, sendOnce processes the saved response or error instead of starting a new attempt.
+// SendAsync makes its first attempt without sendOnce, and saves an unsuccessful attempt in o.first. The next call of
+// sendOnce completes that attempt:
+//   - If SendAsync has sent the request, sendOnce processes the saved response or error.
+//   - If SendAsync could not send the request, sendOnce sends it now.
 func (p *Producer) sendOnce(
 	ctx context.Context, deadline time.Time, o *outgoing, r *route.Route, q Queue,
 ) (SendResult, *Error) {
@@ -541,7 +543,7 @@ func (p *Producer) sendOnce(
 // broker that has failed.
 func (p *Producer) attempted(topic, broker, addr string, took time.Duration, failed *Error) {
 	// Do not record a failure of a master that has been replaced in the meantime. Failures are recorded under the name
-	// of the broker group, so the producer would avoid the group's healthy new master.
+	// of the broker group. Recording this failure would make the producer avoid the group's healthy new master.
 	//
 	// The producer leaves out such a failure only if it uses the built-in LatencyFaultTolerance. If the application has
 	// supplied its own implementation, the producer reports the outcome of every attempt to that implementation.
@@ -623,8 +625,8 @@ func (p *Producer) route(ctx context.Context, deadline time.Time, topic string) 
 	if len(r.Write) > 0 {
 		return r, nil
 	}
-	// The cached route has no writable queue. Request the route again, because it may be outdated, or a new master
-	// may be about to be elected.
+	// The cached route has no writable queue, but it may be outdated. So request the route again. While the route lacks
+	// a master, keep asking, because an election may soon provide one.
 	for {
 		r, err = p.s.routes.GetRecent(ctx, topic, masterPoll)
 		if err == nil && len(r.Write) > 0 {

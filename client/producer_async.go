@@ -41,10 +41,9 @@ func (p *Producer) SendAsync(ctx context.Context, m *Message, done func(SendResu
 // beginAsync begins to send m for the SendAsync call c. If it returns nil, the result of the send is passed to
 // Producer.complete later.
 //
-// Close waits for the send in two steps:
-//  1. It waits on p.sends until beginAsync has returned. As for every kind of send, the call of p.register also refuses
-//     the message if Close has already begun.
-//  2. It waits on c.generation.calls until the application's callback has returned. Flush uses only this WaitGroup.
+// If Close has already begun, beginAsync refuses the message. Otherwise Close waits for the send on two WaitGroups:
+//  1. p.sends counts the send from the call of p.register until beginAsync returns.
+//  2. c.generation.calls counts the send until the application's callback returns. Flush uses only this WaitGroup.
 func (p *Producer) beginAsync(c *asyncCall, m *Message) *Error {
 	if !p.register() {
 		return p.closedError(m)
@@ -69,7 +68,7 @@ func (p *Producer) Flush(ctx context.Context) error {
 	}
 }
 
-// inFlight counts the SendAsync calls without a result.
+// inFlight counts the SendAsync calls whose sends have not finished yet.
 type inFlight struct {
 	slots chan struct{} // holds one element per call; its capacity is MaxInFlight
 
@@ -109,8 +108,9 @@ func (f *inFlight) begin(ctx context.Context) error {
 
 func (f *inFlight) end() { <-f.slots }
 
-// add records a new call of SendAsync, so that later calls of Flush and Close wait for it. When the call has ended, the
-// caller must call Done on the WaitGroup of the returned generation.
+// add records a new call of SendAsync, so that later calls of Flush and Close wait for it. It returns the current
+// generation, which counts the calls since the last Flush. When the call has ended, the caller must call Done on that
+// generation's WaitGroup.
 func (f *inFlight) add() *generation {
 	f.mu.Lock()
 	defer f.mu.Unlock()

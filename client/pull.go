@@ -26,7 +26,7 @@ const (
 	// many messages wait for handlers.
 	pullFullDelay = 50 * time.Millisecond
 	// firstPullDelay is the pause before the first pull from a newly assigned queue. It gives the queue's previous
-	// owner time to store its consumer offset, at which the new owner continues.
+	// owner time to store its consumer offset. The new owner continues from that offset.
 	firstPullDelay = 500 * time.Millisecond
 )
 
@@ -64,9 +64,9 @@ type pullRequest struct {
 	// from a heartbeat.
 	inline       bool
 	subscription *protocol.SubscriptionData
-	// large is a message count that lets a pull exceed the usual batch size (pullConfig.batch). For example, with a
-	// batch size of 32, the value 500 asks for 500 messages. That is called a large pull. Any value from 0 to 32 asks
-	// for the usual 32 messages.
+	// large is the number of messages to ask for. It is used only if it exceeds the usual batch size
+	// (pullConfig.batch). Such a request is called a large pull. For example, with a batch size of 32, the value 500
+	// asks for 500 messages, but the value 10 asks for 32.
 	//
 	// After each pull, pullRequest.grow computes the value from the queue's backlog. A bigger backlog gives bigger
 	// pulls, so the consumer needs fewer round trips to catch up.

@@ -18,15 +18,15 @@ type pullBuffer struct{ body []byte }
 var pullBuffers = sync.Pool{New: func() any { return new(pullBuffer) }}
 
 // pullInto sends a pull request, waits for the response, and copies its body into a pullBuffer. The result t holds the
-// response or the error. If there is no open connection, pullInto sends nothing.
+// response or the error. If there is no open connection, pullInto sends nothing, and t holds only the address.
 //
 // The caller must then:
 //  1. Pass t to finishTrip, which sends the request if it is still unsent or must be repeated.
 //  2. Decode the response.
 //  3. Release the buffer.
 //
-// The buffer is taken only when the response arrives, so a pull that waits at the broker occupies none. Without a
-// response, the buffer is nil.
+// pullInto gets the buffer from the pool only when the response arrives. So a pull needs no buffer while it waits at
+// the broker. Without a response, the returned buffer is nil.
 func (s *session) pullInto(ctx context.Context, deadline time.Time, addr string, req *remoting.Command) (t trip, buffer *pullBuffer) {
 	conn := s.conns.Current(addr)
 	if conn == nil || ctx.Err() != nil {

@@ -16,11 +16,14 @@ func (r *pullRequest) grow(a *pullResult) {
 	r.large = int(min(2*max(a.max-r.offset, 0), maxLargePull))
 }
 
-// pullRoom returns how many messages a large pull may fetch from this queue. Two limits apply to the messages that are
-// pulled but not yet handled: one to their number, and one to the range of their offsets.
+// pullRoom returns how many more messages the consumer can hold for this queue. The messages that are pulled but not
+// yet handled have two limits:
+//   - how many of them there are;
+//   - how far apart their offsets are.
 //
-// A pull never shrinks below the usual batch size, even if the result is smaller. Instead, the consumer stops pulling
-// while groupQueue.full returns true.
+// pullRoom limits only pulls that ask for more than the usual batch size. For example, if the batch size is 32 and
+// pullRoom returns 10, the pull still asks for 32 messages. To enforce the limits, the consumer stops pulling while
+// groupQueue.full returns true.
 func (q *groupQueue) pullRoom() int {
 	cfg := &q.c.cfg
 	if cfg.pullInterval > 0 { // the application limits its rate by the number of pulls

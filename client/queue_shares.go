@@ -5,9 +5,9 @@ package client
 
 import "github.com/goddard-mq/goddard/internal/wire/multisend"
 
-// queueShares chooses a single queue for a burst of messages of one topic. One queue needs fewer send requests, appends
-// and pulls than several queues would. Later bursts go to other queues, so that all queues get an equal share over
-// time. The zero value is ready to use.
+// queueShares chooses a single queue for a burst of messages of one topic. Messages in the same queue can be sent,
+// stored and pulled together, which takes fewer operations. Later bursts go to other queues, so that all queues get an
+// equal share over time. The zero value is ready to use.
 type queueShares struct {
 	// owed is the number of messages by which each queue is behind its equal share. For example, round robin assigns
 	// one message each to the queues A, B and C, but moveRun moves all three to A. The values are then -2 for A, and 1
@@ -25,7 +25,9 @@ type queueOfTopic struct {
 // gather changes the target queues of messages, so that the messages can share requests. It splits the argument "sends"
 // into groups that each fit into one request. All messages of a group get the same queue.
 //
-// A message keeps its queue if it needs a particular queue or broker, or a request of its own.
+// gather does not change the queue of a message in these cases:
+//   - The message must go to a particular queue or broker.
+//   - The message cannot share a request with other messages.
 func (s *queueShares) gather(sends []*asyncSend) {
 	size := 0
 	for _, a := range sends {

@@ -247,7 +247,7 @@ func (r *Reader) newReadQueues(ctx context.Context, queues []Queue, start Start)
 	return placed, nil
 }
 
-// addLocked starts to read the given queues. The reader must not be closed.
+// addLocked starts to read the given queues. The caller must have checked that the reader is still open.
 func (r *Reader) addLocked(placed []*readQueue) {
 	for _, rq := range placed {
 		if r.queues[rq.queue] == nil {
@@ -261,8 +261,10 @@ func (r *Reader) addLocked(placed []*readQueue) {
 // reader is closed.
 //
 // Such a queue may be new, or it may be an old queue whose broker was down. The reader cannot tell which, so it uses
-// the same start position in both cases. With Latest, it reads the messages stored since one hour before reading began.
-// It then misses no new message, but may return up to an hour of old messages. See Start.ofLaterQueues.
+// the same start position in both cases, see Start.ofLaterQueues.
+//
+// For example, a reader starts at Latest() at 10:00. It reads such a queue from 9:00 on, because the broker's clock may
+// be behind. It then misses no new message, but may return up to an hour of old messages.
 func (r *Reader) followRoute() {
 	start := r.cfg.pull.start.ofLaterQueues(time.Now())
 	for {
@@ -326,7 +328,9 @@ func (r *Reader) Poll(ctx context.Context) ([]*Received, error) {
 //	}
 //
 // The loop ends when ctx ends or after an error. [Reader.Poll] describes the possible errors. With the option
-// [UntilEnd], the loop also ends after the last message. A later loop continues with the next message. Inside the loop,
+// [UntilEnd], the loop also ends after the last message.
+//
+// If the application leaves the loop early, a later loop continues with the first unread message. Inside the loop,
 // [Reader.Position] and [Reader.Commit] count the message of the current iteration as read.
 func (r *Reader) Messages(ctx context.Context) iter.Seq2[*Received, error] {
 	return func(yield func(*Received, error) bool) {
@@ -373,10 +377,11 @@ func (r *Reader) each(d delivery, yield func(*Received, error) bool) bool {
 	return true
 }
 
-// takeReturned removes the first valid entry from r.returned, and returns that entry. An entry holds the messages that
-// were still unread when the application left a range loop over Reader.Messages.
+// takeReturned removes the next entry from r.returned, and returns that entry. An entry holds the messages that were
+// still unread when the application left a range loop over Reader.Messages.
 //
-// Entries that Seek, Pause or Assign has made invalid are dropped. If no entry is left, the result has no messages.
+// takeReturned discards an entry if Seek, Pause or Assign has affected its queue since the messages were pulled. If no
+// entry is left, the result has no messages.
 func (r *Reader) takeReturned() delivery {
 	r.mu.Lock()
 	defer r.mu.Unlock()

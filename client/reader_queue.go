@@ -77,9 +77,10 @@ func (q *readQueue) accept(d delivery) bool {
 	return true
 }
 
-// moveTo sets the read position after messages were passed to the application. The argument "epoch" is the value that
-// q.epoch had when they were pulled. If Seek, Pause or Assign has changed q.epoch since then, the messages are
-// outdated, and moveTo changes nothing and returns false.
+// moveTo sets the read position to the given offset. It is called when messages are passed to the application.
+//
+// q.epoch is a counter that Seek, Pause and Assign increase. The argument "epoch" is the counter's value when the
+// messages were pulled. If the two differ, the messages are outdated: moveTo then changes nothing and returns false.
 func (q *readQueue) moveTo(epoch int, offset int64) bool {
 	q.r.mu.Lock()
 	defer q.r.mu.Unlock()
@@ -182,9 +183,9 @@ func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	limit, bytes := q.r.cfg.pull.maxBody, 0
 	pulled, most := d.msgs, q.r.cfg.pull.batch
 	if q.r.cfg.pull.fixedBatch {
-		// With the option PullBatch, pulls do not grow with the backlog, so there is no need to split by message count.
-		// The response has extra messages only if the broker has stored a producer's batch as one record. Such a batch
-		// is delivered as a whole.
+		// With the option PullBatch(n), do not limit how many of the pulled messages one call of Poll gets. The pull
+		// has asked for only n messages. The response has more than n only if the broker has stored a producer's batch
+		// as one record. Such a batch is delivered as a whole.
 		most = len(pulled)
 	}
 	part := delivery{q: d.q, epoch: d.epoch}
@@ -238,8 +239,9 @@ func upToEnd(msgs []*Received, end int64) []*Received {
 // retryLater pauses after a failed pull. Before the pause, it passes the error to Poll if the error is permanent, or if
 // the previous pull has failed too. It returns false if ctx is canceled.
 func (q *readQueue) retryLater(ctx context.Context, epoch int, err *Error, failures int) bool {
-	// Do not treat the response code INVALID_PARAMETER as a permanent error. It may only mean that the queue was just
-	// removed at the broker, while the name server still lists it.
+	// Do not treat the response code INVALID_PARAMETER as a permanent error. A broker also returns this code for a
+	// queue that was just removed, which the name server still lists. That difference lasts only until the route is
+	// updated.
 	removed := err.Code == Code(protocol.InvalidParameter)
 	if err.isPermanent() && !removed || failures > 1 {
 		if !q.deliver(ctx, delivery{q: q, epoch: epoch, next: -1, err: err}) {

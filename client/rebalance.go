@@ -36,8 +36,10 @@ func (c *Consumer) rebalanceSoon() {
 	}
 }
 
-// rebalanceLoop rebalances on request, at the interval set by RebalanceInterval, and soon after a
-// rebalance that could not be completed.
+// rebalanceLoop runs a rebalance in each of these cases:
+//   - rebalanceSoon was called.
+//   - The time set by RebalanceInterval has passed.
+//   - The last rebalance was incomplete, and a short delay has passed.
 func (c *Consumer) rebalanceLoop(balanced bool) {
 	for {
 		wait := c.cfg.rebalance
@@ -218,8 +220,10 @@ type memberList struct {
 }
 
 // mayBeIncomplete reports whether a broker restart could explain why members are missing from "next", the new list of
-// client ids. A restarted broker does not know a member until that member's next heartbeat. The sign of a restart is a
-// new connection to the broker. The argument "opened" is the time when the connection was opened.
+// client ids. A restarted broker does not know a member until that member's next heartbeat.
+//
+// A restart forces the consumer to reconnect. The argument "opened" is the time when the current connection was opened.
+// A restart is assumed if that was after the first list arrived, and less than registrationTime ago.
 func (l memberList) mayBeIncomplete(next []string, opened, now time.Time) bool {
 	return opened.After(l.since) && now.Sub(opened) < registrationTime &&
 		slices.ContainsFunc(l.ids, func(id string) bool { return !slices.Contains(next, id) })
@@ -228,8 +232,9 @@ func (l memberList) mayBeIncomplete(next []string, opened, now time.Time) bool {
 // assignQueues drops and adds queues of a topic, so that this member consumes exactly the queues listed in "share". The
 // result "complete" is false if a queue could not be added.
 //
-// The last argument is true if the group may have other members. An added queue may then have a previous owner. A
-// consumer that is not orderly delays its first pull, so that this owner can store its progress.
+// The last argument is true if the group may have other members. An added queue may then have a previous owner. The
+// consumer delays its first pull, so that this owner can store its progress. An orderly consumer needs no delay,
+// because it waits for the queue's lock instead.
 func (c *Consumer) assignQueues(ctx context.Context, topic string, share []Queue, shared bool) (complete, changed bool) {
 	var removed []*groupQueue
 	for _, q := range c.assignedQueues() {
@@ -311,8 +316,10 @@ func (c *Consumer) release(q *groupQueue) {
 // addQueue starts to consume q from the offset that groupStart returns. It returns false if it has not added the queue,
 // for example because that offset could not be fetched or stored.
 //
-// The argument "shared" is true if another member of the group may still be consuming q. For an orderly consumer,
-// lockedAt is the time when it asked the broker to lock q.
+// The argument "shared" is true if another member of the group may still be consuming q. If the group has an offset in
+// q, the first pull is then delayed, so that the other member can store its progress.
+//
+// For an orderly consumer, lockedAt is the time when it asked the broker to lock q.
 func (c *Consumer) addQueue(ctx context.Context, q Queue, subscription *protocol.SubscriptionData, shared bool, lockedAt time.Time) bool {
 	offset, found, err := c.groupStart(ctx, q)
 	if ctx.Err() != nil {
@@ -351,14 +358,15 @@ func (c *Consumer) addQueue(ctx context.Context, q Queue, subscription *protocol
 // groupStart returns the offset at which the group starts in a queue. found reports whether it is
 // the group's stored progress. Otherwise the offset is set by StartAt.
 //
-// Without stored progress, there are two exceptions to StartAt:
-//   - The retry topic is always read from its first message.
-//   - A queue that has appeared since the consumer started must not skip its new messages. So AtOffset means the
-//     queue's first message, and Latest means one hour before the consumer's start.
+// Without stored progress, two kinds of queue are exceptions to StartAt. A queue of the retry topic is always read from
+// its first message. A queue that has appeared since the consumer started is read as follows, so that no new message is
+// skipped:
+//   - With AtOffset(n), it is read from its first message.
+//   - With Latest(), it is read from one hour before the consumer's start. The hour is a safety margin, because the
+//     broker's clock may be behind (see maxClockSkew).
 //
-// The hour allows for a difference between the clocks of consumer and broker, see maxClockSkew. Latest goes no further
-// back, because the queue may be an old one whose broker was down. The application would otherwise get all the old
-// messages that it wanted to skip.
+// With Latest(), starting at the first message could deliver many old messages that the application wanted to skip. The
+// reason is that an old queue also appears late if its broker was down when the consumer started.
 func (c *Consumer) groupStart(ctx context.Context, q Queue) (offset int64, found bool, err error) {
 	offset, found, err = c.progress.load(ctx, q)
 	if err != nil || found {

@@ -54,8 +54,8 @@ func (c *recentQueues) add(r *route.Route, queues []protocol.MessageQueue, now t
 	t := &topicQueues{route: r, all: queues, lost: map[string]time.Time{}}
 	c.topics[r.Topic] = t
 	// Keep no queues from the route of the template topic (TBW102 by default). A producer uses that route until its own
-	// topic is auto-created. For example, the template is on brokers A and B, but the topic is created only on A. B is
-	// then missing from the new route, although B is not restarting.
+	// topic is auto-created. For example, the template is on brokers A and B, but the topic is created only on A.
+	// Keeping the queues of B would send messages to a broker that does not have the topic.
 	if old == nil || old.route.Template {
 		return t.all
 	}

@@ -21,9 +21,9 @@ func newRoundRobin() *roundRobin { return &roundRobin{counts: map[string]uint32{
 
 // next chooses one of the given queues by round robin. The list must not be empty.
 //
-// Each function in "tests" returns true for the brokers that it accepts. The functions are tried in order, until one
-// accepts the broker of some queue. The result is then one of the accepted queues. These queues share the messages that
-// the skipped queues would have received. If no function accepts a broker, any queue can be the result.
+// Each function in "tests" is a filter that returns true for the brokers that it accepts. The first filter that accepts
+// the broker of some queue is used. If it rejects the queue whose turn it is, an accepted queue is chosen instead,
+// again by round robin. If no filter accepts a broker, any queue can be the result.
 func (r *roundRobin) next(topic string, queues []protocol.MessageQueue, tests ...func(broker string) bool) protocol.MessageQueue {
 	n := r.count(topic)
 	q := queues[n%uint32(len(queues))]
@@ -55,7 +55,7 @@ func (r *roundRobin) count(topic string) uint32 {
 	return n
 }
 
-// queueByKey returns the queue for a sharding key, the same as Java producers use.
+// queueByKey returns the queue for a sharding key. Java producers choose the same queue for that key.
 func queueByKey(key string, queues []protocol.MessageQueue) protocol.MessageQueue {
 	return queues[message.QueueOfKey(key, len(queues))]
 }

@@ -72,7 +72,7 @@ func onlyLacksSlave(err error) bool {
 }
 
 // findRetryQueue refreshes the route of the group's retry topic in the background, if that route has no queue at the
-// given broker. This can happen in a new consumer group:
+// given broker. The queue can be missing if the consumer group is new:
 //  1. The consumer fetches the route of the retry topic.
 //  2. Only then does the broker register the retry topic with the name servers.
 //
@@ -138,7 +138,7 @@ func (c *Consumer) resend(m *Received, level int, reason string) error {
 	return errors.Join(errs...)
 }
 
-// retryCopy returns m as a message to the retry topic.
+// retryCopy builds a copy of m that is addressed to the retry topic. It does not send the copy.
 func (c *Consumer) retryCopy(m *Received, level int, reason string) *outgoing {
 	limit := c.maxRetries()
 	if level < 0 {
@@ -150,9 +150,10 @@ func (c *Consumer) retryCopy(m *Received, level int, reason string) *outgoing {
 	properties := m.allProperties()
 	delete(properties, message.PropTransaction)
 	if properties[message.PropWait] != "" {
-		// The copy inherits the properties of m. If m is already a retry, these include WAIT=false, set by the broker.
-		// Change the value to true, so that the broker flushes and replicates the copy, as configured, before it
-		// responds. The copy must be safe by then, because the consumer next moves its offset past m.
+		// Set WAIT=true, so that the broker responds only after the flush and replication that its settings require.
+		// After the response, the consumer moves its offset past m, so losing the copy would lose the message.
+		//
+		// The value copied from m may be false, because brokers set WAIT=false on retried messages.
 		properties[message.PropWait] = "true"
 	}
 	properties[message.PropRetryTopic] = m.Topic

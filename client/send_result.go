@@ -29,9 +29,9 @@ type SendResult struct {
 	RecallHandle string
 	// Region is the region of the broker, from its setting regionId.
 	Region string
-	// Duplicate reports whether the topic's deduplication window already contained the message, from an earlier
-	// attempt or an earlier send. If so, the message was not stored again, and the other fields describe the first
-	// message.
+	// Duplicate is true if the topic's deduplication window already contained the message. Either the producer has
+	// retried automatically, or the application has sent the message twice. The message was not stored again, and the
+	// other fields describe the first message.
 	Duplicate bool
 
 	// Status describes how durably the message is stored.
@@ -93,8 +93,8 @@ func storedResult(o *outgoing, q Queue, code int32, h *protocol.SendResponse) (S
 	return res, nil
 }
 
-// setResults splits res, the result of a whole batch request, into one result per message. It stores these at the given
-// indexes of results.
+// setResults splits res, the result of a whole batch request, into one result per message. It stores the result of
+// message i in results[indexes[i]].
 //
 // res.Offset is the offset of the first message, and the other messages follow it. res.ID and res.OffsetID list the ids
 // of all messages, separated by commas. If the broker has stored the batch as a single record (an inner batch), there

@@ -35,9 +35,11 @@ func Latest() Start { return Start{kind: startLatest} }
 //
 // If a queue does not contain this offset:
 //   - A Consumer starts at the nearest offset that exists.
-//   - A Reader starts at the nearest offset only if another of its queues contains the given offset. Otherwise reading
-//     fails. So a Reader of a single queue always fails in this case.
+//   - A Reader does the same, but fails if none of its queues contains the offset.
 //   - [Reader.Seek] fails for that queue.
+//
+// For example, queue A ends at offset 80, and queue B at 200. With AtOffset(100), a Reader of both queues starts at 80
+// in A and at 100 in B. A Reader of A alone fails.
 func AtOffset(offset int64) Start { return Start{kind: startOffset, offset: offset} }
 
 // AtTime returns the position of the first message that was stored at time t or later.
@@ -47,7 +49,8 @@ func AtTime(t time.Time) Start { return Start{kind: startTime, at: t} }
 // beginning if the group has no stored progress.
 func Committed() Start { return Start{kind: startCommitted} }
 
-// maxClockSkew is how far the clock of this machine may be ahead of a broker's clock without messages being skipped.
+// maxClockSkew is a safety margin for finding the start offset in a queue that appears while the client runs. The
+// client skips no new message as long as the broker's clock is behind by at most this much.
 //
 // For example, a client starts with Latest at 10:00 by its own clock, and a queue appears later. The client must read
 // all messages that this queue has received since 10:00. But the timestamps of the messages come from the broker's
@@ -59,9 +62,10 @@ const maxClockSkew = time.Hour
 //
 // The queue may be new, and then all its messages must be read. Or it may be an old queue whose broker was down when
 // the client started. The result is the same in both cases:
-//   - Latest becomes the time one hour (maxClockSkew) before startedAt. The client skips the messages stored before
-//     that time. The extra hour keeps it from skipping new messages if the broker's clock is behind.
-//   - AtOffset becomes Beginning. In a new queue, a higher offset would skip new messages.
+//   - If s is Latest(), reading starts one hour before startedAt, and older messages are skipped. The hour
+//     (maxClockSkew) keeps the client from skipping new messages if the broker's clock is behind.
+//   - If s is AtOffset(n), reading starts at the first message. In a new queue, a higher offset would skip new
+//     messages.
 //   - Other positions are returned unchanged.
 func (s Start) ofLaterQueues(startedAt time.Time) Start {
 	switch s.kind {

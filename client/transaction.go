@@ -154,8 +154,11 @@ func (p *Producer) endTransaction(ctx context.Context, o *outgoing, res *SendRes
 			case <-ctx.Done():
 			}
 			_, _ = p.s.routes.Refresh(ctx, o.topic) // another broker may have taken over
-		// Give up. If the broker has not stored the outcome, it will send a transaction check. IllegalOperation means
-		// that the first check is already due, so the broker now accepts only the answer to a check.
+		// Stop trying to send the outcome. If the broker has not stored it, the broker will ask with a transaction
+		// check.
+		//
+		// IllegalOperation means that the outcome came too late. If a message sets the time of its first check, that
+		// also sets a deadline, as in RocketMQ. After the deadline, the broker accepts only the answer to a check.
 		case failed.isNetwork(), failed.unavailable(), int32(failed.Code) == protocol.IllegalOperation:
 			p.s.cfg.logger.Warn("outcome of a transaction not confirmed by the broker, the transaction check will decide",
 				"topic", o.topic, "group", p.cfg.group, "id", res.ID, "err", failed)

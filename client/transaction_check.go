@@ -43,7 +43,8 @@ const (
 // checks is the producer's handler for CHECK_TRANSACTION_STATE (39). With that request, a broker asks for the outcome
 // of a transaction.
 //
-// Without the option CheckTransaction, the field Producer.checks is nil. So checks.close accepts a nil receiver.
+// The method close must accept a nil receiver. Producer.Close calls it even without the option CheckTransaction, when
+// the field Producer.checks is nil.
 type checks struct {
 	cfg    *producerConfig
 	ctx    context.Context // canceled by close
@@ -65,9 +66,9 @@ func newChecks(cfg *producerConfig) *checks {
 	return c
 }
 
-// begin is called with the id of a message, before a local transaction or a transaction check starts. It adds the id to
-// c.open, and returns false if the id is already there. Until checks.end removes the id, a broker that asks about the
-// message gets the answer "unknown".
+// begin marks the message with the given id as busy, until checks.end is called. It returns false if the message is
+// already busy. It is called before a local transaction or a transaction check starts. Any further check that arrives
+// while the message is busy gets the answer "unknown".
 func (c *checks) begin(id string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -21,13 +21,13 @@
 //
 // # Rules
 //
-//   - A table in requests.go says which parts of each request and response contain names. If a request about topics,
-//     groups or messages is missing from the table, clients with a namespace cannot use it. So a new request code that
-//     was forgotten in the table cannot reach the data of another namespace.
+//   - A table in requests.go says which parts of each request and response contain names. A request about topics,
+//     groups or messages must be in the table. Otherwise the server refuses that request from clients with a namespace.
+//     So a request code that was forgotten in the table cannot reach the data of another namespace.
 //   - Every name gets the namespace, even the name of a system topic. The real system topics hold the messages of all
 //     namespaces, so no namespace may reach them. The only exception is TBW102, the template for auto-created topics.
-//   - The translation never overwrites the bytes of the original request, because a listener may pass the same request
-//     to several brokers.
+//   - The translation never overwrites the bytes of the original request. Several brokers can share one port (see
+//     package listener), and may then all receive the same request.
 //
 // The table covers only the remoting protocol. The gRPC endpoint adds and removes namespaces itself, with the functions
 // in names.go. RocketMQ's Java servers have no such translation: they ignore the header field "ns".

@@ -23,8 +23,9 @@ type Caller auth.Caller
 // ClusterKey is the secret that the servers of a cluster share, to authenticate each other. *clusterkey.Key
 // implements it.
 type ClusterKey interface {
-	// In is true if the client that has presented these TLS certificates knows the cluster key. Servers derive their
-	// TLS key pair from the cluster key, so the method looks for that pair's public key.
+	// In is a method that reports whether the owner of these TLS certificates knows the cluster key. The owner may be
+	// another server or a command. Both derive their TLS key pair from the cluster key, so the method looks for that
+	// pair's public key.
 	In(certs []*x509.Certificate) bool
 	// Retired reports whether the certificates belong to a cluster key that has been replaced since the TLS
 	// handshake.
@@ -70,9 +71,9 @@ type Gate struct {
 // Check returns an error if an already authenticated caller lacks the given permission. The last argument is the name
 // of the request, for the error text.
 //
-// Check does not see the request, so it does not know which topic or group the request names. It therefore requires the
-// permission for all resources of that kind. For example, a request about one topic is allowed only if the caller has
-// the permission for all topics.
+// Check does not see the request, so it does not know which topic or group the request names. A request about one topic
+// therefore needs the permission for all topics. Likewise, a request about one group needs the permission for all
+// groups.
 //
 // Check does not block. It allocates memory only if it refuses the request.
 func (g Gate) Check(c Caller, a Access, what string) error {
@@ -120,7 +121,11 @@ func (g Gate) CheckSecretKeys(c Caller, local bool, what string) error {
 			"start the servers with --auth, or give servers and commands a cluster key", what))
 }
 
-// guards is true if g.Guard must check the caller of a request. The argument describes what the request does.
+// guards is a method that reports whether g.Guard must check the caller of a request. The argument describes what the
+// request does. The check is needed except in these cases:
+//   - Access control is off.
+//   - The request is open to everybody.
+//   - The request only reads, and g.OpenQueries is true.
 func (g Gate) guards(a Access) bool {
 	isQuery := a.Action == Known || a.Action == Get || a.Action == List
 	return g.Guard != nil && a.Action != Open && !(g.OpenQueries && isQuery)
@@ -172,12 +177,12 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 			return err
 		}
 	}
-	// Some requests, such as long-polling pulls, keep running long after their rights were checked. If the user loses a
-	// needed right in that time, access control (auth.Guard) ends the request by closing its connection. The call below
-	// tells the Guard to watch the connection for that purpose.
+	// Tell the Guard to watch the connection of a request that runs for a long time, such as a long-polling pull. If
+	// the user loses a needed right in that time, the Guard ends the request by closing the connection.
 	//
-	// Skip this for a request that a replica has forwarded to the master. Such a request waits at the master for at
-	// most one second, so there is no need to interrupt it.
+	// A request that a replica has forwarded to the master need not be watched. The master limits long polling to one
+	// second for forwarded requests, so the request ends soon anyway. Either of the variables "carried" and "forwarded"
+	// marks such a request.
 	if r.Rights.Lasts && !carried && !(forwarded && r.Access.ServedBy != AnyServer) {
 		k.Lasts(x.Conn)
 	}
@@ -201,8 +206,9 @@ const (
 	callerRelayedField = "goddardCallerRelayed"
 )
 
-// flagCarried is a bit in the flags of a request that a replica forwards to its master. The replica sets the bit to
-// confirm that it has itself written the header fields that identify the original caller.
+// flagCarried is a bit in the flags of a request that a replica forwards to its master. Such a request has header
+// fields that identify the original caller. The bit confirms that these fields come from the replica, and not from the
+// client.
 //
 // The flag protects against a forged identity while some replicas still run an earlier release:
 //  1. A client adds the identity fields to its own request.

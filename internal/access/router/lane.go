@@ -25,8 +25,8 @@ type LaneConfig struct {
 	// MaxWait is the time after which a waiting request is refused with the remark [TIMEOUT_CLEAN_QUEUE]. The value
 	// 0 means no limit.
 	MaxWait time.Duration
-	// ForClient is true if a request is useless once its client can no longer receive the response. The lane then
-	// drops a waiting request if the client has closed its connection.
+	// ForClient is true if the lane drops a waiting request whose client has closed its connection. Set it for requests
+	// that are useless without the client, such as pulls and route queries.
 	ForClient bool
 }
 
@@ -186,8 +186,8 @@ func growStack(i int) byte {
 	return frame[i]
 }
 
-// next refuses the jobs that have waited too long, and returns the next job. It returns false if no job is left,
-// and the worker must then end.
+// next is the method with which a worker gets a job to run. It first refuses the jobs that have waited too long. It
+// returns false if no job is left, and the worker must then end.
 func (l *Lane) next() (*job, bool) {
 	l.refuseLate()
 	l.mu.Lock()

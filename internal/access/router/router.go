@@ -236,8 +236,9 @@ func (r *Router) Close(d time.Duration) {
 
 // RefusalOf returns the response that refuses a request with err.
 //
-// In JSON, the result always contains an empty object "extFields", for compatibility with RocketMQ. RocketMQ's own
-// refusals contain that object if a successful response to the same request would have header fields.
+// In JSON, the response contains an empty object "extFields", for compatibility with RocketMQ. RocketMQ adds that
+// object only if a successful response to the request would have header fields. RefusalOf does not see the request, so
+// it adds the object to every refusal.
 func RefusalOf(err error) *remoting.Command {
 	if e, ok := errors.AsType[*protocol.Error](err); ok {
 		return &remoting.Command{Code: e.Code, Remark: e.Remark, EmptyFields: true}

@@ -41,26 +41,27 @@ const SmallLag = 16 << 20
 // CutoverOptions configures a Cutover.
 type CutoverOptions struct {
 	Mirror *MirrorSite
-	// Source is the connection to the source cluster. Mirror.Source lists the name servers of that cluster.
+	// Source is the connection to the source cluster, which is the cluster that the mirror copies.
 	Source *admin.Conn
-	// ClientNameServers lists the name servers that clients use. If it is nil, the cut-over starts with the name
-	// servers that the connection Source uses. That list may be incomplete, so it adds every name server with which a
-	// master of the source registers.
+	// ClientNameServers lists the name servers that clients use. If it is nil, the cut-over builds the list:
+	//  1. It takes the name servers of the connection in the field Source. These may be only some of them.
+	//  2. It adds every name server with which a master of the source cluster registers.
 	ClientNameServers []string
 	// Settle is how long the command waits after it has changed the routes at the name servers. It must be long enough
 	// for all clients to refresh their routes.
 	Settle time.Duration
-	// Stopped lists servers that the cut-over treats as stopped, without checking them. The operator supplies the list.
-	// The cut-over waits until all other Java controllers and DLedger members, except the master, have stopped. These
-	// servers could otherwise elect a new master at the source.
+	// Stopped is a list of server addresses for which the operator confirms that the server has stopped. The cut-over
+	// does not check these servers.
 	//
-	// The list is needed for machines that are switched off. The command recognizes a stopped server by a refused
-	// connection, but a machine that is switched off does not answer at all.
+	// The cut-over waits until no server can elect a new master at a Java source. So the Java controllers must stop, or
+	// in a DLedger group all members but the master. A refused connection proves that a server has stopped. But a
+	// machine that is switched off does not answer at all, so the operator must list it here.
 	Stopped []string
 	// Accepted holds the values of --accept-loss. Each value names a difference between mirror and source that would
 	// normally stop the cut-over. Only two differences can be accepted (protocol.AcceptableLacks):
 	//   - "queues": the mirror is missing messages at the beginning or the end of a queue.
-	//   - "settings": the mirror's settings would treat the messages differently.
+	//   - "settings": a setting that affects messages has another value at the mirror. For example, another value of
+	//     orderMessageEnable can move the keys of ordered messages to other queues.
 	Accepted []string
 	// Allow is called only if the source is a Java cluster. It receives the data and features that the move to the
 	// mirror would lose. If Allow returns an error, the cut-over stops.
@@ -82,9 +83,11 @@ type Cutover struct {
 	//  3. The cut-over command sends undoID with its next request, see protocol.LeadMirrorHeader.
 	//  4. The mirror refuses the request, because undoID differs from the stored id.
 	undoID string
-	// token is a fencing token: a number that Run sends with its requests to the source cluster. The first cut-over has
-	// the token 1, its undo has 2, the next cut-over has 3, and so on. The source stores the token with its fence or
-	// redirect. It refuses a change with a lower token than the stored one, because that command is outdated.
+	// token is a number that lets the source cluster recognize an outdated command (a fencing token). The first
+	// cut-over has the token 1, its undo has 2, the next cut-over has 3, and so on.
+	//
+	// Run sends the token when it tells the source to stop storing messages, or to redirect clients to the mirror. The
+	// source stores the token, and then refuses changes with a lower one.
 	token int64
 
 	saving   vsync.Mutex // guards the field redirect while the broker groups are promoted in parallel
@@ -137,15 +140,18 @@ func (c *Cutover) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	// Promote every broker group: stop its writes at the source, and let its mirror elect a master. Do this even for
-	// groups that are already marked as promoted. An earlier run of the command may have been interrupted before their
-	// election.
+	// Promote every broker group, in three steps:
+	//  1. The source stops storing the group's messages.
+	//  2. The mirror marks the group as promoted.
+	//  3. The mirror elects a master.
+	//
+	// Include the groups that are already marked, because an earlier run may have been interrupted after step 2.
 	groups := c.Mirror.Groups
 	failures := make([]error, len(groups))
 	var running sync.WaitGroup
-	// Handle the groups in parallel, so that the operator can stop their Java servers in any order. A group may have to
-	// wait until its Java controllers or DLedger members are stopped. Those servers could otherwise elect a new master
-	// at the source, which would accept writes again.
+	// A group may have to wait until the operator has stopped its Java controllers or DLedger members. While those
+	// servers run, they can elect a new master at the source, which would accept writes again. The groups wait in
+	// parallel, so that the operator can stop the servers in any order.
 	for i, g := range groups {
 		running.Go(func() {
 			if err := c.promote(ctx, g); err != nil {
@@ -160,12 +166,11 @@ func (c *Cutover) Run(ctx context.Context) error {
 	return c.save(ctx, func(r *protocol.Redirect) { r.Complete = true })
 }
 
-// checkNotUndone returns an error if an operator has undone this cut-over with another command in the meantime. The
+// checkNotUndone returns an error if an operator has run 'goddard mirror promote --undo' since this cut-over began. The
 // cut-over must then stop changing the source.
 //
-// If the mirror does not respond, checkNotUndone returns nil. So this command may keep running although another command
-// has reverted its work. It then fails at its last step: the mirror's controllers know of the undo, and refuse to
-// promote the mirror.
+// If the mirror does not respond, checkNotUndone returns nil. So the cut-over may continue although it was undone. It
+// then fails at its last step, because the mirror's controllers know of the undo and refuse the promotion.
 func (c *Cutover) checkNotUndone(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -175,8 +180,8 @@ func (c *Cutover) checkNotUndone(ctx context.Context) error {
 	return nil
 }
 
-// checkSource looks for data and features of the source's Java brokers that the move to the mirror would lose. It
-// passes the findings to the function c.Allow, and returns an error if c.Allow does not accept the loss.
+// checkSource examines the Java brokers of the source. It looks for data and features that would be lost in the move to
+// the mirror. It passes the findings to the function c.Allow, and returns an error if c.Allow does not accept the loss.
 func (c *Cutover) checkSource(ctx context.Context) error {
 	for _, g := range c.Mirror.Unpromoted() {
 		master, settings, err := c.sourceMaster(ctx, g.Name)
@@ -349,8 +354,9 @@ func (c *Cutover) Undo(ctx context.Context) error {
 		}
 	}
 	// Let the source store messages again, and stop redirecting its clients to the mirror. Do this even if the block
-	// above has already called unfence. During the wait in that block, a running cut-over command may have fenced the
-	// source or redirected the clients again.
+	// above has already called unfence. The operator may have started this undo while 'goddard mirror promote' was
+	// still running in another process. During the wait above, that process may have fenced the source or redirected
+	// the clients again.
 	if err := c.unfence(ctx); err != nil {
 		return err
 	}
