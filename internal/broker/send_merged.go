@@ -134,8 +134,10 @@ func (r *mergedReply) Add(result *produce.Result) {
 }
 
 // Send sends the response with the results of all messages, and returns r to the pool. It implements
-// produce.MergedReply. A caller that has many more responses to write passes true. In that case, Send leaves the write
-// to another goroutine.
+// produce.MergedReply.
+//
+// The argument is true if the caller has many more responses to send. Another goroutine then writes to the connection,
+// which saves the caller one system call for each response.
 func (r *mergedReply) Send(many bool) {
 	r.singles.success.ObserveMany(latencyBounds, r.stored*int64(time.Since(r.arrived)), r.stored)
 	r.command = remoting.Command{Header: &r.response.Header, Body: r.response.Body}

@@ -364,13 +364,14 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 // startRole brings the broker's tables (topics, offsets and so on) up to date, by replaying the changes that are
 // recorded in the log. It then starts the broker in its initial replication role, such as master or slave.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// Tell the offset table about each topic that is created while b.state.Open replays the log. The normal hooks are
-	// not set yet, so this needs a temporary hook. Without it, consumers could receive messages twice:
-	//  1. The replay deletes a topic. The offset table saves a reminder to reset the topic's consumer groups to the
-	//     first message, if the topic is created again.
-	//  2. The replay creates the topic again. TopicCreated is not called, so the reminder stays.
-	//  3. The groups read the new topic.
-	//  4. The broker's next start finds the reminder, and resets the groups.
+	// Call TopicCreated for each topic that b.state.Open creates while it replays the log. The normal hooks are not set
+	// yet, so this needs a temporary hook.
+	//
+	// The offset table remembers the consumer groups of a deleted topic. TopicCreated resets these groups to the first
+	// message of the new topic, and then forgets them. Without the hook, the reset would come too late:
+	//  1. The replay deletes a topic and creates it again. The offset table still remembers the groups.
+	//  2. The groups read the new topic.
+	//  3. The broker's next start resets the remembered groups, so they receive the messages twice.
 	b.topics.SetHooks(topic.Hooks{
 		Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) },
 	})

@@ -35,8 +35,8 @@
 //     that unit.
 //   - min= and max= are the bounds of a number, in the unit in which the user writes it.
 //   - oneof=A|B lists the allowed strings.
-//   - "restart" means that the value is read only at the start of the server.
-//   - "fixed" means that admin requests cannot change the value at run time; see Live.Fixed.
+//   - "restart" means that a new value takes effect at the next start of the server.
+//   - "fixed" means that admin requests cannot set a new value at all, not even for the next start. See Live.Fixed.
 //
 // A field of a Config struct is normally ignored if it has no `rmq` tag. But if that field is itself a struct, its own
 // fields are searched for settings.

@@ -59,8 +59,8 @@ type Layer struct {
 	// Only is a pointer to the single Config struct to which this layer applies. If the pointer is nil, the layer
 	// applies to all Config structs.
 	//
-	// A layer for a single struct ignores Target.Except. For example, a name server in a broker's process skips the
-	// general listenPort. It gets its own listenPort from such a layer.
+	// If the pointer is set, the struct gets even the keys that are listed in its Target.Except. For example, this is
+	// how a name server in a broker's process gets its own listenPort.
 	Only any
 	// Warnings describe problems in the file or other source from which the settings were read, such as a key that
 	// occurs twice.
@@ -70,8 +70,8 @@ type Layer struct {
 	Lost []Lost
 }
 
-// Lost is a setting that the user wrote, but that was not read because of a mistake such as a stray backslash. Lost.Why
-// describes the mistake.
+// Lost is a struct that describes a setting that the user wrote, but that was not read. Its field "Why" explains the
+// mistake, such as a stray backslash.
 type Lost struct {
 	Setting
 	Why string
@@ -86,7 +86,7 @@ func (l *Layer) Add(where, key, value string) {
 
 // Loaded is the result of Load. It holds the warnings about the settings, and records where each value came from.
 type Loaded struct {
-	// Warnings has one sentence for each setting that has no effect, or a different effect than its text suggests.
+	// Warnings has one sentence for each setting that has no effect, or that does not do what the user would expect.
 	Warnings []string
 	// Misread holds the settings that are not used as the user wrote them, because the key is unknown or the value was
 	// ignored or changed. It maps each of them to its warning. These warnings are also in Warnings.
@@ -145,9 +145,9 @@ func (l *Loaded) Lay(layers ...Layer) error {
 		}
 		for _, s := range layer.Settings {
 			taken, extra, err := l.lay(layer, s)
-			// Record s for Loaded.Unsupported if s asks for a safety feature that Goddard lacks. The server then
-			// refuses to start, unless the operator accepts the lack. Do not record a setting from an admin request: a
-			// request to a running server must not make the next start fail.
+			// Remember the setting if it asks for a safety feature that Goddard lacks. The server then refuses to
+			// start, unless the operator gives a flag such as --ignore-setting. Settings from admin requests are left
+			// out: a request to a running server must not make the next start fail.
 			protects := layer.Source != FromRequest && !extra && l.protects(layer.Source, s)
 			if err == nil && !protects && !taken && !l.warned[s.Key] {
 				l.warned[s.Key] = true
@@ -167,8 +167,8 @@ func (l *Loaded) Lay(layers ...Layer) error {
 	return errors.Join(faults...)
 }
 
-// protects is a method that reports whether s is RocketMQ's setting for a safety or security feature that Goddard
-// lacks. DLedger is such a feature. The result depends on the key of s, and not on its value.
+// protects is a method that reports whether the setting protects data or access in RocketMQ, but not in Goddard. An
+// example is the setting that turns on DLedger. The result depends only on the key, and not on the value.
 //
 // The method also updates the map Loaded.unsupported. If the value asks for the feature, s is added to the map.
 // Otherwise the key is removed from the map.
@@ -199,7 +199,7 @@ func (l *Loaded) Unsupported() []string {
 	return out
 }
 
-// lay stores the setting s in each Config struct that has a field for it.
+// lay applies one setting of a layer. It stores the value in each Config struct that has a field for that setting.
 //
 // The result "taken" is true if at least one struct has a field for the setting. The result "extra" is true if one of
 // these structs configures the whole process (Target.Extra), rather than a single role such as the broker.
@@ -274,11 +274,11 @@ func (l *Loaded) validate() []error {
 	return faults
 }
 
-// discard resets one setting to its default value if the setting is invalid. The first argument identifies the setting.
-// The second argument is the error from validating the Config struct. There are two cases:
-//   - If that error mentions the setting's key, the method resets the setting. It then validates the struct again, and
-//     returns the new result.
-//   - Otherwise the method returns that error unchanged.
+// discard resets a setting to its default value if the setting has made its Config struct invalid. The argument
+// "faults" is the error from validating that struct. There are two cases:
+//   - The error mentions the setting's key. The method resets the setting, and validates the struct again. It returns
+//     the error of this second validation, or nil.
+//   - The error does not mention the key. The method returns the error unchanged.
 func (l *Loaded) discard(at place, faults error) error {
 	for fault := range strings.Lines(faults.Error()) {
 		if !strings.Contains(fault, at.key) {
@@ -295,11 +295,11 @@ func (l *Loaded) discard(at place, faults error) error {
 	return faults
 }
 
-// nameMisread returns the validation error err with its likely causes appended.
-//
-// For example, the user mistypes a number, so Load ignores it and keeps the default. The default then conflicts with
-// another setting, and err describes a value that the user never wrote. To explain this, nameMisread appends the
-// warnings in Loaded.Misread whose keys occur in err.
+// nameMisread appends warnings to the validation error err. It adds the warning of each setting that err mentions, if
+// Load has ignored or changed that setting's value (see Loaded.Misread). For example:
+//  1. The user mistypes a number, so Load ignores it and keeps the default.
+//  2. The default conflicts with another setting, so err describes a value that the user never wrote.
+//  3. The appended warning points the user to the mistyped number.
 func (l *Loaded) nameMisread(err error) error {
 	var causes []string
 	keys := keysOf(l.targets)

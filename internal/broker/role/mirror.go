@@ -51,9 +51,11 @@ func (f *failover) runMirror(ctx context.Context) error {
 	return f.epochs.Begin(replication.Epoch{Number: protocol.MirrorEpoch})
 }
 
-// endsInMirror reports whether the log ends in the epoch protocol.MirrorEpoch, and has no other epoch. All messages in
-// such a log were copied from another cluster. The result becomes true when the mirror takes over from that cluster. It
-// becomes false when the log gets the epoch of an elected master.
+// endsInMirror reports whether protocol.MirrorEpoch is the only epoch of the log. All messages in such a log were
+// copied from another cluster. The result changes over time:
+//  1. It is false while the mirror copies, because the copied messages have no epoch yet.
+//  2. It becomes true at the promotion, which puts these messages into protocol.MirrorEpoch.
+//  3. It becomes false again when the log gets the epoch of an elected master.
 func (f *failover) endsInMirror() bool {
 	all := f.epochs.All()
 	return f.d.Mirror != nil && len(all) == 1 && all[0].Number == protocol.MirrorEpoch
@@ -97,12 +99,12 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// The source cluster requires a signature, made with this mirror's credentials. But router.Signer does not sign
-		// a request whose Remark is ForwardedMark. So clear the Remark that was set above.
+		// Clear the Remark, so that router.Signer signs the request with this mirror's credentials. The source cluster
+		// requires that signature. ForwardedMark labels a request as coming from a client, and the signer skips such
+		// requests. Otherwise any client would get the mirror's rights.
 		//
-		// The signature gives the request the mirror's rights, which an unchecked client must not get. This caller has
-		// presented the cluster key, so it is a server of this cluster, such as the gRPC endpoint. That server has
-		// already checked the rights of its client.
+		// Signing is safe here. The sender of the request has the cluster key, the secret that this cluster's servers
+		// share. So the sender is a server, such as the gRPC endpoint, and has already checked its client's rights.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

@@ -116,9 +116,9 @@ type member struct {
 	store  *store.Store
 	status atomic.Pointer[status]
 
-	// mirroring is true while the broker is part of a mirror, a cluster that copies another cluster. Such a broker
-	// registers with the mirror's controllers only after the mirror has taken over. The field becomes false with that
-	// registration.
+	// mirroring is true while this broker belongs to a mirror, a standby cluster that copies another cluster. After an
+	// operator has promoted the mirror, the broker registers with the mirror's own controllers for the first time. The
+	// field then becomes false.
 	mirroring atomic.Bool
 	// handedOver is true after this broker, which is about to stop, has passed the master role to another broker in
 	// Role.HandOver.
@@ -146,8 +146,8 @@ func (m *member) formats() protocol.Formats {
 // mode decides whether the broker is a master or a slave. It has two implementations: the type "static" follows the
 // settings, and the type "failover" follows the controllers.
 type mode interface {
-	// open is called before the store is opened. It reads the files that the implementation needs, such as the list of
-	// epochs. It then fills in its arguments, which are the options of the store and of replication.
+	// open is called before the store is opened. It reads the files that this mode needs, such as the list of epochs.
+	// It then sets those options of the store and of replication that depend on the mode.
 	open(*store.Deps, *replication.MasterOptions, *replication.FollowerOptions) error
 	// logOpened is called when the log has been recovered.
 	logOpened() error
@@ -166,11 +166,11 @@ type mode interface {
 	// masterFound is called when a name server has returned the master's address and the address of its replication
 	// port.
 	masterFound(addr, haAddr string)
-	// update makes a master answer two questions again:
-	//   - How much of the log may be acknowledged to producers and read by consumers?
-	//   - What must happen before a new message is acknowledged? For example, a slave may have to copy it.
+	// update recomputes two things at a master:
+	//   - how much of the log may be acknowledged to producers and read by consumers
+	//   - what a new message must wait for before it is acknowledged, such as a copy at a slave
 	//
-	// The method does not block.
+	// It is called when, for example, a slave has copied more or a setting has changed. It does not block.
 	update()
 	// applyIdentity puts changes of the settings brokerRole and brokerId into effect. It reports whether there were any
 	// changes. It does not block.
@@ -251,11 +251,11 @@ type followerLog struct {
 // Start makes the broker begin its work as a master or as a slave.
 func (r *Role) Start() error { return r.mode.start() }
 
-// Closed must be called after the store was closed without an error. A broker with controllers then records that all
-// its messages are on disk.
+// Closed must be called after the store was closed without an error. A broker with controllers then notes in the file
+// config/replica.json that all its messages are on disk.
 //
-// The record matters with ASYNC_FLUSH, where a reboot can lose messages that were only in memory. A broker that finds
-// no record after a reboot reports a possible loss. The controllers then avoid electing it.
+// With ASYNC_FLUSH, a reboot can lose messages that were only in memory. So if the file lacks this note after a reboot,
+// the broker reports a possible loss. The controllers then avoid electing it.
 func (r *Role) Closed() error { return r.mode.closed() }
 
 // Run runs the tasks that depend on the role, and registers the broker with the name servers, until ctx ends. The error
@@ -280,11 +280,10 @@ func (r *Role) Run(ctx context.Context) error {
 // Clients stay connected during the promotion. The slave may still hold client requests that it could not forward to
 // the old master. It serves these requests itself as soon as it is the master.
 //
-// The callback "ready" runs when the broker's tables (topics, offsets and so on) are complete. It can return two kinds
-// of errors:
-//   - With the first result, the broker becomes the master, but answers sends with that error. This lasts until the
-//     cause is gone, for example until enough replicas are in sync.
-//   - With the second result, the promotion fails.
+// The callback "ready" runs when the broker's tables (topics, offsets and so on) are complete. It has two results:
+//   - If the *protocol.Error is not nil, the broker becomes the master, but refuses sends with that error. For example,
+//     too few replicas are in sync. A background task of the master checks again regularly, and ends the refusal.
+//   - If the plain error is not nil, the promotion fails.
 func (m *member) promote(kind Kind, ready func() (*protocol.Error, error)) error {
 	m.advance(following, promoting, ErrFollower)
 	if err := m.d.Assign(Identity{kind, protocol.MasterID}); err != nil {
@@ -346,13 +345,13 @@ func reopenForQueueType(err error) error {
 // when the other replicas confirm that they have stored them, too.
 func (r *Role) Settling() bool { return r.mode.settling() }
 
-// LacksTables reports whether the broker is a follower that has not copied the master's tables (topics, offsets and so
-// on) since it was opened. A follower is a slave in a group with controllers.
+// LacksTables reports whether the broker is a slave that has not copied the master's tables (topics, offsets and so on)
+// since it was opened. It is always false in a group without controllers.
 //
-// The tables of such a broker may be wrong, so answers to clients must not rely on them. For example:
-//  1. A master loses its disk, and restarts as a follower with empty tables.
-//  2. A consumer with an old route asks this broker for its offset.
-//  3. The broker must refuse with ErrFollower. The answer "not found" would make the consumer skip messages.
+// The tables of such a slave may be wrong, so it must refuse requests that need them, with ErrFollower. Otherwise:
+//  1. A master loses its disk, and restarts as a slave with empty tables.
+//  2. A consumer with an old route asks this broker for its offset, and gets the answer "not found".
+//  3. The consumer acts as if its group were new. It may start at the end of the queue, and skip unread messages.
 func (r *Role) LacksTables() bool {
 	if r.mirroring.Load() && r.d.Mirror.HasTables() {
 		return false
@@ -405,9 +404,9 @@ func (r *Role) HandOver() bool {
 // HandedOver reports whether HandOver has succeeded.
 func (r *Role) HandedOver() bool { return r.handedOver.Load() }
 
-// Leave is called just before the broker stops. It announces the stop to the controllers, and a master tries to pass
-// its role to another broker. Unlike after HandOver, the broker does not resume its work if no other broker takes over.
-// Without controllers, Leave does nothing.
+// Leave announces to the controllers that the broker is about to stop. A master also stops accepting messages, and
+// tries to pass its role to another broker. If that fails, the master keeps refusing messages, whereas after a failed
+// HandOver it accepts them again. Without controllers, Leave does nothing.
 func (r *Role) Leave() { r.mode.leave() }
 
 // ReopenError is returned by Role.Run if the broker must be closed and opened again, for example to truncate its commit
@@ -417,8 +416,8 @@ type ReopenError struct {
 	// UseEdits is true if the broker must be opened again to load edited state files:
 	//  1. An operator edits a state file while the broker is stopped.
 	//  2. The change could also be damage, so the broker starts with its own second copy of the file.
-	//  3. The broker asks the other brokers of its group whether they have a change in that file, too.
-	//  4. It accepts the edit if all that answer have one, and they form a majority together with this broker.
+	//  3. The broker asks the other brokers of its group whether their file was changed too. Any change counts.
+	//  4. The broker accepts the edit if no broker says no, and a majority of the group, counting itself, says yes.
 	//
 	// See inventory.Options.UseEdits.
 	UseEdits bool
@@ -429,9 +428,9 @@ type ReopenError struct {
 	// old is true if this broker must replace its log only because the log is too far behind. The master has already
 	// removed the messages that this broker would have to copy next. The two logs do not conflict.
 	old bool
-	// suspect is the reason why this broker may have lost messages, or "" if there is none. It concerns messages that
-	// the broker has already confirmed to its master or to producers. The broker sends this text to the controllers
-	// when it registers again.
+	// suspect is a text that explains a possible loss of messages, such as "the commit log is damaged". It is "" if no
+	// loss is suspected. Only those messages count that the broker has confirmed to its master or to producers. The
+	// broker sends the text to the controllers when it registers again.
 	suspect string
 }
 

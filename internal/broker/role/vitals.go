@@ -24,9 +24,10 @@ const (
 	// adviceLifetime is how long a broker follows the latest advice from the controllers' leader. The advice says, for
 	// example, which slow brokers to keep out of the in-sync set.
 	//
-	// No advice arrives while the controllers elect a new leader, so the lifetime must be longer than that election.
-	// The new leader may run an older release, which never sends advice. If advice did not expire, the broker would
-	// then follow the old advice forever.
+	// The lifetime must be longer than an election of that leader, because no advice arrives during the election.
+	//
+	// But advice must expire at some point. A new leader may run an older release, which never sends advice. The broker
+	// would then follow the old advice forever.
 	adviceLifetime = 5 * time.Second
 	// clockTolerance is how far a clock may differ from those of the other servers before it counts as wrong.
 	clockTolerance = 2 * time.Second

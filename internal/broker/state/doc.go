@@ -15,30 +15,36 @@
 //
 // # The contract
 //
-// Each table is registered with State.Add. Its author must answer the questions below, by setting the fields of Table
-// that are named in parentheses. The type Table documents each field. The operations that use the fields go through all
-// tables.
+// To add a table, fill in a Table and pass it to State.Add. Copies, backups and the other operations of State then
+// include the new table automatically. Use the questions below as a checklist. The names in parentheses are the fields
+// of Table that answer each question, and are documented there.
 //
-//   - How does a slave copy the table (Kind, Page, Restore, Apply, CaughtUp)? See State.Follow.
+// Files:
 //   - How is the table saved, backed up and restored (Files, Open, Flush, Backup, Close)? See State.Backup.
 //   - What happens if the broker starts and the table's file is lost (Derived, Rebuild, SavedAtOnce)? See
 //     State.Unapplied and State.Lead.
+//
+// Replication and failover:
+//   - How does a slave copy the table (Kind, Page, Restore, Apply, CaughtUp)? See State.Follow.
+//   - What does the table do at a slave (Follow), and when that slave gets another master (Cut)?
 //   - Does a slave have the whole table, so that the slave may be elected (Incomplete)? See State.Unapplied.
 //   - Would a planned change of the master lose any of the table's data (Lacks, Compare)? See State.Lacks and
 //     State.Compare.
-//   - What does the table do at a slave (Follow), and when that slave gets another master (Cut)?
-//   - What does it do when the broker becomes the master (Lead), and from then on (Run)? See State.Lead.
-//   - What does it do when a message becomes readable (Arrived)?
+//   - What does the table do when the broker becomes the master (Lead), and from then on (Run)? See State.Lead.
+//
+// Some tables track messages in the log, such as timed messages that wait for delivery. For these tables:
+//   - What does the table do when a message becomes readable (Arrived)?
 //   - Which log files must retention keep for the table (Needs, FreesSpace)? What happens after retention has removed
 //     messages (Expired, Cleaned)? See ForStore.
-//   - Can the table append its messages again, so that an old log file can be removed (Waiting, Move)? See
-//     ForStore.Free.
-//   - How many messages must it still deliver before the broker group is drained or removed (Pending)? See
+//   - Can the waiting messages move to the end of the log, to free an old log file (Waiting, Move)? See ForStore.Free.
+//   - How many messages must still be delivered before the broker group is drained or removed (Pending)? See
 //     State.Pending.
+//
+// Deletions:
 //   - What must be removed with a topic or a consumer group (Dependents, RemoveTopic, RemoveGroup)? See
 //     State.RemoveTopics and State.RemoveGroup.
-//   - The broker group may learn of a topic's deletion only after it has stored newer messages, which must stay. How
-//     does the table remove only the older ones (RemoveBefore)? See State.RemoveBefore.
+//   - A broker group may learn late that the cluster has deleted a topic. Messages that were sent after the deletion
+//     must stay. How does the table drop only the earlier messages (RemoveBefore)? See State.RemoveBefore.
 //
 // Three operations handle the tables in the order in which they were added: copying the tables, becoming the master,
 // and closing. During these operations, a table may assume that all tables added before it have already been handled.

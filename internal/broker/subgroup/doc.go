@@ -21,20 +21,23 @@
 //
 // # How to use the table
 //
-//   - Table.Get and Table.Of look up subgroups. They take no lock and do not allocate, so each request may call them.
-//   - Table.Put creates or replaces subgroups, and must be called on the master. It blocks until the change is on disk
-//     and the replicas have it. So call it when a consumer joins or leaves, and not for each request.
-//   - Table.Put fails while the broker can still be rolled back to a release that cannot read subgroups. The error
-//     tells the operator what to do.
+// Table.Get and Table.Of look up subgroups. They take no lock and do not allocate, so each request may call them.
+//
+// To create or replace subgroups, call Table.Put on the master:
+//   - The call blocks until the change is on disk and the replicas have it. So call it when a consumer joins or leaves,
+//     and not for each request.
+//   - The call fails while the broker can still be rolled back to a release that cannot read subgroups. The error tells
+//     the operator what to do.
 //   - Subgroup.Start is an offset in the commit log. The subgroup gets no message that is stored before it, in any
 //     queue. To skip all existing messages, set it to Table.LogEnd. Table.StartOffset converts it to a queue offset.
-//   - After a failover, wait before you call Table.Remove for a subgroup that seems unused. Its consumers need time to
-//     connect to the new master.
-//   - Subgroup.Data holds further state. Its format depends on the kind of subgroup.
-//   - Table.Remove deletes a subgroup with its offsets, leases and retry topics. If a crash or a failover interrupts
-//     the removal, the next master finishes it.
-//   - When a consumer group is deleted, the subgroups of its broadcasting consumers (broadcast members) are removed,
-//     too.
+//   - Subgroup.Data is for the caller's own data about the subgroup. Packages canary and broadcast each store their own
+//     JSON there.
+//
+// To delete a subgroup with its offsets, leases and retry topics, call Table.Remove:
+//   - If a crash or a failover interrupts the removal, the next master finishes it.
+//   - After a failover, a subgroup seems unused until its consumers have found the new master. Do not remove it during
+//     that time. For example, package broadcast restarts its timeout for unused subgroups.
+//   - Deleting a consumer group also removes its broadcast members.
 //
 // Do not assume that every subgroup has an entry in the table of consumer groups. A broadcast member has no settings of
 // its own. For a broadcast member, use the settings of the group that Subgroup.Base names.

@@ -5,8 +5,8 @@
 // planned switch makes the replica or mirror the new master. A mirror is a broker that copies a master in another
 // cluster.
 //
-// State.Compare runs this check together with the checks of the broker's other data. For that, the package provides a
-// state.Table that holds no data, and whose only callback is Compare.
+// Before the switch, the broker runs the callback Compare of every registered state.Table. This package provides a
+// state.Table only so that its check runs with the others. That table has no data and no other callback.
 //
 // The master may be a Java broker or run an earlier release of Goddard. The check sends only requests that these
 // brokers also serve.

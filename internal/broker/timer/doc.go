@@ -17,9 +17,10 @@
 //	           ^                                     │
 //	           └──────── rolled: due much later ─────┘
 //
-// A message that is due in more than two days is "rolled". Step 2 puts it into an earlier slot, and step 4 appends it
-// to the queue again instead of delivering it. Retention can then remove the old log file that held the message. This
-// repeats every two days. The setting timerRollWindowSlot changes the interval.
+// A message that is due in more than two days is "rolled". The Index puts it into a slot at most two days ahead. When
+// that slot begins, the Scheduler appends the message to rmq_sys_wheel_timer again. Retention can then remove the log
+// file with the old copy. This repeats until the due time is less than two days away. The setting timerRollWindowSlot
+// changes the two days.
 //
 // The corresponding classes of RocketMQ are TimerMessageStore, TimerLog, TimerWheel and TimerCheckpoint.
 //
@@ -31,12 +32,13 @@
 //
 //   - A message can be cancelled. Scheduler.Cancel stores the cancellation in the slot of that message. The Scheduler
 //     reads the cancellations of a slot first, and then skips the cancelled messages.
-//   - The clock can be set back. A new message may then be due before the last delivered message, and would look
-//     delivered. So the Scheduler keeps such a message in a separate list in memory until the message is due.
+//   - The clock can be set back, for example from 10:05 to 10:00. The recorded progress still says that all messages up
+//     to 10:05 are delivered, so the Scheduler would skip a new message for 10:02. It therefore keeps such a message in
+//     a separate list in memory until the message is due.
 //   - Reading or storing a due message can fail. The message is then added to a later slot, to be tried again.
 //
-// A message is late if it still waits although the Scheduler has passed its due time. Suppose that the Scheduler has
-// reached 10:00:05. A message that was due at 10:00:00 is late in two cases:
+// A message is late if it is undelivered, but the Scheduler already works on later due times. Suppose that the
+// Scheduler has reached 10:00:05. A message that was due at 10:00:00 is late in two cases:
 //   - The message reaches the Index only now.
 //   - Its delivery has failed, and will be tried again.
 //

@@ -9,9 +9,9 @@
 // broker also stores the message that consumers receive, directly before the op message in the log.
 //
 // The broker saves its progress as two consumer offsets of the system group CID_RMQ_SYS_TRANS:
-//   - One offset is in the topic of half messages. All half messages before it belong to transactions that have ended.
-//   - The other is in the topic of op messages. The op messages before it concern only those ended transactions, so a
-//     restarted broker need not read them.
+//   - Offset H is in the topic of half messages. Every half message below H belongs to a transaction that has ended.
+//   - Offset P is in the topic of op messages. Every op message below P refers only to half messages below H. So a
+//     restarted broker can start reading at H and P.
 //
 // The corresponding classes of RocketMQ are TransactionalMessageServiceImpl and TransactionalMessageBridge.
 //

@@ -16,15 +16,16 @@
 //   - A new cluster has no previous version to return to, so its upgrade is finished from the beginning. See package
 //     controller.
 //
-//   - A master without controllers that starts on an unused data directory has no previous version either. So it may
-//     write the newest data format from the beginning. It still keeps the older format until a record needs the newer
-//     one, because Java slaves can copy only the older format.
+//   - A new broker group without controllers is also finished from the beginning. Such a group is new if its master
+//     starts on an unused data directory. The directory changes to a newer format only when the first record needs it.
+//     Until then, Java slaves can still copy the log.
 //
 //   - Copied data keeps its upgrade status (finished or unfinished). A slave gets the status from its master. A mirror
 //     gets it from the source cluster. A restored store gets it from the backup.
 //
-//   - An operator can form a cluster by adding controllers to an existing broker group. If that group has finished its
-//     upgrade, the cluster's upgrade finishes without the delay. Groups that join later do not have this effect.
+//   - An operator can turn an existing broker group into a cluster by adding controllers. That cluster has existing
+//     data, so it does not count as new. If the original group has finished its upgrade, the cluster finishes without
+//     waiting for Config.Delay. A finished group that joins later does not shorten the wait.
 //
 // In a cluster with controllers, the controllers finish the upgrade for all broker groups at once. Each master then
 // allows its group to write the data format of the new version.
@@ -33,11 +34,12 @@
 // a wrong time of day cannot shorten the delay. The count restarts from zero in three cases:
 //   - The broker learns that another server runs an older version.
 //   - The broker has crashed.
-//   - The previous version has run on the broker's data.
+//   - An operator has rolled the broker back to the previous version, and then upgraded it again.
 //
-// The broker detects the last two cases by the end of its log. At every clean stop, it saves the count and the offset
-// of that end. A broker that crashes, or runs the previous version, extends the log without saving these values. So the
-// next start uses the saved count only if the log still ends at the saved offset.
+// The broker detects a crash or a rollback as follows:
+//  1. At every clean stop, the broker saves two values: the counted time, and the offset at which its log ends.
+//  2. A run that crashes, or uses the previous version, appends to the log but does not save these values.
+//  3. The next start finds that the log no longer ends at the saved offset, and discards the counted time.
 //
 // RocketMQ has nothing like this package. The page docs/operate/upgrade.md describes upgrades for operators.
 package upgrade

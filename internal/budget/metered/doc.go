@@ -8,6 +8,6 @@
 // that account. The Conn also reports whether the peer still sends or receives data. When memory is short, the budget
 // closes the connections that make no progress.
 //
-// When a client asks for messages, the gRPC or HTTP handler gets them from a broker. Their size is not known in
-// advance, so a [Fetch] chooses how much memory the handler reserves for them.
+// A gRPC or HTTP handler reserves memory before it gets messages from a broker, when their size is still unknown. The
+// type [Fetch] is this reservation. It estimates the size from the messages that the connection received last.
 package metered

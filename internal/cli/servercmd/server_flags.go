@@ -214,9 +214,9 @@ func (r roles) nameServerDefault() string {
 // fromEnvironment sets flags from environment variables. A flag that is not on the command line takes the value of
 // the variable GODDARD_<FLAG>, if that variable exists.
 //
-// The result lists the names of all variables that can set flags, such as GODDARD_DATA for --data. Variables with the
-// same prefix can also set the keys of a configuration file, such as GODDARD_BROKER_NAME for brokerName. The caller
-// skips the listed names when it looks for such keys.
+// The result lists all variables that can set flags, such as GODDARD_DATA for --data. The caller reads every other
+// GODDARD_ variable as a setting, such as GODDARD_BROKER_NAME for brokerName. Without the list, the caller would warn
+// that GODDARD_DATA is an unknown setting.
 func (f *serverFlags) fromEnvironment(flags *pflag.FlagSet, environ []string) (names []string, err error) {
 	if f.byEnv != nil { // The settings are being reloaded. The flags were set when the process started.
 		return f.envNames, nil
@@ -241,8 +241,8 @@ func (f *serverFlags) fromEnvironment(flags *pflag.FlagSet, environ []string) (n
 	return names, err
 }
 
-// named is the method that converts shortcut flags into settings. For example, the flag --advertise is a shortcut for
-// the setting brokerIP1. The general flag --set is handled by ParseSetFlags.
+// named is a method that returns the settings that have a flag of their own. For example, it converts the flag
+// --advertise into the setting brokerIP1. The general flag --set is handled by ParseSetFlags.
 //
 // A flag can be set on the command line or by an environment variable, and one call handles only one of these two
 // sources. If byEnv is true, the result covers the flags that environment variables have set. If it is false, the

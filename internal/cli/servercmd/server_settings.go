@@ -262,9 +262,9 @@ func (s *settings) completeBroker() {
 	}
 	source, _ := s.loaded.Source(config.Target{Config: b}, "mappedHost")
 	if source == config.FromRequest && slices.Contains(s.node.Pinned, "brokerIP1") {
-		// Clients must get the address in brokerIP1, because it comes from a flag (--advertise) or the environment.
-		// These sources override changes made at run time, such as this mappedHost. The broker advertises brokerIP1
-		// only if mappedHost is empty.
+		// The setting mappedHost replaces brokerIP1 as the address that clients get. Here, an admin request has set
+		// mappedHost, but a flag (--advertise) or the environment has set brokerIP1. Flags and the environment override
+		// admin requests, so drop mappedHost.
 		b.Identity.MappedHost = ""
 	}
 	s.node.MetadataDir = filepath.Join(s.data, "metadata")
@@ -291,8 +291,8 @@ func (f *serverFlags) warnOfCombinations(s *settings, flags *pflag.FlagSet, r ro
 // auditDir returns the directory of the audit log. Processes with different roles, such as a broker and a name server,
 // may share a data directory. So each role has its own directory for the audit log.
 //
-// Every process that runs a console uses the console's directory, even if it also runs a broker. Do not change this:
-// existing installations already have their audit log there.
+// A process that runs a console keeps its audit log in the console's directory, whatever other roles it has. Do not
+// change this: existing installations already have their audit log there.
 func (s *settings) auditDir() string {
 	switch {
 	case s.node.Console != nil:

@@ -8,18 +8,21 @@
 //
 //   - A format is a number that increases with each new kind of record. This binary understands all formats from the
 //     constant Base up to the constant Current.
-//   - The finished format is the newest format that the broker may write. Package broker/upgrade raises it when an
-//     upgrade finishes. Until then, the previous version of Goddard can still open the data directory.
-//   - The stored format is the format that a program must understand to read a data directory. The broker raises it
-//     just before it writes or copies the first record of a new kind, and never lowers it.
+//   - The finished format limits what the broker may write. It is the format of the last finished upgrade. An upgrade
+//     is finished when a rollback to the previous version is no longer allowed; see package broker/upgrade.
+//   - The stored format describes what the data directory already contains. A program must understand this format to
+//     read the directory. The broker raises it just before it writes or copies the first record of a new kind, and
+//     never lowers it.
 //   - A member is another broker of the replica group. A member that reports no format, such as a RocketMQ broker, is
 //     assumed to understand only Base.
 //   - A peer is a member that has a replication connection to this broker.
 //
-// For example, an upgrade from format 5 to format 6 changes the numbers in this order:
-//  1. The new binary starts. Current is 6, but the broker still writes format 5.
-//  2. The upgrade finishes. The finished format becomes 6.
-//  3. The stored format becomes 6, before the broker writes the first record of the new kind.
+// For example, an upgrade from format 5 to format 6 raises the three numbers one after the other:
+//
+//	event                                    constant Current   finished format   stored format
+//	the new binary starts                    6                  5                 5
+//	the upgrade finishes                     6                  6                 5
+//	before the first record of the new kind  6                  6                 6
 //
 // RocketMQ has nothing like this package, and a Java broker ignores the files that this package writes. The page
 // docs/internals/formats/version.md describes them.

@@ -33,8 +33,8 @@
 //   - The Meter times the real writes to the log, and makes no test writes. Reason: a server with traffic has real
 //     writes to measure. On a server without traffic, a slow disk delays no client, and test writes would only keep the
 //     disk from being idle.
-//   - If the followers of a master on server A lag, Judge may rate A as impaired. The usual cause is a slow network
-//     link at A. Suppose that within a minute, the followers of a master on server B lag, too. That master may be A's
-//     successor, or belong to another group. Judge does not rate B as impaired. Reason: lag at two servers is probably
+//   - If the followers of a master lag, Judge may rate the master's server as impaired. The usual cause is a slow
+//     network link at that server. But if masters on two servers have this symptom within a minute, Judge blames
+//     neither server for it. Only a probation that has already begun continues. Reason: lag at two servers is probably
 //     caused by high load, and replacing the masters would not help.
 package health

@@ -3,9 +3,11 @@
 
 // Package metadata stores what all servers of a cluster share: topics, consumer groups, settings and users.
 //
-// The controllers keep a Table in their raft log. Each server has a Store, which is a copy of that table on the
-// server's own disk. The server reads its Store without waiting for the controllers. If no controller runs in the
-// server's own process, the Store copies nothing, and the server changes it directly.
+// Each server keeps the metadata in a Store on its own disk. A Store works in one of two ways:
+//   - If the server's process runs a controller, the Store is a copy of the Table in the controllers' raft log. The
+//     server reads this copy without waiting for the controllers.
+//   - Otherwise the Store is independent, and the server changes it directly. It never copies from controllers in other
+//     processes.
 //
 // # Terms
 //

@@ -119,9 +119,11 @@ func (t *Table) accepts(e *Entry) bool {
 //  2. Server B joins later with a newer copy. B offers the same topic for import, with the Origin.Revision 9.
 //  3. Both numbers are revisions of the lost cluster, so they can be compared. B's version replaces A's.
 //
-// An Origin makes an entry larger. So topics and consumer groups are handled last, and get an Origin only while the
-// table's size is within MaxTable. All other entries always get one. An import never replaces an entry that has no
-// Origin.
+// An Origin makes an entry larger, so a full table may lack the space for all of them. SetOrigin makes two passes:
+//  1. Every entry that is not a topic or a consumer group gets an Origin.
+//  2. Topics and consumer groups get one until the table's size exceeds MaxTable.
+//
+// An entry that is left without an Origin cannot be compared. So it stays even if a server offers a newer version.
 func (t *Table) SetOrigin(source string, keep bool) {
 	for _, definitions := range []bool{false, true} {
 		for _, e := range t.entries {

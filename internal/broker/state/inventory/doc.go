@@ -15,10 +15,10 @@
 // three steps, and the broker may crash after any of them. The right column shows which content of topics.json the next
 // start then accepts:
 //
-//	step                                          after a crash
-//	write "changing" to the line, sync            any content is accepted
-//	rename the new file, sync its directory       any content is accepted
-//	write the duplicate and the checksum, sync    only this content is accepted
+//	step                                                       accepted after a crash
+//	replace the checksum in "inventory" with "changing", sync  any content
+//	rename the new file to topics.json, sync its directory     any content
+//	write the duplicate and the new checksum, sync             only the new content
 //
 // The file "inventory" can itself be damaged. If the checksum of a state file is missing or unreadable there, the state
 // file is accepted with any content. So damage to the inventory cannot make an intact state file unusable.

@@ -45,18 +45,17 @@ const (
 	Lock    = "lock"    // the queue locks of a client
 	Delay   = "delay"   // the delivery progress of delayed messages
 	Timer   = "timer"   // the delivery progress of timed messages
-	// Mark is a kind of record that older releases accept, but whose content they ignore. It has two uses.
+	// Mark is the record type that a slave may skip if it does not understand the content. It has two uses.
 	//
-	// First, a Mark record can wrap another record. This helps when a release adds a table, and with it a kind of
-	// record. A slave of that release unwraps the record and applies it. An older slave would fail on the unknown kind,
-	// but it skips the Mark record. The older slave thus misses the change, so use this only if a broker can work
-	// without the added table.
+	// First, a Mark record can wrap a record of a new type, when a release adds a table. A slave that knows the new
+	// type unwraps the record and applies it. A slave of an earlier release skips it, but would fail on an unwrapped
+	// record. That slave misses the change, so wrap records only if a broker can work without the added table.
 	//
-	// Second, Recorder.Barrier appends an empty Mark record and reports when that record is committed. At that moment,
-	// all earlier messages and records in the log are committed, too.
+	// Second, an empty Mark record lets the master find out when everything now in its log is committed, including
+	// messages. Recorder.Barrier appends such a record, and runs a callback once the record is committed.
 	Mark = "mark"
-	// Reload tells slaves to copy the master's tables, such as topics and consumer groups, again. It is needed when an
-	// earlier state record could not be written, so that the slaves have missed a change.
+	// Reload is the record type that makes slaves fetch a new copy of the master's tables. The master uses it after it
+	// has failed to write a state record, because the slaves have then missed a change.
 	Reload = "reload"
 )
 
