@@ -35,8 +35,8 @@ const headerNamespace = "x-mq-namespace"
 type namespaceKey struct{}
 
 // withNamespace returns a context that holds the namespace from the call's headers, or ctx itself if there is no
-// namespace. Later code reads the namespace from that context. Using headerOf instead would add an allocation to every
-// gRPC call.
+// namespace. Later code reads the namespace from that context, because reading the gRPC header again would add an
+// allocation to every call.
 func withNamespace(ctx context.Context, headers metadata.MD) context.Context {
 	if values := headers[headerNamespace]; len(values) > 0 && values[0] != "" {
 		return context.WithValue(ctx, namespaceKey{}, values[0])
@@ -142,8 +142,8 @@ func leaveNamespace(name string, resp any) any {
 // enterNamespace adds the client's namespace to the topic and group names in a request of the stream. It remembers the
 // namespace, so that SendMsg can remove it from the responses.
 //
-// On a telemetry stream, only the command with the client's settings has such names. For any other command,
-// enterNamespace does nothing. So SendMsg continues to remove the namespace that came with the settings.
+// On a telemetry stream, only the command with the client's settings has such names. Other commands leave the
+// remembered namespace unchanged, because SendMsg still needs it.
 func (r *readingStream) enterNamespace(req any) error {
 	if command, ok := req.(*pb.TelemetryCommand); ok && command.GetSettings() == nil {
 		return nil
@@ -177,9 +177,10 @@ func (c *cluster) hasNamespaces(ctx context.Context) (bool, error) {
 	return c.namespaces.get(ctx, struct{}{}, recent)
 }
 
-// fetchNamespaces returns the setting enableNamespaces of the first broker that answers. Access control may forbid this
-// proxy to list the brokers, or to read their settings. In both cases, fetchNamespaces gets the setting from a name
-// server instead.
+// fetchNamespaces returns the setting enableNamespaces of the first broker that answers.
+//
+// Access control may forbid this proxy to list the brokers, or to read their settings. fetchNamespaces then asks a name
+// server, because the brokers report this setting to the name servers.
 func (c *cluster) fetchNamespaces(ctx context.Context, _ struct{}) (bool, error) {
 	brokers, err := c.brokersOf(ctx, "")
 	if protocol.CodeOf(err) == protocol.NoPermission {
@@ -236,14 +237,13 @@ func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d deliver
 	if err != nil {
 		return err
 	}
-	// Accept the message in two cases:
-	//   - It is stored in the request's topic, or in the group's retry topic for that topic. This is safe, because it
-	//     is the topic that the client consumes.
-	//   - namespace.Holds finds that the message is in the request's namespace.
+	// Accept the message in either of two cases:
+	//  1. The message is stored in the topic that the client consumes, or in the group's retry topic for that topic.
+	//  2. The message's topic is in the request's namespace.
 	//
-	// The second test alone could refuse a valid handle, because the name of a retry topic is ambiguous. The name is
-	// %RETRY%<group> or %RETRY%<group>_<topic>, and a group or topic may start with "<namespace>%". So %RETRY%a_b%c can
-	// mean group c in namespace a_b, or group a with topic c in namespace b.
+	// Case 2 alone could refuse a valid handle. It extracts the namespace from the topic's name, and the name of a
+	// retry topic is ambiguous. For example, %RETRY%a_b%c can mean group c in namespace a_b, or group a with topic c in
+	// namespace b. Case 1 avoids this problem by comparing whole names.
 	if string(record.Topic) != d.StoredTopic(d.group, d.topic) && !namespace.Holds(name, record) {
 		return errHandleSyntax
 	}

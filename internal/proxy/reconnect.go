@@ -3,16 +3,16 @@
 
 package proxy
 
-// This file keeps the unacknowledged messages of a push consumer from being delivered to other consumers when the
-// consumer's server restarts, or when the consumer connects to another server.
+// This file lets a push consumer keep its unacknowledged messages when its proxy restarts, or when it connects to
+// another proxy. Otherwise other consumers would get these messages. "Server" in this file means a proxy.
 //
 // The broker hides a delivered message from other consumers for a limited time. This is called a lease. The proxy
-// renews the lease while the consumer works, and needs the message's receipt handle to do so. But after a restart or a
-// move, the consumer's server does not know these handles.
+// renews the lease while the consumer works, and normally uses the message's receipt handle to do so. But a restarted
+// proxy has lost the handles, and another proxy never had them.
 //
-// So a server can also renew a lease without the handle, by using the consumer's client id:
+// So a proxy can also renew a lease with the consumer's client id:
 //  1. Each renewal stores the client id in the lease, on the broker.
-//  2. Every server regularly sends the ids of its push consumers to the brokers.
+//  2. Every proxy regularly sends the ids of its push consumers to the brokers.
 //  3. The brokers find the leases with these ids, and renew the ones that will expire soon.
 
 import (
@@ -25,17 +25,17 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// handOverTime is the timeout of service.handOver. A stopping server calls that method to extend, one last time, the
-// invisible time of the messages that its push consumers are processing.
+// handOverTime limits how long a stopping proxy spends on its last renewal of leases (service.handOver). That renewal
+// gives the push consumers time to connect to another proxy.
 const handOverTime = 2 * time.Second
 
 // noteRenewing records that a client reads a topic as a push consumer. The server then keeps the client's
 // unacknowledged messages invisible. This includes messages that the client received through another server before it
 // moved here.
 //
-// The proxy calls noteRenewing when the client asks for messages or for its queue assignment. It does not wait for the
-// client's telemetry settings, which have the same information. Some clients take minutes to send their settings to a
-// new server, and their messages would become visible in the meantime.
+// The proxy calls noteRenewing as soon as the client asks for messages or for its queue assignment. The client's
+// telemetry settings also list its topics, but some clients take minutes to send them to a new proxy. If the proxy
+// waited for the settings, the messages would become visible in the meantime.
 func (all *sessions) noteRenewing(id string, k groupKey) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -73,8 +73,9 @@ func (all *sessions) noteSubscription(id, group string, subscription *protocol.S
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	s := all.byID[id]
-	// all.mu was not held during the checks above, so another goroutine may have replaced s.consumer. In that case,
-	// give up. The client's next ReceiveMessage call will add the subscription.
+	// "next" is based on a copy of the consumer's data that was read before this lock was taken. If another goroutine
+	// has changed the data since then, give up, so that its change is not overwritten. The client's next ReceiveMessage
+	// call will add the subscription.
 	if s == nil || s.consumer != old {
 		return false
 	}
@@ -104,9 +105,9 @@ func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {
 // This server has no receipt handles for inherited messages. So it sends the ids of its clients to the brokers, and
 // each broker looks up these clients' messages and renews them.
 //
-// The brokers renew only messages that have at most a third of their invisible time left, by default 20 of 60 s. This
-// rule selects the messages that no server is renewing. A server with the receipt handle would already have renewed the
-// message when half of the time (30 s) was left.
+// The request covers only messages that have at most a third of their invisible time left, by default 20 of 60 s. A
+// proxy that has the receipt handle renews a message earlier, when half of the time (30 s) is left. So the request
+// affects only messages that no proxy renews by handle.
 //
 // Errors are ignored, because this method is called again periodically.
 func (s *service) renewInherited(ctx context.Context) {

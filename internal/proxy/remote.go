@@ -25,10 +25,11 @@ type remote struct {
 	bulk       *bulk
 	stopping   context.Context
 	name, addr string
-	// topic is the topic in whose route the proxy found this master, and the field "calls" counts the requests in
-	// progress. Both fields are set only for a master that was found in a route.
+	// The next two fields are set only for a master that the proxy has found in a topic's route:
+	//   - "topic" is the name of that topic.
+	//   - "calls" counts the requests in progress.
 	//
-	// While requests are in progress, the proxy regularly reads that route again to see whether the master has been
+	// While requests are in progress, the proxy regularly reads the route again to see whether the master has been
 	// replaced (failover.go).
 	topic string
 	calls *masterCalls

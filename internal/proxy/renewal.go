@@ -118,12 +118,11 @@ func (s *session) deliveredBefore(t time.Time) (list []dueRenewal) {
 func (s *service) renewAll(ctx context.Context, now time.Time) {
 	alive, silent := s.sessions.expire(now.Add(-s.cfg.Timings.Expiry))
 	for _, session := range silent {
-		// This client no longer calls this server. releaseAll below makes all messages in its session visible again.
-		// Remove the ordered messages from the session, so that releaseAll does not find them.
+		// Keep this client's ordered messages invisible. The client may have moved to another server and still be
+		// processing them, so a second consumer would break the order. If no other server renews these messages, they
+		// become visible when their invisible time ends.
 		//
-		// The client may have moved to another server and still be processing these messages. A second consumer would
-		// then break the order. If no other server renews the messages, they become visible when their invisible time
-		// ends.
+		// releaseAll makes all messages in the session visible, so remove the ordered ones from the session first.
 		for _, r := range session.deliveredBefore(now) {
 			if r.ordered {
 				session.handles.take(r.text, delivery{})
@@ -141,8 +140,9 @@ func (s *service) renewAll(ctx context.Context, now time.Time) {
 //   - The message was delivered no later than the time in the argument "before".
 //   - Its remaining invisible time is at most the duration in the argument "within".
 //
-// The first renewal of an ordered message needs only the first condition. This protects the order if this server
-// crashes; see service.renew. Other messages have no order that a second delivery could break.
+// An ordered message gets its first renewal even if more time than "within" remains. That renewal stores the client id
+// at the broker, so another proxy can keep the message invisible if this proxy crashes. Unordered messages do without
+// this early renewal: they may be delivered twice after a crash, but that breaks no order.
 func (s *service) renewDelivered(ctx context.Context, clients []*session, before time.Time, within time.Duration) {
 	// Each broker gets its own goroutines, so that a broker that hangs does not delay the renewals at the others.
 	byBroker := map[string][]dueRenewal{}
@@ -169,14 +169,12 @@ func (s *service) renewDelivered(ctx context.Context, clients []*session, before
 // renew extends the invisible time of a message if that time will end within the given duration. It returns false if
 // the message no longer belongs to this client, for example because its receipt handle has expired.
 //
-// An ordered message gets its first renewal early, even if most of its invisible time remains. This protects the order
-// in a crash:
-//  1. Like every renewal, the early renewal stores the consumer's client id at the broker.
-//  2. This server crashes, and the consumer connects to another server.
-//  3. That server does not know the receipt handle. It uses the client id to renew the message (reconnect.go).
-//
-// Without the stored id, step 3 would fail. A second consumer could then get the message while the first still
-// processes it.
+// An ordered message gets its first renewal early, even if most of its invisible time remains. The purpose is to store
+// the consumer's client id at the broker, as every renewal does. Without that id, a crash could break the order:
+//  1. This proxy crashes while the consumer processes message A. The consumer connects to another proxy.
+//  2. That proxy has no receipt handle for A, and cannot renew A by client id either (reconnect.go).
+//  3. A becomes visible. A second consumer processes A, and then the next message, B.
+//  4. The first consumer finishes A after B.
 func (s *service) renew(ctx context.Context, from caller, r *renewal, within time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -110,10 +110,11 @@ func (s *service) serveUnary(ctx context.Context, method string, handle grpc.Met
 		// Normally, authenticate the caller first, so that no memory is spent on decoding the request of an unknown
 		// caller.
 		//
-		// A small ChangeInvisibleDuration request (uncompressed, up to 2 KiB) is decoded first. guardUnary
-		// authenticates its caller afterwards. The reason is that even a refusal must repeat the request's receipt
-		// handle (see refusedUnary). A larger request follows the normal order, so an unknown caller gets no handle
-		// back.
+		// A small ChangeInvisibleDuration request (uncompressed, up to 2 KiB) is decoded first, and guardUnary
+		// authenticates its caller afterwards. This lets a refusal include the request's receipt handle. Clients
+		// replace their handle with the one in any response, and cannot acknowledge with an empty handle.
+		//
+		// A larger request would cost more memory, so an unknown caller is refused first and gets no handle back.
 		if _, isChange := req.(*pb.ChangeInvisibleDurationRequest); !isChange || !reader.Small() {
 			if err := s.authenticate(ctx, method); err != nil {
 				return err

@@ -60,8 +60,8 @@ type service struct {
 // each call. If all of them are busy, a call gets a new goroutine.
 const streamWorkers = 128
 
-// windowBytes is the HTTP/2 flow control window of a connection. It is fixed, because package grpc would otherwise send
-// extra pings to estimate the bandwidth and adjust the window.
+// windowBytes is the HTTP/2 flow control window of a connection. A fixed window saves traffic: package grpc need not
+// exchange pings with the client to estimate the bandwidth and adjust the window.
 const windowBytes = 4 << 20
 
 // New returns a server. The server connects to brokers and name servers only when a call needs them. The caller must
@@ -149,11 +149,11 @@ func (s *Server) serve(l net.Listener) error {
 // (see package listener). It blocks until Run has started. After Shutdown, Adopt closes conn instead.
 func (s *Server) Adopt(conn net.Conn) { s.adopted.add(conn) }
 
-// Evict closes the connections that were opened before the given time. It is called when this server is cut off from
-// its cluster or has a slow link.
+// Evict closes the connections that were opened before the given time, so that their clients move to another server. It
+// is called when this server's network link to the rest of the cluster is broken or slow.
 //
-// A load balancer, or a client's own list of addresses, can then take each client to another server. Evict does not
-// prevent a client from reconnecting here, because the other servers may have failed.
+// A client finds another server through a load balancer, or in its own list of addresses. Evict does not prevent a
+// client from reconnecting here, because the other servers may have failed.
 func (s *Server) Evict(openedBefore time.Time) { s.conns.closeOpenedBefore(openedBefore) }
 
 // Run does the background work: it extends the invisible time of the messages that push consumers are processing, tells

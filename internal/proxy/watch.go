@@ -24,9 +24,9 @@ import (
 const (
 	maxWatches = 100_000
 	maxCredit  = 256
-	// watchUnused is how long the proxy keeps an unused watch (see the type watch). The time starts again whenever a
-	// ReceiveMessage call joins the watch. No call lasts longer than watchUnused, so a watch is never removed while it
-	// is in use.
+	// watchUnused is how long the proxy keeps an unused watch. A watch holds the long polls that several ReceiveMessage
+	// calls share. Each new call restarts this time. No call lasts that long, so a watch is never removed while it is
+	// in use.
 	watchUnused = time.Minute
 )
 
@@ -36,13 +36,12 @@ type watchKey struct {
 	// liteClient is the client id if the ReceiveMessage calls read lite topics, otherwise "". Each client subscribes to
 	// its own set of lite topics, so such clients cannot share their long polls.
 	liteClient string
-	// member is set only for a client that needs long polls of its own, and identifies that client. There are two
-	// cases:
-	//   - The settings of the consumer group pause delivery to this client. Other clients may still get messages.
+	// member is the client that has this watch to itself. It is set only if the client cannot share long polls:
+	//   - Delivery to this client is paused, while other clients of the consumer group may still get messages.
 	//   - The consumer group delivers every message to all its clients (deliver.to=all).
 	member caller
-	// since is the time when that client first asked for messages of the topic. It is set only with deliver.to=all. A
-	// broker that does not know the client yet starts the client's delivery from this time.
+	// since is the time when the client in watchKey.member first asked for messages of the topic. It is set only with
+	// deliver.to=all. If the client is new to a broker, the broker starts the delivery from this time.
 	since time.Time
 	// filter is a checksum of the consumer's filter expression, or 0 if all messages match.
 	//
@@ -62,7 +61,7 @@ type watchKey struct {
 type watch struct {
 	watchKey
 	notify notifier
-	// changed is a channel on which ReceiveMessage calls wait. Each send wakes one call, which then checks again
+	// changed is a channel that wakes one waiting ReceiveMessage call for each value. That call then checks again
 	// whether a broker may have messages.
 	changed chan struct{}
 	// used is the last time that a ReceiveMessage call began to use this watch. A watch that stays unused for a minute
@@ -104,8 +103,9 @@ type source struct {
 	// asked is true if at least one request has been sent to this master.
 	asked   bool
 	watched bool // a notification request is in progress
-	// slow is true if a pop at this master has had no response for Timings.Stall, by default 300 ms. It becomes false
-	// when any pop of this source ends, even if the slow pop still runs.
+	// slow is true if a pop at this master has had no response for Timings.Stall, by default 300 ms. The watch then
+	// stops sending pops to this master. The field is cleared when any of the watch's pops at this master ends, even if
+	// the slow pop still runs.
 	slow bool
 	// misses counts the consecutive requests to this master that have failed or found no message.
 	misses   int
@@ -179,8 +179,8 @@ func (w *watch) signal() {
 
 // followLocked updates w.sources, the list of masters that are asked for messages, to match the given route.
 //
-// A newly added master may get one pop at once, before it has reported any messages (see source.credit). If the
-// consumer group is new, that pop makes the master set the offsets at which the group starts to read.
+// A newly added master starts with a credit of 1, so its first pop need not wait until it reports a message. If the
+// consumer group is new, that pop also makes the master set the offsets at which the group starts to read.
 func (w *watch) followLocked(route *topicRoute) {
 	if route == w.route {
 		return
@@ -251,7 +251,7 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 	return claimed, nil
 }
 
-// pause returns the minimum wait between a notification request to a master and the pop request that follows it. The
+// pause returns how long the next pop at a master must wait, counted from the sending of the notification request. The
 // wait prevents a busy loop if the master keeps failing, or keeps reporting messages that a pop then does not find.
 //
 // The wait depends on the number of unsuccessful requests in a row. It is 0 for up to 4 such requests, and 2 ms after
@@ -301,10 +301,9 @@ func (w *watch) failure(since time.Time) error {
 // popped is called when a pop (a request for messages) to the given master has ended. It stores the result, and wakes a
 // waiting ReceiveMessage call.
 //
-// The result changes s.credit, the number of pops that the proxy may still send to this master:
-//   - If the pop found messages, the master may have a backlog. The pop has cost 1 and now earns 2, so two pops can
-//     follow it.
-//   - If the pop found nothing, the credit becomes 0. The calls wait until the master reports a new message.
+// popped also updates s.credit, the number of pops that the proxy may still send to this master:
+//   - If the pop found messages, the credit grows by 2, because the master may have a backlog.
+//   - If the pop found nothing, the credit becomes 0. The next pop must wait until the master reports a new message.
 func (w *watch) popped(s *source, found bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -343,8 +342,8 @@ func (w *watch) stalled(s *source) {
 // notified is called when a notification request to the given master has ended. That request is a long poll that asks
 // whether the master has messages.
 //
-// err is nil after any response, even an error response. The next pop then gets the messages, or the master's reason
-// for refusing.
+// err is non-nil only if no response arrived, for example after a timeout. Any response allows a pop, even a response
+// with an error code. That pop gets the messages, or the master's reason for refusing.
 func (w *watch) notified(s *source, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -188,8 +188,9 @@ func (a *appender) appendDrafts(q *queue, m *Message, drafts []commitlog.Draft, 
 	return status, err
 }
 
-// draftAny adds the drafts for a message of any kind to b. A draft is a record whose offsets are not assigned yet. If
-// the argument "seal" is true, each record gets a checksum of the whole record as a property.
+// draftAny adds the drafts for m to b. A draft is a record whose offsets are not assigned yet. m can be a single
+// message, a batch, or a message that also goes to light message queues. If the argument "seal" is true, each record
+// gets a checksum of the whole record as a property.
 func (a *appender) draftAny(b *draftList, q *queue, m *Message, seal bool) (Status, error) {
 	if m.InnerBatch {
 		return a.draftInner(b, q, m, seal)

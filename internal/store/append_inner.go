@@ -58,10 +58,9 @@ func (a *appender) draftInner(b *draftList, q *queue, m *Message, seal bool) (St
 //
 // INNER_BASE must hold the queue offset of the batch, which is not assigned yet. It is filled in as follows:
 //  1. The caller predicts the number of digits from the queue's next offset, for example 3 for offset 998.
-//  2. innerProperties writes the placeholder "000". The result "offset" is the subslice of "properties" with these
-//     bytes.
-//  3. The commit log writes the real offset into that subslice. If the prediction was wrong, it returns ErrDigits
-//     instead, and the append starts again.
+//  2. innerProperties writes the placeholder "000". Its second result is a slice that points to these three bytes.
+//  3. The commit log overwrites the placeholder with the queue offset. If the prediction was wrong, it returns
+//     ErrDigits instead, and the append starts again.
 func (b *draftList) innerProperties(own []byte, count, digits int, seal bool) (properties, offset []byte) {
 	var number [20]byte
 	all := append(make([]byte, 0, len(own)+64), own...)

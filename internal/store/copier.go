@@ -136,9 +136,9 @@ func (c *Copier) appendAgain(from, end int64, damaged []int64) error {
 func (c *Copier) AppendReplicated(offset int64, data []byte) (size int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// Check that the piece starts at the end of the local log. Do this before parsing, because parsing can remove
-	// queues. Suppose that the master sends the first message of a queue (queue offset 0) a second time. parseCopies
-	// would conclude that the master has re-created the queue, and would remove the local queue.
+	// Refuse a piece that does not start at the end of the local log, such as a piece that arrives twice. Do this
+	// before parsing, because parsing can remove queues. For example, a repeated piece may hold a message with queue
+	// offset 0. parseCopies would conclude that the master has re-created the queue, and would remove the local queue.
 	begin, end := c.log.Min(), c.log.Max()
 	startsEmptyLog := begin == end && offset > end
 	if offset != end && !startsEmptyLog {
@@ -205,8 +205,8 @@ func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 		case rec.Size > 0 && size > 0 && c.startsAgain(&rec):
 			return size, nil
 		case rec.Size > 0:
-			// Add an entry for this record to c.entries. The blank record that fills the end of a log file gets no
-			// entry, because its rec.Size is 0.
+			// Add an entry for this record to c.entries. The blank record at the end of a log file gets no entry:
+			// checkCopy does not decode a blank record, so rec.Size stays 0.
 			e, err := c.copiedEntry(&rec, rest[:n])
 			if err != nil {
 				return 0, err
@@ -254,11 +254,11 @@ func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size i
 // startsAgain reports whether a record from the master may be the first message of a re-created queue. That is the case
 // if the record has queue offset 0, and its queue already exists at this follower.
 //
-// If the result is true, the caller must append all earlier records before it handles rec. Otherwise this could happen:
+// If the result is true, the caller must append all earlier records before it handles rec. The follower re-creates its
+// own queue only if offset 0 arrives for a queue that has already had messages. So this could happen otherwise:
 //  1. The master stores message A at queue offset 0, re-creates the queue, and stores message B at queue offset 0.
 //  2. The follower gets both in one piece of the log. It parses B before it has appended A.
-//  3. The local queue is still empty, so offset 0 looks correct for B. Copier.restartedQueue does not replace the
-//     queue.
+//  3. The local queue is still empty, so the follower does not re-create it.
 //  4. A takes offset 0 in that queue, and B cannot be added there.
 func (c *Copier) startsAgain(rec *message.Record) bool {
 	if c.cfg.Load().dispatchesLMQs() {
@@ -410,8 +410,8 @@ func (c *Copier) removeOldQueuesOf(topics []string, physicalOffsets map[string]i
 }
 
 // Continue sets the next offset of a queue whose messages are all missing from the local log. For example, the master
-// may have removed the offsets 0 to 499 of a queue before this follower began to copy. The queue must then continue at
-// 500. Without this call, it could start at 0 again, and reuse old offsets.
+// may have removed the offsets 0 to 499 of a queue before this follower began to copy. If the follower becomes the
+// master, it must give the next message offset 500. Without this call, it could reuse the offsets from 0 on.
 //
 // Continue does nothing for a queue that has messages in the local log, and never lowers an offset. It may run
 // concurrently with AppendReplicated, but not with Append.

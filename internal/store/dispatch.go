@@ -36,8 +36,8 @@ type dispatched struct {
 // These constants are the upper and the lower limit of dispatched.saveBytes. A queue buffers its new entries in memory.
 // When the buffer reaches that size, background work (checkpointer.go) writes it to the queue's file.
 //
-// The size varies to limit memory use. It is 8 MiB (maxUnsavedBytes) divided by the number of queues with buffered
-// entries. For example, it is 4 KiB for 2,048 such queues.
+// Between these limits, saveBytes shrinks as more queues buffer entries, to limit the total memory. saveBytes is 8 MiB
+// (maxUnsavedBytes) divided by the number of such queues, for example 4 KiB for 2,048 queues.
 const (
 	maxSaveBytes = 8 << 10
 	minSaveBytes = 24 * consumequeue.UnitSize
@@ -90,9 +90,9 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	}
 	begin := p.end
 	p.end = end
-	// Remember the position and the store time of the newest record. The checkpoint saves them as a pair, so update
-	// both or neither. On a follower, the last entry may have no store time. It then stands for a message that was lost
-	// in a damaged part of the master's log.
+	// Remember the position and the store time of the newest record. If the last entry has no store time, keep both old
+	// values, because the checkpoint saves them as a pair. A follower has such an entry for a message that was lost in
+	// a damaged part of the master's log.
 	if n := len(entries); n > 0 && entries[n-1].StoreTimestamp > 0 {
 		p.lastRecord = entries[n-1].PhysicalOffset
 		p.lastTime = entries[n-1].StoreTimestamp
@@ -134,8 +134,9 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 // if the message entries[i] is superseded: a later message in the list has the same queue and tag. That later message
 // wakes the same consumers.
 //
-// findSuperseded may miss some superseded messages, which only causes needless wake-ups. For example, it compares each
-// message only with the next one of its queue. With the tags A, B, A, it therefore misses the first A.
+// The result may be false for some superseded messages, which only causes needless wake-ups. For example, each message
+// is compared only with the next one of its queue. With the tags A, B, A, the result is therefore false for the first
+// A.
 func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 	d.superseded = slices.Grow(d.superseded[:0], len(entries))[:len(entries)]
 	var following [32]*commitlog.Entry // holds the nearest later entry of each queue, indexed by queue ID % 32
@@ -168,8 +169,8 @@ func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	case consumequeue.Appended:
 		d.dispatched.addUnsavedLocked(q, pending)
 	case consumequeue.Duplicate:
-		// The record is new, so it cannot really be a duplicate. But q.put also returns Duplicate if the queue has been
-		// removed. That must have happened after the record was appended to the log, so ignore the record.
+		// For a new record, this result of q.put means that the queue has been removed. The log accepts no records for
+		// a removed queue, so the record is older than the removal. Ignore the record.
 	default:
 		d.logger.Error("message does not follow the last one of its queue and cannot be read there; 'goddard verify "+
 			"--rebuild' of the stopped store adds it",

@@ -59,7 +59,8 @@
 //   - scan reads the log, adds missing entries to the consume queues, and finds the end of the log.
 //   - truncate removes everything after the end of the log. It also writes the newest records again, because their sync
 //     may have failed before the crash. Another sync alone would not help: the kernel skips the data of a failed sync.
-//   - fillGaps adds missing queue entries for the records before the position that scanFrom has chosen.
+//   - fillGaps repairs the queues that also lack older entries, for example because a queue file was lost. To do so, it
+//     reads the log from an earlier position than the scan did.
 //   - restoreIndex returns the key index to its last consistent state.
 //   - finish sets the next offset of each queue, and writes a checkpoint if the old checkpoint is no longer valid.
 //
@@ -84,8 +85,8 @@
 //   - The log was synced beyond the record.
 //   - The record has a field checksum. The store adds that checksum only after it has written the record.
 //
-// With ASYNC_FLUSH, a power cut can keep the checksum and lose the record. So in that mode, recovery accepts only the
-// first kind of proof after a reboot.
+// With ASYNC_FLUSH, the checksum may reach the disk before the record does. After a power cut, the checksum may then
+// exist without the record. So in that mode, a checksum counts as proof only if the machine has not rebooted.
 //
 // # Rules for callers
 //
@@ -142,7 +143,8 @@
 // # Lock order
 //
 // In the list below, "a > b" means that a goroutine may take lock b while it holds lock a, but never the other way
-// round. "a, b > c" is short for "a > c" and "b > c".
+// round. "a, b > c" is short for "a > c" and "b > c". The types Log, releaser and group are in package commitlog.
+// Copier.mu is the lock that a slave holds while it copies from its master.
 //
 //	checkpointer.mu > Log.writing > indexer.adding > Log.syncing > Log.mu
 //	Log.writing > Log.syncing > Log.reserving > Log.mu
@@ -157,18 +159,17 @@
 //	checkpointer.mu, Log.writing, Repairer.restoring > checksums.frame.mu > checksums.Table.mu > segment.Handles.mu
 //	checkpointer.mu, Log.writing > checksums.Table.saving > checksums.frame.mu
 //
-// The lock releaser.releasing comes directly after Log.writing. For example, "Log.writing > Log.syncing" also means
-// "releaser.releasing > Log.syncing". The types Log, releaser and group are in package commitlog. Slaves hold Copier.mu
-// while they copy from their master.
+// The list leaves out one rule. For every other lock x with "Log.writing > x", the full order is "Log.writing >
+// releaser.releasing > x".
 //
 // # Decisions
 //
 // The store syncs the files of the queues and of the key index 256 KiB at a time, with vfs.File.DatasyncInParts. One
 // large sync would keep the disk busy, and would delay the next sync of the commit log.
 //
-// Syncing a file in parts of 256 KiB takes a system call for each part, even for a part that has not changed. The key
-// index is synced often, so most of its syncs use keyindex.Index.SyncEntries. That method saves calls by going only
-// through the parts that have new index entries.
+// Syncing a file in parts of 256 KiB takes a system call for each part, even for a part that has not changed. So the
+// frequent syncs of the key index go only through the parts with new entries (keyindex.Index.SyncEntries). A checkpoint
+// of the index goes through all parts, because it writes more than just entries.
 //
 // One goroutine adds keys to the key index, and another syncs the index to disk, so that indexing continues during a
 // sync. This matters because the store slows down senders when the index falls far behind the log.
@@ -179,9 +180,12 @@
 // Before the store writes a checkpoint, it must sync the queue files that have changed. If there are many,
 // checkpointer.syncFileSystems syncs their whole file system instead. That takes one system call instead of thousands.
 //
-// The checkpoint file shows whether a Java broker has used the store since Goddard last ran. The file starts with
-// RocketMQ's checkpoint of 48 bytes. Goddard's own data follows, which lets recovery read only the end of the log. That
-// data includes a copy of the 48 bytes. A Java broker updates the original but not the copy, so the two then differ.
+// The checkpoint file shows whether a Java broker has used the store since Goddard last ran:
+//
+//  1. The file starts with RocketMQ's checkpoint of 48 bytes. Goddard's own data follows, which lets recovery read only
+//     the end of the log. That data includes a copy of the 48 bytes.
+//  2. A Java broker updates the first 48 bytes, but not the copy.
+//  3. Recovery sees the difference, and ignores Goddard's outdated data. It starts its scan where a Java broker would.
 //
 // If recovery finds a damaged record in the middle of the log, it skips that record and reads on. It does not truncate
 // the log there, because one wrong bit would then remove all later messages.

@@ -12,8 +12,8 @@
 // budget. Before it decodes the request, it counts the request's values and nested messages, and estimates from these
 // counts how much memory decoding will need.
 //
-// A small SendMessage request with one message skips the second step, and goes to the decoder in send.go. That decoder
-// needs little memory, because it accepts at most 24 keys and 24 user properties.
+// The Reader makes no such estimate for a small SendMessage request with one message. That request goes to the decoder
+// in send.go, which needs little memory because it accepts at most 24 keys and 24 user properties.
 //
 // If the memory budget has too few free bytes for a request, the Reader waits before it reads the request. During that
 // wait, the client can still send as many bytes as the HTTP/2 flow control window allows. Package grpc buffers these

@@ -136,9 +136,9 @@ func (c *Cache) fetchOrTemplate(ctx context.Context, topic, template string, que
 	if templateErr != nil {
 		return nil, templateErr
 	}
-	// The topic did not exist at the first request above, but a broker that has it may have registered since then. So
-	// ask for the topic once more before falling back to the route of the template topic (normally TBW102), which may
-	// have a different number of queues.
+	// Ask for the topic once more, because a broker that has it may have registered since the first request. The
+	// template's route could then list queues that the real topic lacks. Sends to these queues would fail until the
+	// next route refresh.
 	if r, err := c.fetch(ctx, topic); protocol.CodeOf(err) != protocol.TopicNotExist {
 		return r, err
 	}

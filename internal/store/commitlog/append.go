@@ -135,8 +135,9 @@ func (l *Log) Append(c *Counter, drafts []Draft, w Waiter, noWait bool) (Status,
 // offset in its own queue, and one in each light message queue (LMQ) that it is also sent to. The error is
 // ErrQueueRemoved if one of these queues was removed.
 //
-// Some drafts store an offset as text in their properties, and have reserved a fixed number of digits for it. If the
-// actual offset has a different number of digits, the error is ErrDigits.
+// Two kinds of drafts also store queue offsets as text in their properties: a batch that is stored as one record, and a
+// message for LMQs. They reserve a fixed number of digits for each offset. If the actual offset has a different number
+// of digits, the error is ErrDigits.
 func checkOffsetsLocked(d *Draft, c *Counter) error {
 	if d.Counter != nil {
 		c = d.Counter
@@ -235,8 +236,9 @@ func (l *Log) allocateRecordLocked(total int) *chunk {
 
 // chunkLocked returns a chunk of memory that has at least the given number of free bytes.
 //
-// The batch that waits to be written is a list of spans, which are byte ranges in chunks. If the batch has no span in
-// the returned chunk yet, chunkLocked adds an empty span. The caller extends that span when it adds records.
+// The records that wait to be written may lie in several chunks. l.pending.spans lists their byte range in each chunk.
+// If the returned chunk is not listed yet, chunkLocked adds an empty range. The caller extends that range when it adds
+// records.
 func (l *Log) chunkLocked(need int) *chunk {
 	if l.chunk == nil || len(l.chunk.mem)-l.chunk.used < need {
 		l.chunk = l.tail.grow(l.pos, need, l.delivered.Load())

@@ -153,9 +153,8 @@ func (l *Log) writeFailed(g *group, err error) {
 	l.mu.Unlock()
 	// Erase the bytes that the failed write may have left in the file.
 	//
-	// Do not erase a batch of old records, because that would lose stored messages. After a restart, the store may read
-	// its newest records from the file and append them again at the same offsets. The field l.kept is the physical
-	// offset at which these old records end.
+	// Do not erase a batch that ends at or before l.kept, because that would lose stored messages. Its records were
+	// already in the file before the last restart. The store was only writing them again, at the same offsets.
 	nothingWritten := errors.As(err, new(prepareError))
 	if !nothingWritten && g.end > l.kept {
 		l.rest = g.end

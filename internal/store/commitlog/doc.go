@@ -86,18 +86,18 @@
 // The code in reserve.go creates log files and reserves their disk space before they are needed. So a write that a
 // client waits for normally does not have to allocate space, and does not fail because the disk is full.
 //
-// With sync flush, Log.writeZeros fills the 256 KiB after the last record with zeros, to speed up later syncs. The
-// first sync of a preallocated disk block takes twice as long as later ones. The reason is that the file system must
-// also mark the block as used. With the zeros, one slow sync marks the whole 256 KiB, and the following syncs in that
-// range are fast.
+// With sync flush, Log.writeZeros fills the 256 KiB after the last record with zeros, to speed up later syncs. The file
+// system marks a preallocated disk block as "not written yet". The first sync of the block must also clear that mark,
+// and so takes twice as long as later syncs. With the zeros, one slow sync clears the marks of the whole 256 KiB.
 //
-// The zeros are left out if a recent batch was large. Large batches fill 256 KiB in very few syncs, so writing the
-// range twice would cost more than it saves.
+// The zeros are left out if a recent batch was large. Only a few large batches fit into 256 KiB, so only a few syncs
+// would become faster. Writing the zeros would cost more time than that saves.
 //
-// With replication, each write is expensive: the master sends a network frame to each slave, and each slave writes the
-// records and reports back. So Log.writeLoop pauses between writes, to collect more records for each write. Package
-// linger chooses the length of the pause. A short pause is enough: the senders of a batch get their responses together,
-// and most send their next message at once.
+// With replication, Log.writeLoop pauses between writes, to collect more records for each write. Fewer writes save
+// work, because each write is sent to every slave, which must store and confirm it.
+//
+// Package linger chooses the length of the pause. A short pause is enough, because new records tend to arrive together.
+// The senders of a batch all get their responses at the same time, and most immediately send their next message.
 //
 // On a slave, Log.evictCopies tells the kernel to drop the log from the page cache, except for the newest part. Usually
 // nobody reads a slave's log, and masters on the same machine need the memory.

@@ -35,9 +35,11 @@ type Release struct {
 	// A broker group with automatic failover sets Keep. After a failover, the new master may not have an unconfirmed
 	// message. Without Keep, a consumer could read such a message, and the message would then disappear.
 	Keep bool
-	// Failed is set to an error when the followers will confirm no more messages, so that waiting is useless. The
-	// senders of all unconfirmed messages, including future ones, then get ServiceNotAvailable with this error at once.
-	// Set Failed only together with Keep.
+	// Failed is an error that says why the followers will confirm no more messages, or nil. If it is set, the senders
+	// of all unconfirmed messages immediately get ServiceNotAvailable with this error. This includes future messages.
+	//
+	// Set this field only if Release.Keep is true. Otherwise the failed messages could become readable without a
+	// confirmation.
 	Failed error
 }
 
@@ -51,11 +53,11 @@ type Release struct {
 //
 // One goroutine at a time adds batches to the releaser. The batches leave it in the order in which they were added.
 type releaser struct {
-	// direct is true if a newly written group of records has nothing to wait for. The group then becomes readable at
-	// once, without passing through the list releaser.groups.
+	// direct is true if newly written batches skip the list releaser.groups, and become readable immediately. That is
+	// the case with the zero Release policy, under which nothing waits for followers.
 	//
-	// direct becomes false when Release.Wait is set. When Release.Wait is cleared again, older groups may still be in
-	// the list. direct stays false until they are all readable, so that a new group cannot become readable before them.
+	// Any other policy clears this field. After a change back to the zero policy, the field stays false until all
+	// batches in the list are readable. Otherwise a new batch could become readable before older ones.
 	direct   atomic.Bool
 	bytes    atomic.Int64 // is the total size in bytes of the waiting groups of records
 	requests atomic.Int32 // is the number of requests whose records are in the waiting groups
@@ -435,8 +437,8 @@ func (l *Log) zeroFrom(off, end int64) error {
 func (r *releaser) cut(off int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	// Lower the confirmed offset to the new end of the log. Otherwise the next records, which reuse the offsets of the
-	// removed ones, would count as confirmed at once.
+	// Forget that the followers have confirmed the removed records. Otherwise the next records, which reuse their
+	// offsets, would count as confirmed at once. This does not lower Log.Confirmed, the end of what readers can see.
 	r.confirmed = min(r.confirmed, off)
 	for i, g := range slices.Backward(r.groups) {
 		if g.end <= off {

@@ -89,9 +89,9 @@ func (l *Log) syncGroup(g *group) error {
 	l.notifySome(g, OK, nil, func(e *Entry) bool { return e.noWait })
 	g.notifying.Unlock()
 	if g.requests > 0 && l.releaser.waits() {
-		// Let the goroutines that send these records to the followers run before the sync starts. The master and the
-		// followers then sync at the same time. Otherwise these goroutines could be delayed, because the sync blocks
-		// this processor of the Go scheduler for a while.
+		// Yield, so that other goroutines can send these records to the followers first. The master and the followers
+		// then sync at the same time. Without the yield, those goroutines could be delayed: they may be queued on this
+		// goroutine's P (Go scheduler), which the sync blocks for a while.
 		runtime.Gosched()
 	}
 	began := time.Since(l.epoch)
@@ -118,9 +118,9 @@ type delivery struct {
 // next sync at once.
 const largeGroup = 256
 
-// passOn is called after a batch of records has been synced. It chooses the goroutine that runs Log.settled for the
-// batch. Log.settled makes the records readable and notifies their senders, or first lets the records wait for the
-// followers.
+// passOn is called after a batch of records has been synced. The next step is Log.settled, which makes the records
+// readable and notifies their senders. If the followers must confirm the records first, Log.settled puts the batch on a
+// waiting list instead. passOn chooses the goroutine for this step:
 //
 //   - Usually the calling goroutine runs Log.settled, so the next sync must wait until that work is done. This short
 //     wait is useful: more records arrive meanwhile, and share the next sync.
@@ -182,9 +182,8 @@ func (l *Log) SyncTo(off int64) error {
 			return err
 		}
 		l.Stats.Syncs.Observe(SyncBounds, int64(time.Since(began)))
-		// Record how far the log is now synced. Datasync syncs a whole file, so this may be further than the caller
-		// asked for. If the file was already full before the sync, it is synced to its end. Otherwise it is synced as
-		// far as it was written before the sync.
+		// Advance l.flushed to the end of this file, or to "end" if that comes first. "end" is how far the log was
+		// written before the sync began. Datasync covers the whole file, so l.flushed may pass the requested offset.
 		next := l.files.Start(at) + l.cfg.FileSize
 		// If the file is full, it needs no more writes or syncs. Unpin it, which allows its file handle to be closed.
 		if next <= end {
@@ -213,8 +212,8 @@ var errNotWritten = errors.New("the disk is too slow: the message was not writte
 //   - If the record is not written yet, the sender gets an error, because the write may still fail.
 //
 // A Waiter that embeds the type Patient does not get this error, and keeps waiting until the write ends. Patient is for
-// code inside the broker that appends its message again after any error. If the slow write then succeeded too, the
-// message would be stored twice.
+// code inside the broker that retries after any error. Without Patient, both the slow write and the retry could
+// succeed, and the message would be stored twice.
 func (l *Log) expire() {
 	select {
 	case <-l.done:
