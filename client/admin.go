@@ -79,12 +79,12 @@ func (a *Admin) Close() error {
 	return nil
 }
 
-// some is a method that returns the cluster to which changes apply. The option Cluster names that cluster. Without that
-// option, changes are possible only if the name servers know a single cluster.
+// some is a method that selects the one cluster in which the Admin creates, updates or deletes things, such as topics.
+// The option Cluster names that cluster. Without that option, the name servers must know exactly one cluster.
 func (a *Admin) some() admin.Target { return admin.Target{Cluster: a.cfg.target} }
 
-// any returns the clusters that a query searches: the cluster named by the option Cluster, or all clusters if that
-// option is not set.
+// any is a method that selects the clusters for lookups, such as the search for a message. It selects all clusters,
+// unless the option Cluster names one.
 func (a *Admin) any() admin.Target {
 	if a.cfg.target == "" {
 		return admin.AllClusters
@@ -176,8 +176,10 @@ func (a *Admin) received(s *messageadmin.Stored) (*Received, error) {
 
 // Progress describes how far a consumer group has consumed one queue.
 type Progress struct {
-	// Queue is a queue of a topic that the group reads, or of the group's retry topic. The ID -1 stands for all
-	// lite topics (lightweight subtopics) of a topic at one broker.
+	// Queue is a queue of a topic that the group reads, or of the group's retry topic.
+	//
+	// Queue.ID is -1 if the group reads the topic's lite topics (lightweight subtopics). Committed and End are then
+	// sums over these lite topics at one broker.
 	Queue Queue
 	// Committed is the offset of the next message that the group will consume.
 	Committed int64

@@ -25,8 +25,9 @@ var ErrExists = errors.New("it already exists")
 // values.
 type Attributes map[string]string
 
-// changes converts the attributes to the form that brokers expect: the key "+name" sets an attribute, and "-name"
-// removes it. old holds the current attributes of the topic or group. Only attributes that are in old are removed.
+// changes is a method that converts the attributes to the form that brokers expect. The key "+name" sets an attribute,
+// and "-name" removes it. The argument holds the current attributes of the topic or group. The result asks to remove an
+// attribute only if it currently exists.
 func (attributes Attributes) changes(old map[string]string) map[string]string {
 	changes := map[string]string{}
 	for name, value := range attributes {

@@ -10,8 +10,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 )
 
-// PurgeTopic removes all messages of a topic, and returns their number. Retries of these messages for POP consumers,
-// such as [SimpleConsumer], are removed too. The following stay:
+// PurgeTopic removes all messages of a topic, and returns their number. It also removes the copies of these messages
+// that wait in the retry topics of POP consumers, such as [SimpleConsumer]. It does not remove:
 //   - The topic and its consumer groups.
 //   - Retries for pull consumers, such as [Consumer].
 //   - Dead letters, timed messages that are not due, and open transactions.

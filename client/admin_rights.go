@@ -91,7 +91,8 @@ func (a *Admin) Revoke(ctx context.Context, user string, rights ...Right) error 
 	return err
 }
 
-// overlaps reports whether revoking r would change the given right, which is one that the user has now.
+// overlaps reports whether the two rights have the same Resource and Deny, and at least one action in common. r is a
+// right to be revoked, and the argument is a right that the user has.
 func (r Right) overlaps(held Right) bool {
 	isHeld := func(action Action) bool {
 		return action == ActionAll || slices.Contains(held.Actions, action) || slices.Contains(held.Actions, ActionAll)

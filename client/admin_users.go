@@ -51,7 +51,8 @@ func (a *Admin) Users(ctx context.Context) ([]User, error) {
 // CreateUser creates a user with a random secret key, and returns the user's credentials. There are three special
 // cases:
 //   - If the user exists and has a key, the error has the code [CodeInvalidParameter].
-//   - If the user exists without a key, as a user of the console can, it gets the new key and the given role.
+//   - If the user exists but has no key, the user gets the new key and the given role. For example, a user who only
+//     logs in to the console may have no key.
 //   - If only some brokers have made the change, CreateUser returns the credentials together with an error.
 func (a *Admin) CreateUser(ctx context.Context, name string, role Role) (Credentials, error) {
 	return a.changeUser(ctx, userrequest.Command{Op: "create", Name: name, Role: new(string(role)), Secret: rand.Text()})

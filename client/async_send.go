@@ -11,8 +11,8 @@ package client
 //  3. The goroutine that reads the connection decodes the response.
 //  4. The producer's callback queue runs the callback that the application has passed to SendAsync.
 //
-// Some brokers accept merged requests, which carry the messages of several sends. For these brokers, the code in
-// merge.go combines and writes the messages in place of steps 1 and 2.
+// Brokers of Goddard 1.1 and later accept merged requests, which carry the messages of several sends. For these
+// brokers, merge.go replaces steps 1 and 2: it combines the messages into one request, and writes that request.
 //
 // In both cases, the broker treats each message as if it came from Send. It checks the message, counts it in quotas and
 // metrics, and returns a result for it.
@@ -85,7 +85,8 @@ func (p *Producer) report(c *asyncCall) {
 // itself. If the attempt fails, the code that Send uses takes over: it handles the error and makes any retries.
 type firstAttempt struct {
 	queue Queue
-	// trip holds the request's connection and its outcome. trip.conn is nil if the request was not sent.
+	// trip describes the round trip to the broker: the connection that was used, and the response or error. trip.conn
+	// is nil if the request was not sent.
 	trip trip
 }
 
@@ -116,13 +117,15 @@ type asyncSend struct {
 	// context can never be canceled.
 	unwatch func() bool
 
-	// users is a reference count. It starts at 2: one for the goroutine that writes the request, and one for the
-	// goroutine that receives the outcome. The send is completed only when the count reaches 0.
+	// users is a reference count that delays the completion of the send. It starts at 2, and each of these events
+	// subtracts 1:
+	//   - asyncSend.write or writeMerged has finished copying the message to the connection's write buffer.
+	//   - The response or an error has arrived.
 	//
-	// The outcome of the request, such as a timeout, can arrive while the writing goroutine is still reading the message
-	// body. If the send were completed at that moment, the application could overwrite the body too early.
+	// The send completes at 0, and the application may then overwrite the message body. Waiting only for the second
+	// event would be unsafe, because a timeout can arrive while the body is still being copied.
 	users atomic.Int32
-	// onAnswer is the method asyncSend.answered as a function value. Creating that value allocates memory, so it is
+	// onAnswer caches a method value (asyncSend.answered). Creating a method value allocates memory, so the value is
 	// created once and reused for each message.
 	onAnswer func(*remoting.Command, error)
 }
@@ -264,9 +267,9 @@ func (a *asyncSend) answered(resp *remoting.Command, err error) {
 	a.p.merger.noteOffer(a.out.topic, a.queue, a.trip.conn, resp)
 }
 
-// succeed sets the result of a message that the broker has stored. resp is the whole response, which covers several
-// messages if the request was merged. h is the broker's result for this message. If h is malformed, the method returns
-// false, and the send does not count as successful.
+// succeed is a method that sets the result of a message that the broker has stored. One request can carry several
+// messages: resp is the response to the whole request, and h is the result for this message. If h is malformed, the
+// method returns false, and the send does not count as successful.
 func (a *asyncSend) succeed(resp *remoting.Command, h *protocol.SendResponse, now time.Time) bool {
 	p := a.p
 	var err error
@@ -283,16 +286,17 @@ func (a *asyncSend) succeed(resp *remoting.Command, h *protocol.SendResponse, no
 // to take the message in a merged request. The broker has not stored the message, so the second write belongs to the
 // same attempt and uses up no retry.
 //
-// For each request, call either this method or asyncSend.answered, which handles all other outcomes.
+// Each time the message is written, exactly one call must report its outcome. Use asyncSend.answered for every outcome
+// except the refusal described above.
 func (a *asyncSend) decline() {
 	a.declined = true
 	a.leave()
 }
 
-// leave ends the first attempt of a send. It is called twice, in any order: when the request has been written, and when
-// the response or an error has arrived. Only the second call acts:
+// leave is a method that releases one of the two references in a.users. It is called after the request has been
+// written, and when the response or an error arrives, in any order. The second call acts on the outcome:
 //   - If the broker has stored the message, the send is complete.
-//   - If the broker has refused to take it in a merged request, the message is sent again in a request of its own.
+//   - If the broker does not accept this message as part of a merged request, the message is sent again alone.
 //   - After any other outcome, a new goroutine retries the send or reports the error.
 func (a *asyncSend) leave() {
 	if a.users.Add(-1) > 0 {

@@ -87,8 +87,8 @@ var _ assign.Strategy = balanceFunc(nil)
 // Name returns the name of the strategy.
 func (balanceFunc) Name() string { return "CUSTOM" }
 
-// Assign calls the application's function f, and returns the queues that f assigns to the member whose client id is
-// self.
+// Assign calls the application's function f, and returns the queues that f assigns to one member. The first argument is
+// the client id of that member.
 func (f balanceFunc) Assign(self string, queues []protocol.MessageQueue, members []string) []protocol.MessageQueue {
 	var share []protocol.MessageQueue
 	for _, q := range f(self, queuesOf(queues), members) {

@@ -21,7 +21,7 @@ import (
 //
 // Messages with the same topic and sharding key are sent in one request and stored consecutively in one queue. The
 // messages of a topic that have no sharding key also share a request. A request that would exceed [MaxMessageBytes] is
-// split into several. Without a sharding key, each of them may go to a different queue.
+// split into smaller requests. These requests may go to different queues if their messages have no sharding key.
 //
 // If a request fails, SendBatch returns the error of that request. Messages that were not stored have a zero result,
 // see [SendResult.Stored].

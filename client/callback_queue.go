@@ -35,8 +35,10 @@ func (q *callbackQueue) add(c *asyncCall) {
 }
 
 // unlock releases q.mu. If callbacks are waiting, it also starts a goroutine for them, because the existing goroutines
-// may be blocked in other callbacks. One new goroutine at a time is enough. So no other is started until that goroutine
-// has begun to run and has set q.spare to false.
+// may be blocked in other callbacks.
+//
+// It starts no goroutine while the previous one is still waiting to be scheduled (q.spare). That goroutine will call
+// this method before it runs a callback, and so will start the next goroutine if needed.
 func (q *callbackQueue) unlock() {
 	start := q.first != nil && !q.spare
 	q.spare = q.spare || start

@@ -298,8 +298,10 @@ func (c *Consumer) Close() error {
 	// wait. The offsets are stored again after the wait.
 	_ = c.commitAll(c.s.ctx, true)
 	late := c.pool.drain(c.cfg.drain)
-	// Store the progress before canceling the handlers that still run. A canceled handler may return nil although it
-	// has not processed its message, and the stored progress must not move past that message.
+	// Store the progress before canceling the handlers that still run. The opposite order could lose a message:
+	//  1. A canceled handler returns nil without having processed its message.
+	//  2. The result nil marks the message as done.
+	//  3. The stored progress moves past the message.
 	errs := c.commitAll(c.s.ctx, false)
 	c.cancelHandlers()
 	c.lockRenewal.Wait()

@@ -27,12 +27,11 @@ import (
 // send methods return no error for a duplicate, but set [SendResult.Duplicate].
 var ErrDuplicate = errors.New("the deduplication window of the topic has a message with the same keys")
 
-// refuseDuplicate checks whether the broker has dropped the outgoing message o, because an earlier message had the same
-// keys. If so, it returns an error that wraps ErrDuplicate. The error text ends with the last argument, which explains
-// the effect on the application.
+// refuseDuplicate returns an error that wraps ErrDuplicate if the broker has dropped o as a duplicate of another
+// message. The error text ends with the last argument, which explains the effect on the application.
 //
-// refuseDuplicate returns nil if both messages also have the same id. They are then one message, which an earlier
-// attempt of this send has stored successfully.
+// The broker also reports a duplicate when a retry finds that an earlier attempt of the same send was stored. The
+// stored message then has the id of o. That send has succeeded, so refuseDuplicate returns nil.
 func refuseDuplicate(op string, o *outgoing, res SendResult, consequence string) *Error {
 	if !res.Duplicate || res.ID == o.id {
 		return nil
@@ -67,9 +66,9 @@ func (p *Producer) repeatDeadline(deadline time.Time, retries int) time.Time {
 // homeQueue chooses a writable queue of the given broker group, by round robin. It never chooses another group, because
 // only the group that has stored a message can recognize a retry as a duplicate.
 //
-// The route may have no writable queue in that group, for example during a failover. The result then has the special
-// queue id protocol.AnyQueue, which lets the broker choose the queue. The send fails as long as the group has no
-// master.
+// The route may show no writable queue in that group, for example during a failover. The result then has the queue id
+// protocol.AnyQueue. If the attempt reaches a master of the group, that master chooses the queue. Otherwise the attempt
+// fails, and the caller can retry at the same group.
 func (p *Producer) homeQueue(r *route.Route, home string) Queue {
 	q := p.rotation.next(r.Topic, r.Write, func(broker string) bool { return broker == home })
 	if q.BrokerName != home {
@@ -109,9 +108,9 @@ func (p *Producer) sendDeduplicated(ctx context.Context, deadline time.Time, o *
 		if !err.retryable() || retries == 0 || !waitForMaster(ctx, deadline) {
 			break
 		}
-		// An attempt at an unreachable or unavailable broker does not use up a retry. The send must wait for this
-		// group's new master, because no other group could recognize a duplicate. The election may last longer than all
-		// retries.
+		// An attempt at an unreachable or unavailable broker does not use up a retry. The master may have failed, and a
+		// failover can take longer than all retries. The send must wait for the new master, because another broker
+		// group could not recognize a duplicate.
 		if !err.isNetwork() && !err.unreachable() && int32(err.Code) != protocol.ServiceNotAvailable {
 			retries--
 		}
@@ -149,20 +148,21 @@ func (p *Producer) splitByHome(r *route.Route, part batchPart, batch []*Message)
 	return parts
 }
 
-// setPlace updates r with the queue and the offset in p. If a request contained duplicates, the broker reports these
-// values for each of its messages.
+// setPlace updates r with the queue and the offset that the broker has reported in p.
 //
-// For a duplicate, r then describes the original message, which was stored first. If the original message has an id,
-// that id replaces r.ID.
+// A duplicate is not stored, so it has no queue or offset of its own. For a duplicate, p describes the original message
+// instead. If the original message has an id, that id replaces r.ID.
 func (r *SendResult) setPlace(p protocol.SentPlace) {
 	r.ID, r.Queue.ID, r.Offset, r.Duplicate = cmp.Or(p.FirstID, r.ID), int(p.QueueID), p.QueueOffset, p.Duplicate
 }
 
-// setPlaces corrects the results of a batch in which the broker has found duplicates. The messages of a batch normally
-// have consecutive offsets, but a duplicate has the queue and the offset of the message that was stored first.
+// setPlaces corrects the results of a batch in which the broker has found duplicates.
 //
-// Each element places[i] holds the queue and the offset for results[indexes[i]]. For a batch without duplicates, the
-// broker reports no such elements, and setPlaces does nothing.
+// The messages of a batch normally have consecutive offsets, so the broker reports only the first offset. The last
+// argument is then empty, and setPlaces does nothing. But a duplicate has the queue and the offset of its original
+// message. So if a batch has duplicates, the broker reports the position of every message.
+//
+// For message i of the request, the position is places[i], and the result to correct is results[indexes[i]].
 func setPlaces(results []SendResult, indexes []int, places []protocol.SentPlace) {
 	if len(places) != len(indexes) {
 		return

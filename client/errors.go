@@ -142,8 +142,10 @@ func (e *Error) describe() string {
 		text += " at " + e.Addr
 	}
 	switch {
-	// Print e.Err without e.Code in the cases where e.Code adds no information. For example, if e.Err is another
-	// *Error, its text already includes a code.
+	// Leave out e.Code if it adds no information:
+	//   - The code is CodeClient, which only says that the error arose in the client.
+	//   - The text of e.Err already explains the code.
+	//   - e.Err is or wraps another *Error, which prints its own code.
 	case e.Err != nil && (e.Code == CodeClient || e.explained || errors.As(e.Err, new(*Error))):
 		return text + ": " + e.Err.Error()
 	case e.Remark != "":
@@ -166,9 +168,8 @@ func (e *Error) Unwrap() error { return e.Err }
 // Is reports whether its argument is the [Code] of e. This makes errors.Is(err, CodeTimeout) work.
 func (e *Error) Is(target error) bool {
 	c, ok := target.(Code)
-	// The target may also be a protocol.Cause, such as protocol.ErrBadSignature. Servers have no separate response code
-	// for such a cause, so look for its text in the server's error message. The command-line tools test for these
-	// causes with errors.Is.
+	// Some failures, such as a bad signature, have no response code of their own. They are recognized by a fixed text
+	// in e.Remark. The command-line tools pass such texts to errors.Is as constants, such as protocol.ErrBadSignature.
 	return ok && c == e.Code || (&protocol.Error{Remark: e.Remark}).Is(target)
 }
 
@@ -206,9 +207,10 @@ func (e *Error) retryable() bool {
 	return e.isNetwork() || e.Code == CodeNoBroker || retriedCodes[e.Code]
 }
 
-// unreachable reports whether the request failed before any broker executed it, for one of three reasons: the broker
-// group has no master, the broker is shutting down, or a connection failure or timeout kept the request from being
-// sent.
+// unreachable reports whether the request failed before any broker executed it, for one of these reasons:
+//   - The broker group has no master.
+//   - The broker is shutting down.
+//   - The request was never sent, because of a connection failure or a timeout.
 func (e *Error) unreachable() bool {
 	return e.Code == CodeNoBroker || e.Code == CodeGoAway || e.isNetwork() && !e.maybeExecuted()
 }

@@ -85,7 +85,10 @@ type task struct {
 	// itself stays in groupQueue.pending until all earlier tasks are done too.
 	m *Received
 	// s is the subscription whose handler processes the message. It is nil if this consumer does not subscribe to the
-	// message's topic. That can happen with a retried message, because all members of a group share one retry topic.
+	// message's topic. That can happen as follows:
+	//  1. Another member of the group subscribes to that topic, and its handler fails.
+	//  2. The message goes to the retry topic, which all members share.
+	//  3. This consumer pulls the message from the retry topic.
 	s      *subscription
 	offset int64
 	// bytes is the size of the body as it was pulled, before any decompression.
@@ -153,8 +156,8 @@ func (q *groupQueue) abandon() bool {
 	return q.drop()
 }
 
-// dropAt stops consuming the queue for an offset reset. It sets the progress (the consumer offset) to the given offset.
-// Handlers that return later do not change the progress any more.
+// dropAt is the first step of an offset reset. It stops consuming the queue, and sets the progress (the consumer
+// offset) to the given offset. Handlers that return later do not change the progress any more.
 //
 // If dropAt returns true, the caller must call Consumer.release, which stores the progress and forgets the queue.
 func (q *groupQueue) dropAt(offset int64) bool {
@@ -185,8 +188,9 @@ func (q *groupQueue) finalizeLocked() {
 // finalize freezes the consumer offset, so that handlers that finish later do not advance it. In an orderly consumer,
 // it also cancels the queue's handlers.
 //
-// It returns false if the consumer has lost the queue's lock at the broker. The caller must not unlock such a queue,
-// because the lock may belong to another member now. For a consumer that uses no locks, the result is always true.
+// The result matters only for a consumer that locks its queues at the broker. Other consumers always get true.
+//   - True: the consumer still holds the lock.
+//   - False: the lock is lost. The caller must not unlock the queue, because another member may hold the lock now.
 func (q *groupQueue) finalize() (locked bool) {
 	q.cancelHandlers()
 	q.mu.Lock()
@@ -195,9 +199,11 @@ func (q *groupQueue) finalize() (locked bool) {
 	return !q.lost
 }
 
-// releasableLocked reports whether the caller must now call Consumer.release, which stores the progress and unlocks and
-// forgets the queue. That is allowed only after groupQueue.drop has stopped the consumption. An orderly consumer must
-// also wait until the queue's running handler has returned.
+// releasableLocked reports whether the caller must now call Consumer.release. That method stores the progress, gives up
+// the queue's lock at the broker, and removes the queue from the consumer.
+//
+// A queue can be released only after groupQueue.drop has stopped the consumption. An orderly consumer must also wait
+// until the queue's running handler has returned.
 //
 // releasableLocked returns true at most once for a queue, so that Consumer.release is not called twice.
 func (q *groupQueue) releasableLocked() bool {
@@ -318,8 +324,9 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	q.committing.Lock()
 	defer q.committing.Unlock()
 	if q.ctx.Err() != nil {
-		// This member is giving up the queue, and its offset may be older than the previous owner's final progress.
-		// Leave q.waiting true. The method commit then stores nothing, so it cannot overwrite that progress.
+		// This member is giving up the queue. It still has the offset that it loaded before the sleep above. The
+		// previous owner may have stored a newer offset since then, which must not be overwritten. So q.waiting stays
+		// true, which makes groupQueue.commit store nothing.
 		return false
 	}
 	q.mu.Lock()
@@ -356,9 +363,12 @@ func (q *groupQueue) pullFailed(err *Error) {
 	case protocol.SubscriptionNotExist, protocol.SubscriptionNotLatest:
 		// The broker has restarted and lost the subscription. A heartbeat registers the subscription again.
 		q.c.s.requestHeartbeat()
-		// Refresh this topic's route, so that the heartbeat reaches the broker that lacks the subscription. A pull
-		// takes the broker's address from its topic's route. A heartbeat takes it from the most recently fetched route
-		// of any topic. The two can differ if the address changed between the fetches.
+		// Also refresh this topic's route, because pulls and heartbeats may be going to different addresses:
+		//   - A pull uses the broker's address from the route of its own topic.
+		//   - A heartbeat uses the broker's address from the newest route, which may belong to another topic.
+		//
+		// The two differ if the address has changed between the fetches of these routes. After the refresh, this
+		// topic's route is the newest, so pulls and heartbeats reach the same broker.
 		q.c.s.refreshSoon(q.queue.Topic)
 	}
 	if err.Code == Code(protocol.FlowControl) {
@@ -380,9 +390,9 @@ func (q *groupQueue) pullFailed(err *Error) {
 // messages of another pull.
 //
 // waitForRoom returns after pullFullDelay at the latest, so that the caller can check again whether it may pull. The
-// timeout is needed because q.room gets no signal in these two cases:
+// timeout is needed because two events allow pulling again, but do not wake this method:
 //   - The application calls Consumer.Resume.
-//   - Other queues free enough of the consumer's total memory.
+//   - Handlers finish messages of other queues, so the consumer drops below the total limit of CachedBytes.
 func (q *groupQueue) waitForRoom() {
 	timer := time.NewTimer(pullFullDelay)
 	defer timer.Stop()
@@ -445,8 +455,10 @@ func (q *groupQueue) add(a *pullResult) {
 	q.c.pool.add(q.tasks, tasks...)
 }
 
-// finish marks the message of a task as done, and advances the progress to the first unfinished message. It does
-// nothing if the progress is frozen (q.final), because another member may have taken over the queue.
+// finish marks the message of a task as done, and advances the progress to the first unfinished message.
+//
+// If q.final is true, another member may have taken over the queue. The progress must then stay as it is, so the method
+// does nothing.
 func (q *groupQueue) finish(t *task) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -493,10 +505,11 @@ func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	lost := q.lost
 	q.mu.Unlock()
 	p := q.progress()
-	// An unchanged offset is stored again only if both of these are true:
-	//   - This is the last commit for the queue, and so the last chance to restore an offset that the broker has lost.
-	//   - The group already had a stored offset when this member got the queue. Otherwise Consumer.addQueue has stored
-	//     the start offset for this member.
+	// The last commit stores even an unchanged offset. It is the last chance to restore an offset that the broker has
+	// lost in a crash.
+	//
+	// This protection covers only queues in which the group had an offset before this member got them (q.found). In
+	// other queues, an unchanged offset is not stored again, even though the broker could have lost it too.
 	storeAgain := last && q.found
 	if lost || q.waiting || (p == q.stored && !storeAgain) {
 		return nil

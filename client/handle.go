@@ -145,13 +145,14 @@ func (c *Consumer) canceled(result error) bool {
 }
 
 // logFailed logs the error of a handler. For each topic, at most one failure a second is logged as a warning. The
-// others are logged at the debug level. The results RetryAfter(d, nil) and DeadLetter(nil) name no cause, and are
-// always logged at the debug level.
+// others are logged at the debug level.
+//
+// A handler can return RetryAfter(d, nil) or DeadLetter(nil), with nil as the cause. Such a failure is always logged at
+// the debug level.
 func (c *Consumer) logFailed(t *task) {
 	// Do not log a failure twice:
 	//   - Panics and unreadable messages are logged where they occur.
-	//   - A broadcast consumer that is not orderly passes each failure to Consumer.sendBack. In broadcast mode, that
-	//     method logs the failure and sends nothing.
+	//   - In a broadcast consumer that is not orderly, Consumer.sendBack logs every failure.
 	loggedElsewhere := (c.cfg.broadcast && !c.cfg.orderly) ||
 		errors.Is(t.result, errPanic) || errors.Is(t.result, ErrUnreadable)
 	if loggedElsewhere {
@@ -262,9 +263,8 @@ func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, exact bool) {
 // isLastAttempt reports whether the message of the failed task t will certainly become a dead letter. That is the case
 // if the handler has returned a DeadLetter error, or if the message has used up MaxAttempts.
 //
-// A result of false does not guarantee another attempt. If a consumer is not orderly and has no MaxAttempts, the broker
-// decides when a message becomes a dead letter. It uses the consumer group's retry limit, which the client does not
-// know.
+// The message can become a dead letter even if the result is false. For a concurrent consumer without MaxAttempts, the
+// broker applies the retry limit of the consumer group. The client does not know that limit.
 func (c *Consumer) isLastAttempt(t *task) bool {
 	return retryLevel(t.result) < 0 || (c.cfg.maxAttempts > 0 && t.m.Attempt >= c.cfg.maxAttempts)
 }

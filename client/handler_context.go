@@ -34,8 +34,8 @@ func (c *handlerContext) end() {
 	}
 }
 
-// current returns the standard context to which Err and Value pass their calls. At first that is the parent. After the
-// first call of Done, it is c.timed, which adds the deadline's timer to the parent. The second result reports whether
+// current returns the standard context to which Err and Value pass their calls. Before the first call of Done, that is
+// c.parent. Afterwards it is c.timed, a child of c.parent that ends at the deadline. The second result reports whether
 // the handler has returned.
 func (c *handlerContext) current() (ctx context.Context, ended bool) {
 	c.mu.Lock()
@@ -76,8 +76,10 @@ func (c *handlerContext) Err() error {
 	return nil
 }
 
-// Value returns the parent's value for key. The lookup goes through c.timed if that exists, which saves a goroutine
-// when a handler calls, for example, context.WithCancel(c):
+// Value returns the parent's value for key.
+//
+// After Done has created c.timed with context.WithDeadline, the lookup goes through c.timed. This makes it cheaper for
+// a handler to derive a context, for example with context.WithCancel(c):
 //  1. WithCancel calls c.Done, which creates c.timed.
 //  2. WithCancel calls c.Value with a private key, to look for a context of the standard library. It gets c.timed.
 //  3. WithCancel registers the new context with c.timed, which will cancel it directly.

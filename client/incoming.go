@@ -21,7 +21,7 @@ var ErrUnreadable = errors.New("message body cannot be decompressed")
 // buffer. At the first record that cannot be decoded, readRecords stops, and returns the earlier messages and an error.
 //
 // Message bodies stay compressed until they are needed, see Received.unpacked. The exception is an inner batch (several
-// messages stored as one record), which must be decompressed here to separate its messages. The argument limit is the
+// messages stored as one record), which must be decompressed here to separate its messages. The last argument is the
 // maximum decompressed size of each inner batch, in bytes.
 func readRecords(body []byte, broker string, limit int) ([]*Received, error) {
 	messages := make([]*Received, 0, 32)
@@ -95,9 +95,9 @@ func (m *Received) unpacked(limit int) (*Received, error) {
 // readInnerBatch returns the messages of an inner batch: several messages that are stored as the single record r. The
 // first message has the offset of the record, and the others have the following offsets.
 //
-// If the record is damaged, the result holds the messages before the damage, and one placeholder for all the others.
-// The damage is reported later, when the client calls Received.unpacked to prepare each message for the application.
-// For the placeholder, that call returns ErrUnreadable.
+// If the record is damaged, the result ends with one Received without a body, which stands for the unreadable rest. For
+// example, if a record has the offsets 10 to 14 and 12 is damaged, the result has the offsets 10, 11 and 12. The damage
+// is reported later, when Received.unpacked returns ErrUnreadable for offset 12.
 func readInnerBatch(r *message.Record, topic, broker string, limit int) []*Received {
 	var messages []*Received
 	body, err := message.Decompress(r.Body, r.SysFlag, limit)

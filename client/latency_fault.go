@@ -56,8 +56,8 @@ var penalties = []struct{ took, out time.Duration }{
 	{550 * time.Millisecond, 2 * time.Second},
 }
 
-// failureLatency is the minimum response time that is assumed for a failed send. By the table above, the producer then
-// avoids the broker for 10 seconds, or longer if the send really took 15 seconds or more.
+// failureLatency is used to look up a failed send in the table above. The send counts as if its response had taken at
+// least this long. So a quick failure gets the penalty in the row for responses of 5 seconds or more.
 const failureLatency = 10 * time.Second
 
 func newFaults() *faults {

@@ -53,9 +53,11 @@ var lingerings = sync.Pool{New: func() any { return new(lingering) }}
 type lingeringCall struct {
 	call  *asyncCall
 	index int
-	// unwatch is the function that openBatches.watch returned for this send, or nil if the send's context can never be
-	// canceled. The batch calls it before reporting the result. If it returns false, the context has already ended, and
-	// the application gets the context's error. The batch must not report a second result.
+	// unwatch stops the context.AfterFunc that fails this send when its context ends. It is nil if the context can
+	// never be canceled.
+	//
+	// Call unwatch before reporting the result of the send. If unwatch returns false, the application already gets the
+	// context's error, so no second result may be reported.
 	unwatch func() bool
 }
 

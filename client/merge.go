@@ -36,17 +36,18 @@ type merger struct {
 	outboxes map[string]*outbox // by topic
 	ready    []*outbox          // the outboxes that have sends
 	running  bool               // whether a goroutine executes merger.run
-	// written is a channel on which awaitWritten waits. merger.run closes it when the sends that are queued now are in
-	// the write buffers of their connections. The field is nil until awaitWritten needs the channel.
+	// written is a channel that wakes the callers of awaitWritten. It is nil until awaitWritten creates it. merger.run
+	// takes the channel together with all waiting messages, writes these messages, and then closes the channel.
 	written chan struct{}
 }
 
 // outbox holds the sends for one topic that wait to be combined into shared (merged) requests.
 //
 // A topic gets its outbox when one of its brokers first announces that it accepts merged requests. From then on, even
-// sends that cannot be merged pass through the outbox. This keeps the sends to each broker in order. For example, a
-// broker may stop accepting merged requests while sends to it still wait here. The next send to that broker must not
-// overtake them.
+// messages that cannot be merged pass through the outbox. Otherwise the order could change:
+//  1. Message A waits in the outbox.
+//  2. The broker stops accepting merged requests.
+//  3. Message B is written directly to the connection, and overtakes A.
 type outbox struct {
 	// These fields are guarded by merger.mu.
 	offers  map[string]uint64 // for each broker group, the id of the connection that accepts merged requests
@@ -57,11 +58,11 @@ type outbox struct {
 	shares  queueShares
 }
 
-// maxOutboxes is the number of outboxes (one for each topic) at which a producer deletes them all. Otherwise a producer
-// that keeps sending to new topics would use more and more memory.
+// maxOutboxes limits the number of topics that have an outbox (a list of messages that wait to be merged). Without a
+// limit, a producer that keeps sending to new topics would use more and more memory.
 //
-// The limit is checked when a new topic needs an outbox. If merger.run is running at that moment, nothing is deleted,
-// and the number exceeds the limit until a later check.
+// When a new topic would exceed the limit, the producer deletes all outboxes. It skips the deletion while merger.run is
+// running, because the outboxes may then hold messages. So the limit can be exceeded until a later new topic.
 const maxOutboxes = 4096
 
 // noteOffer remembers that a broker accepts merged requests, if resp has the header field multisend.FieldOffer. resp is
@@ -82,9 +83,8 @@ func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *rem
 	box := m.outboxes[topic]
 	if box == nil {
 		if len(m.outboxes) >= maxOutboxes && !m.running {
-			// Delete all outboxes, because there are too many. No send is lost: whenever m.running is false, all
-			// outboxes are empty. A topic that is still in use gets a new outbox when a broker next announces that it
-			// accepts merged requests.
+			// merger.run is not running, so all outboxes are empty, and deleting them loses no message. A topic that is
+			// still in use gets a new outbox here, with the response to its next send.
 			clear(m.outboxes)
 		}
 		box = &outbox{offers: map[string]uint64{}}
@@ -136,8 +136,11 @@ func (m *merger) busy() bool {
 	return m.running
 }
 
-// awaitWritten blocks until all sends that are now in outboxes are in the write buffers of their connections. Call it
-// before writing a send that does not pass through an outbox. Otherwise that send could overtake an earlier SendAsync.
+// awaitWritten blocks until merger.run has written all messages that were passed to merger.add before this call. A
+// message counts as written when it is in the write buffer of its connection.
+//
+// Call awaitWritten before writing a message directly to a connection. Otherwise that message could overtake the
+// message of an earlier SendAsync.
 //
 // The wait needs no deadline, because merger.run never waits for the network. It lasts at most two iterations of the
 // loop in merger.run. The current iteration writes the sends that it has already taken, and the next one writes the

@@ -79,17 +79,17 @@ func writeMerged(box *outbox, sends []*asyncSend) {
 	}
 }
 
-// deadlineSlack is the longest delay that is accepted in the timeout of a merged message. Accepting a delay saves
-// timers.
+// deadlineSlack is how late a message in a merged request may time out. This tolerance lets messages share the timeout
+// of their request, so that they need no timers of their own.
 //
-// A merged request times out at the latest deadline of its messages, for example after 1000 ms. A message whose
-// deadline is at 995 ms uses that timeout, and fails 5 ms late. A message whose deadline is at 900 ms gets its own
-// timer.
+// The request times out at the latest deadline of its messages. Suppose that this is after 1000 ms:
+//   - A message with a deadline at 995 ms shares that timeout. It fails 5 ms late, which is within deadlineSlack.
+//   - A message with a deadline at 900 ms would fail 100 ms late. That exceeds deadlineSlack, so it gets its own timer.
 const deadlineSlack = 10 * time.Millisecond
 
-// watch arranges for message i of the request to fail if the caller's context ends or the message times out. The given
-// deadline is that of the whole request. The message gets its own timer only if waiting for that deadline would delay
-// its timeout by more than deadlineSlack.
+// watch arranges for message i of the request to fail if the caller's context ends or the message times out. The last
+// argument is the deadline of the whole request. If the message's deadline is more than deadlineSlack earlier, the
+// message gets its own timer.
 func (r *mergedRequest) watch(i int, a *asyncSend, deadline time.Time) {
 	if ctx := a.call.ctx; ctx.Done() != nil {
 		a.unwatch = context.AfterFunc(ctx, func() { r.fail(i, ctx.Err()) })
@@ -127,8 +127,8 @@ func (r *mergedRequest) answered(resp *remoting.Command, err error) {
 	}
 }
 
-// each is a method that calls f for every send that has no outcome yet, with the send's index in the request. It
-// removes the send from r first, so a timeout or a canceled context can no longer end the send.
+// each is a method that calls f for every send that has no outcome yet, with the send's index in the request. Before
+// calling f, it sets that element of r.sends to nil. A later timeout or cancellation finds nil there, and does nothing.
 //
 // f must therefore end the attempt, for example by calling a.answered or a.decline. Otherwise the send waits forever.
 func (r *mergedRequest) each(f func(i int, a *asyncSend)) {

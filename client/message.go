@@ -25,8 +25,10 @@ type Message struct {
 	// can be found later. A key must not contain spaces.
 	Keys []string
 	// ShardingKey is an optional key that selects the queue. Messages with the same key go to the same queue and keep
-	// their order there, as long as the number of queues does not change. The key moves to another queue if its broker
-	// is missing from the route for too long. The limit is the [RouteRefresh] interval, 30 seconds by default.
+	// their order there, as long as the number of queues does not change.
+	//
+	// If a broker disappears from the route, its queues keep their keys for one [RouteRefresh] interval, 30 seconds by
+	// default. After that time, these keys move to other queues.
 	ShardingKey string
 	// Properties are the application's own key-value pairs. Names that RocketMQ reserves are refused. Names and
 	// values must not be empty, and must not contain the bytes 0x01 or 0x02.

@@ -53,9 +53,9 @@ func (s *session) offsetByTime(ctx context.Context, q Queue, ms int64) (int64, e
 
 // committed returns the stored offset of a consumer group in the queue q. found is false if the group has none.
 //
-// The request turns off setZeroIfNotFound, which Java clients leave on. With that flag, the broker answers 0 for a
-// group without an offset, if the queue still has its first message. That answer looks like a stored offset. So a new
-// group would start at the oldest message, even with the start position Latest.
+// Unlike Java clients, the request sets setZeroIfNotFound to false. With true, the broker can answer 0 instead of "not
+// found" while the message at offset 0 still exists. That answer looks like a stored offset. So a new group would start
+// at the oldest message, even with the start position Latest.
 func (s *session) committed(ctx context.Context, group string, q Queue) (offset int64, found bool, err error) {
 	op := "progress of group " + group + " in queue " + q.String()
 	b, _ := s.broker(q)

@@ -175,12 +175,12 @@ func CallTimeout(d time.Duration) Option {
 // this position in every queue, and its default is [Beginning]. A [Consumer] starts at this position only in queues for
 // which its group has no stored progress, and its default is [Latest].
 //
-// A queue can appear while the client is running, because the queue is new or because its broker was down. Where the
-// client starts in such a queue depends on the position:
-//   - With [AtTime], it starts at the given time.
-//   - With Latest, it starts one hour before the client's own start. So it skips old messages, but misses no new ones,
-//     even if the broker's clock is up to an hour behind.
-//   - Otherwise it starts at the first message.
+// A queue can appear while the client is running, because the queue is new or because its broker was down. In such a
+// queue, the client reads:
+//   - With [AtTime], the messages from the given time on.
+//   - With Latest, the messages that were stored at most one hour before the client was started, and all later ones.
+//     The extra hour ensures that no new message is missed if the broker's clock is up to an hour behind.
+//   - With any other position, all messages.
 //
 // With Latest, a group can miss messages:
 //  1. Queues are added while no member of the group is running, so the group has no progress in them.
@@ -192,12 +192,13 @@ func CallTimeout(d time.Duration) Option {
 //
 // A [SimpleConsumer] accepts only Beginning and Latest, and its default is Latest. With Latest, the broker chooses
 // where to start in a queue in which the group has no progress:
-//   - If the message at offset 0 still exists and is recent, the group starts there. Setting
-//     initPopOffsetByCheckMsgInMem to false at the broker turns this rule off.
-//   - Otherwise the group starts at the last message.
+//   - Normally the group gets the newest stored message and all later messages.
+//   - If the message at offset 0 still exists and is near the end of the commit log, the group gets all messages.
+//     Setting initPopOffsetByCheckMsgInMem to false at the broker turns this rule off.
 //
-// A message is recent while the log written after it fits into 40% of the memory of the broker's machine or container.
-// The broker setting accessMessageInMemoryMaxRatio changes that percentage.
+// "Near" means within 40% of the memory size of the broker's machine or container. For example, with 10 GiB of memory,
+// the message must be in the last 4 GiB of the commit log. The broker setting accessMessageInMemoryMaxRatio changes the
+// percentage.
 func StartAt(s Start) PullOption {
 	return pullOption(func(c *pullConfig) { c.start = s })
 }

@@ -25,12 +25,15 @@ func SendTimeout(d time.Duration) ProducerOption {
 // whole [SendTimeout]. The default is 1 second, and 0 means no separate timeout. RocketMQ calls this setting
 // sendMsgMaxTimeoutPerRequest, and sets no such timeout by default.
 //
-// The timeout applies only if a retry remains and the topic has another broker that this send has not tried. So with a
-// single broker, an attempt may use the whole SendTimeout. If a broker stores the message after its attempt has timed
-// out, the retry creates a second copy with the same ID.
+// The last possible attempt may use the rest of the SendTimeout. So TryTimeout does not apply in these cases:
+//   - No retry remains.
+//   - No other broker is left to try, for example because the topic has only one.
 //
-// The rule differs if the topic has a deduplication window, a period in which brokers drop repeated messages. The
-// timeout then applies until the retries are used up, even with a single broker. Each retry goes to the same broker
+// A broker may store the message even though the attempt has timed out. The retry then creates a second copy with the
+// same ID.
+//
+// The rule differs if the topic has a deduplication window, a period in which brokers drop repeated messages. Each
+// attempt except the last then gets its own TryTimeout, even with a single broker. All attempts go to the same broker
 // group, which stores the message only once.
 func TryTimeout(d time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.tryTimeout = d })
@@ -97,8 +100,8 @@ func TopicTemplate(topic string) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.template = topic })
 }
 
-// NewTopicQueues sets the maximum number of queues per broker for a topic that a send auto-creates from the
-// [TopicTemplate]. The default is 4. RocketMQ calls this setting defaultTopicQueueNums.
+// NewTopicQueues sets the number of queues per broker for an auto-created topic. If the [TopicTemplate] has fewer write
+// queues, the new topic gets that lower number. The default is 4. RocketMQ calls this setting defaultTopicQueueNums.
 func NewTopicQueues(n int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.templateQueues = n })
 }

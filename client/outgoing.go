@@ -30,9 +30,9 @@ type outgoing struct {
 	// to a pool, so that later batches can reuse them.
 	memory *batchMemory
 	async  bool // whether SendAsync sends the message
-	// first is a record of the first attempt, if SendAsync began that attempt and it did not succeed. It holds the
-	// chosen queue, and the response or error if the request was sent. Producer.sendOnce continues from this record
-	// instead of starting a new attempt, and then sets the field to nil.
+	// first is set when SendAsync hands an unsuccessful first attempt over to the code that Send uses. It holds the
+	// chosen queue, and the response or error if the request was sent. Producer.sendOnce turns that response or error
+	// into its own result, or sends the request if it was not sent. sendOnce also sets this field to nil.
 	first *firstAttempt
 	half  bool // whether this is a half message: the uncommitted message of a transaction
 	// events holds one trace event for each message. The events are completed and recorded after the send.
@@ -44,8 +44,8 @@ type outgoing struct {
 	// keys holds the message keys, such as an order id. It is not set for a batch.
 	keys []string
 	// home is the name of the broker group that receives all attempts to send the message. Only the group that has
-	// stored a message can recognize its duplicate. If the name is empty, the producer computes it. It uses the
-	// message's keys if there are any and the topic deduplicates by key. Otherwise it uses the message id.
+	// stored a message can recognize its duplicate. If the name is empty, Producer.homeOf chooses the group from the
+	// message's keys or id.
 	home string
 	// places is a list with the queue and the offset of each message of this request. The broker reports these values
 	// only if some of the messages are duplicates. Otherwise the list is empty.
@@ -69,8 +69,10 @@ func (o *outgoing) request(q Queue) remoting.Command {
 	return remoting.Command{Code: o.code, Flag: multisend.FlagAsk, Header: &o.header, Body: o.body}
 }
 
-// nextQueue returns the queue to pass to Producer.sendOnce. Normally the given function chooses it. If o.first is set,
-// sendOnce must still finish the attempt that SendAsync began, so the result is the queue of that attempt.
+// nextQueue returns the queue to pass to Producer.sendOnce. Normally the given function chooses the queue.
+//
+// After an unsuccessful first attempt by SendAsync (o.first), nextQueue returns the queue of that attempt. The next
+// call of sendOnce belongs to the same attempt: it evaluates the outcome, or sends the request if it was not sent.
 func (o *outgoing) nextQueue(choose func() Queue) Queue {
 	if o.first != nil {
 		return o.first.queue

@@ -14,14 +14,14 @@ import (
 // pool runs the handlers of a consumer on a fixed number of worker goroutines. All queues that are assigned to the
 // consumer share these workers. Each pulled message is one task for a worker.
 //
-// Queues that have few workers are served first. Among the queues with waiting tasks, a free worker prefers:
-//  1. A queue of a topic that has no worker.
-//  2. If there is none, a queue that has no worker, in any topic.
-//  3. If there is none, a queue of the topic with the fewest workers. It takes the queue with the fewest workers there.
+// A free worker chooses among the queues with waiting tasks, by the first of these rules that applies:
+//  1. If no worker is serving a topic, take a queue of that topic.
+//  2. If no worker is serving a queue, take that queue.
+//  3. Find the topic with the fewest workers. Among its queues, take the queue with the fewest workers.
 //
-// The pool also keeps some workers free for the topics and queues that have no messages at the moment. Otherwise a
-// queue with slow handlers would take every worker that becomes free, until it has them all. A new message of another
-// queue would then have to wait for a slow handler, because handlers cannot be interrupted.
+// The pool keeps one worker free for each idle queue, but at most 1/4 of all workers. A part of this reserve is only
+// for idle topics, see pool.reserved. Without a reserve, one queue with slow handlers could occupy all workers.
+// Messages of other queues would then have to wait, because handlers cannot be interrupted.
 //
 // Sleeping workers are woken one at a time: each worker that takes a task wakes the next. If the handlers are fast, a
 // few workers finish all pulled messages, and the other workers are never woken.
@@ -47,11 +47,11 @@ type pool struct {
 	// idleQueues and idleTopics count the queues and topics that no worker is serving now. The pool keeps free workers
 	// in reserve for them, so that their next message does not wait behind slow handlers. See pool.reserved.
 	//
-	// These rules decide what idleQueues and idleTopics include:
-	//   - A queue of a retry topic is counted only after its first message, because most groups never retry a message.
-	//   - A closed queue is not counted.
-	//   - A topic is not counted if the two rules above exclude all of its queues.
-	//   - Queues and topics that are about to be added are counted in advance, see pool.expect.
+	// The counts include only the queues and topics that are expected to get messages:
+	//   - Queues that are open. A queue of a retry topic must also have had a message, because most groups never retry
+	//     a message.
+	//   - Topics that have at least one such queue.
+	//   - Queues and topics that are about to be added, see pool.expect.
 	idleQueues, idleTopics int
 }
 
@@ -240,9 +240,11 @@ func (p *pool) wakeLocked() {
 	p.ready.Signal()
 }
 
-// putBack returns tasks to the front of their queue and pauses the queue for d. While the queue is paused, no
-// worker takes any of its tasks. If d is negative, the pause never ends. Only the worker that took the tasks may
-// call putBack.
+// putBack inserts tasks at the front of their queue, and keeps all workers away from the queue for the duration d. Only
+// the worker that took the tasks may call putBack.
+//
+// A negative d pauses the queue forever. An orderly consumer uses this after a handler was interrupted, because no
+// later message may overtake the unfinished message.
 func (p *pool) putBack(l *taskQueue, tasks []*task, d time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -373,9 +375,8 @@ func (p *pool) reserved(l *taskQueue) int {
 		// No worker serves this queue's topic, so the queue may take even the last free worker.
 		return 0
 	case 1:
-		// This queue has no worker, but its topic has one. The queue must leave one worker free for each topic that has
-		// none, up to 1/8 of the pool. For example, if the result is 2, the queue gets a worker only while at least 3
-		// are free.
+		// Workers already serve other queues of this topic. So leave one free worker for each idle topic. This reserve
+		// is at most 1/8 of the pool. For example, with a reserve of 2, l gets a worker only while at least 3 are free.
 		return min(p.size/8, p.idleTopics)
 	}
 	// The queue l already has a worker. Leave one worker for each queue that has no worker, up to 1/4 of the pool.
