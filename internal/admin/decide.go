@@ -23,8 +23,8 @@ type Decision struct {
 	// Position identifies the change in the cluster's shared metadata. It is empty if the controllers have not recorded
 	// the change.
 	Position string
-	// Groups lists the broker groups that follow the cluster's shared metadata, and so will apply the recorded change
-	// by themselves.
+	// Groups lists the broker groups that get the recorded change from the controllers, and apply it by themselves.
+	// Broker groups that do not use these controllers, such as groups of Java brokers, are not listed.
 	Groups []string
 	// Executed holds the responses of the brokers that have executed the admin request themselves, without passing it
 	// to the controllers. The map key is the address of the broker.
@@ -74,7 +74,7 @@ func (d *Decision) Request(req *remoting.Command) *remoting.Command {
 //   - Otherwise Decide succeeds, but leaves Decision.Position empty to show that nothing was recorded. The caller must
 //     then send the change to each broker itself.
 //
-// If a broker refuses the change, Decide always returns that error.
+// If a broker refuses the change, Decide returns that error, whatever the value of "required".
 //
 // Before calling Decide, fetch the list of brokers through this Conn. The name server's response tells the Conn whether
 // the cluster has controllers that record changes. Without that information, Decide assumes that there are no such
@@ -115,8 +115,8 @@ func (a *Conn) Decide(
 			if !required || answered || i < len(brokers)-1 {
 				continue
 			}
-			// The request must reach the controllers, but no master has taken it, and b is the last broker to try.
-			// ChangeMaster waits until b's group has a master, and sends the request to that master.
+			// A master must forward this request to the controllers. All brokers have been tried, and none has answered
+			// as a master. So wait until b's group has a master, and send the request there.
 			resp, err = a.ChangeMaster(ctx, &b, scoped)
 		}
 		answered = true
@@ -144,8 +144,10 @@ func (a *Conn) Decide(
 }
 
 // isNoLongerMaster reports whether the name servers have stopped listing b as the master of its broker group. If so,
-// that is the likely reason why req has failed. The result is always false for a request that changes broker settings,
-// because slaves accept that request too.
+// that is the likely reason why req has failed.
+//
+// The result is false if req changes broker settings. Slaves accept that request too, so the loss of the master role
+// cannot explain its failure.
 func (a *Conn) isNoLongerMaster(ctx context.Context, b Broker, req *remoting.Command) bool {
 	return req.Code != protocol.UpdateBrokerConfig && a.masterOf(ctx, &b) != b.Addr
 }

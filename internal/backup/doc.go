@@ -10,8 +10,8 @@
 //   - A chunk is an object that holds one range of a broker group's log. Several backups can share a chunk, so a range
 //     that an earlier backup has copied need not be copied again.
 //
-// The process that calls Create reads the data from the masters (see package broker/snapshot) and writes it to the
-// archive. That process is either a command, or a server that makes scheduled backups (see package schedule).
+// Create reads the data from the masters (see package broker/snapshot) and writes it to the archive. It runs either in
+// the command-line tool goddard, or in a server that makes scheduled backups (see package schedule).
 //
 // RocketMQ has no backup feature like this package.
 package backup

@@ -120,7 +120,8 @@ func requestRights() map[int32]router.Rights {
 	return all
 }
 
-// noteLane is a sentence for the documentation of access rights. laneChanges.checkRights enforces the rule.
+// noteLane is a sentence for the documentation of access rights. laneChanges.checkRights checks the right that the
+// sentence names: Create on the base group.
 //
 // A consumer lane takes a share of another consumer group's messages, for example 5 percent in a canary release. The
 // other group is the base group. A change to the lane affects both groups, so the caller needs a right on both.
@@ -139,12 +140,12 @@ func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(n
 
 // both is a method that requires the permissions in n.actions on a topic and on a consumer group.
 //
-// Use it only for requests that cannot return the retried messages of another group. For other requests, call n.topic
-// and n.group.
+// It differs from calling n.topic and n.group only if two groups share a retry topic. For example, %RETRY%a_b holds the
+// retries of group "a_b", and also the POP retries of group "a" in topic "b". For a request of group "a_b":
+//   - n.topic requires rights on group "a" too, because the request might return that group's messages.
+//   - n.both requires no rights on group "a". So group "a_b" can consume its retries with only its own rights.
 //
-// The reason is that the names of retry topics can collide. For example, %RETRY%a_b serves the group "a_b", and also
-// the POP consumers of group "a" in topic "b". This method calls auth.Check.AsMember, which skips the check of the
-// caller's rights on the other group.
+// Use n.both only for requests that cannot return another group's messages. Otherwise call n.topic and n.group.
 func (n needs) both(topic, group string) {
 	n.check.AsMember([]byte(group))
 	n.topic(topic)

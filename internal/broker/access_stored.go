@@ -34,7 +34,7 @@ type storedAccess struct {
 // storedAccesses lists, by request code, the requests that refer to a stored message by its physical offset. Before
 // handling such a request, the broker reads the message and checks the caller's rights on the message's topic.
 //
-// QUERY_ALL_TOPICS is not listed, although it is marked with router.Rights.Stored too. That request searches many
+// QUERY_ALL_TOPICS also needs rights on the topics of stored messages, but is not listed. That request searches many
 // topics for a message. Its handler checks the rights itself, and skips the topics that the caller may not read.
 var storedAccesses = map[int32]storedAccess{
 	protocol.ViewMessageByID: {auth.Sub, func(f header.Fields) (int64, error) {
@@ -127,8 +127,8 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	guard := c.gate.Guard
 	caller := auth.Caller(c.gate.Caller(x))
 	// mustBeQueued is true if the record at the offset must have an entry in a consume queue. The entry proves that the
-	// broker wrote a record there. Every request that returns or copies a record needs this proof, unless access
-	// control only logs its refusals.
+	// record is real, and not a fake inside a message body. Every request that returns or copies a record needs this
+	// proof, unless access control only logs its refusals.
 	//
 	// Without the proof, a client could read other topics:
 	//  1. The client sends a message whose body looks like the header of a long record.
@@ -151,8 +151,9 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	}
 	// logBegin is the first offset of the local log. Older records are read from the tiered store.
 	//
-	// An offset in the local log could point into a message body, so the code below checks it with IsQueued. Older
-	// offsets need no such check. The tiered store returns data only if a record starts at the offset.
+	// An offset in the local log could point into a message body. IsQueued detects that, because a consume queue points
+	// only to the starts of real records. Older offsets need no such check. The tiered store returns data only if a
+	// record starts at the offset.
 	logBegin, _ := c.store.LogRange()
 	encoded, err := c.store.View(offset)
 	var record message.Record
@@ -180,11 +181,11 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	return protocol.Errorf(protocol.SystemError, "can not find message by the offset, %d", offset)
 }
 
-// withRightToParent adds a permission check to the handler of a request about a lite group. A lite group is a consumer
-// group that reads the lite topics of one parent topic.
+// withRightToParent wraps a handler, so that the caller needs auth.Get or auth.Sub on the parent topic of a lite group.
+// The reason is that the response lists the lite topics of that parent topic.
 //
-// The group's attribute lite.bind.topic names the parent topic. The caller needs the permission auth.Get or auth.Sub on
-// that topic, because the response lists its lite topics.
+// A lite group is a consumer group that reads the lite topics of one parent topic. The group's attribute
+// lite.bind.topic names the parent topic.
 func (b *Broker) withRightToParent(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		var req protocol.LiteInfoHeader

@@ -91,9 +91,9 @@ type Deps struct {
 	Slaves net.Listener
 	// Server is the id of the server that runs this broker. The broker reports it to the controllers when it registers.
 	Server string
-	// Groups is the number of broker groups that this server is configured to run. The broker only reports the number
-	// when it registers with the controllers. The controllers keep a single number for all servers of the cluster. They
-	// raise that number if a server reports a higher one.
+	// Groups is the number of broker groups that this server is configured to run. The broker does not use the number
+	// itself, but reports it when it registers with the controllers. The controllers keep one number for the whole
+	// cluster, and raise it to the highest number that a server reports.
 	Groups int
 	// ClockOffset, if set, returns how far the clock of this machine is ahead of the clocks of most other servers. The
 	// broker reports a large offset to the controllers.
@@ -212,10 +212,12 @@ type Broker struct {
 
 	// The following parts connect to name servers, controllers and other brokers.
 	//
-	// There are two clients, so that a registration cannot delay a heartbeat. The client b.registrations only registers
-	// this broker with name servers, and b.client sends all other requests. One server can be both a name server and a
-	// controller, so a single client would use one connection for both. A heartbeat could then time out behind a
-	// registration, which can take a second with many topics.
+	// b.registrations only registers this broker with name servers. b.client sends all other requests, including the
+	// heartbeats to the controllers.
+	//
+	// One server can be both a name server and a controller. A single client would send registrations and heartbeats to
+	// that server on the same connection. A heartbeat could then time out behind a registration, which can take a
+	// second with many topics.
 	client        *remoting.Client
 	registrations *remoting.Client
 	nameServers   *route.NameServers
@@ -323,8 +325,8 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		}
 		if err != nil {
 			if closeErr := b.close(); closeErr != nil {
-				// Wrap only closeErr with %w, and include err as plain text. err may be context.Canceled, which callers
-				// treat as a normal stop. If errors.Is could find it, they would overlook that closing has failed.
+				// Include err only as text, so that errors.Is does not match it. err may be context.Canceled. Callers
+				// treat that error as a normal stop, and would overlook closeErr.
 				return nil, fmt.Errorf("%v; %w", err, closeErr)
 			}
 			return nil, err
@@ -365,9 +367,9 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := remoting.DefaultConfig()
 	rc.Logger = b.log
 	rc.Sign = router.Signer(b.gate.Guard.Credentials())
-	// Declare Go as the language, so that other servers recognize this broker as Goddard by language and version. A
-	// stopping server then lets this broker finish its requests and close the connection itself. If the server closed
-	// the connection, this broker might not know whether its last request was executed. See remoting.Server.Shutdown.
+	// Other servers recognize Goddard by the language and version fields of its requests. When such a server stops, it
+	// waits for this broker to finish its requests and disconnect. If the server disconnected first, this broker might
+	// not know whether its last request was executed. See remoting.Server.Shutdown.
 	rc.Language = remoting.LanguageGo
 	b.client = remoting.NewClient(nil, d.Key.Dial, rc)
 	b.registrations = remoting.NewClient(nil, d.Key.Dial, rc)

@@ -34,8 +34,9 @@
 // connection is closed. The reason is that the cleanup of a closed connection (the callback ConnClosed) runs only once.
 // It may run while the handler is still working, and would then miss the data.
 //
-// To decide whether a send waits for the disk, use only store.Message.NoWait. Do not use the message property WAIT:
-// delayed messages, and messages that consumers send back for a retry, have WAIT=false but must wait for the disk.
+// To decide whether a send waits for the disk, use only store.Message.NoWait. Package produce sets this field from the
+// producer's request. Do not use the message property WAIT. The broker's copy of a delayed or sent-back message has
+// WAIT=false. But that copy replaces the original message, so it must wait for the disk.
 //
 // Settings can change while the broker runs, so get them from Broker.cfg, a config.Live, each time they are needed. Its
 // method Load returns the values in effect. Its method Configured also includes the changes that take effect only at
@@ -48,7 +49,8 @@
 //
 // In the following list, "a > b" means that a goroutine may lock b while it holds a. A name in parentheses says in
 // which package or call the two locks are held together. "The tables" means the locks of topic.Table, group.Table,
-// offset.Table and the broker's other tables. Log is commitlog.Log.
+// offset.Table and the broker's other tables. "The locks of a connection" means those inside a remoting.Conn, such as
+// the lock of its outgoing data. Log is commitlog.Log.
 //
 // Settings, topics and consumer groups:
 //
@@ -118,8 +120,10 @@
 // offsets from older generations.
 //
 // The number of a generation is the position at which the commit log ended when the generation began. The log keeps
-// growing across elections, so a later generation has a higher number. No separate counter is needed. The same rule
-// applies to a topic that is created again. In that case, the position is stored in the settings of the topic.
+// growing across elections, so a later generation has a higher number. No separate counter is needed. The number is
+// stored in one of two places:
+//   - in the settings of the topic, if the topic was created again,
+//   - in offset.Table, if the offsets were reset or the consumer group was deleted.
 //
 // The broker registers with each name server on a separate goroutine (package registration), so that a slow name server
 // does not delay the others. Changes that happen during a registration are sent together in the next one. After a

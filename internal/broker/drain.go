@@ -29,7 +29,8 @@ const (
 // Drain does not wait for clients if this broker is not the master, or if no other broker takes over. This broker then
 // serves its clients as before.
 //
-// If the broker group has controllers, Drain always asks the controllers not to elect this broker.
+// If the broker group has controllers, Drain asks them not to elect this broker while it is stopping. Drain does so
+// even if this broker is a slave, or if no other broker takes over.
 func (s *Server) Drain() {
 	b := s.Broker()
 	if !b.role.HandOver() {

@@ -90,8 +90,8 @@ func clientOf(x *remoting.Exchange, id string) group.Client {
 	return group.Client{Conn: connPeer{x.Conn}, ID: id, Language: language.String(), Version: max(x.Request.Version, 0)}
 }
 
-// membershipOf returns what the heartbeat hb says about the consumer group c, such as the client's message model and
-// subscriptions. Missing and unknown values are replaced by RocketMQ's defaults.
+// membershipOf converts c to a group.Membership. c is the entry for one consumer group in the heartbeat hb, with the
+// client's message model and subscriptions. Missing and unknown values are replaced by RocketMQ's defaults.
 func membershipOf(hb *protocol.HeartbeatData, c *protocol.ConsumerData) group.Membership {
 	m := group.Membership{
 		Group:         c.GroupName,

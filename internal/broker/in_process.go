@@ -100,9 +100,12 @@ func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protoco
 	}
 	done := make(chan outcome, 1)
 	callers := budget.FromContext(ctx)
-	// The pop uses a separate reservation, because the pop may still run after popHere has returned. The caller's
-	// reservation may be released by then, and nobody would release bytes that the pop added later. If the pop finishes
-	// first, popHere moves the reserved bytes to the caller's reservation.
+	// Count the bytes of the popped messages in a separate reservation. There are two cases:
+	//   - The pop finishes first. popHere moves the bytes to the caller's reservation.
+	//   - The broker stops first. popHere returns, and a goroutine releases the bytes when the pop has finished.
+	//
+	// In the second case, the caller may release its own reservation while the pop still runs. Bytes that the pop added
+	// to that reservation afterwards would count against the memory limit forever.
 	memory := callers.Account().Reservation()
 	cancel := b.Pop().StartPop(req, callerHere(ctx.Done()), &memory, func(r *protocol.PopResult, err error) {
 		done <- outcome{r, err}

@@ -18,20 +18,26 @@
 //
 // # Adoption
 //
-// A new client adopts a departed member whose old client ran on the same host. If there is no such member, the client
-// gets a new member.
+// When a new client asks for messages, the broker looks for a departed member whose old client ran on the same host:
+//   - If there is one, the broker assumes that the old client has restarted. The new client adopts that member, and
+//     continues from its offsets.
+//   - Otherwise the broker creates a member for the new client.
 //
 // A member cannot be adopted if its old client has asked for messages after the new client's first request. The two
 // clients then ran at the same time, so the new one is not a restart of the old one.
 //
-// After a machine fails, the adoption happens late:
+// If the client's machine crashes and restarts, the adoption happens late:
 //  1. The broker still sees the old client's connection as open, so the old member is still present.
-//  2. The restarted client gets a new member.
-//  3. The old member departs. The client adopts the old member and gives up the new one.
+//  2. The broker creates a second member for the restarted client.
+//  3. The broker notices that the old connection is dead. The old member now counts as departed.
+//  4. The client adopts the old member. The broker removes the second member.
 //
-// An adoption never skips messages. Suppose that the new client first asked at 10:00, and the old client received
-// messages stored until 10:01. The broker then moves the adopted member's offsets back to 10:00. So a wrong adoption
-// may deliver messages twice, but loses none.
+// The broker can mistake another process on the same host for a restart of the old client. That process may then get
+// messages twice, but an adoption never skips messages. For example:
+//  1. The new client first asks for messages at 10:00.
+//  2. The old client receives a message that was stored at 10:01, and then stops.
+//  3. The new client adopts the member. The broker moves the member's offsets back to 10:00, so the new client gets
+//     that message too.
 //
 // # Retries
 //
@@ -40,20 +46,27 @@
 //
 // # The group's own offsets
 //
-// The group also has offsets under its own name. For each topic, progress.go copies them from the slowest present
-// member that reads the topic. So the code for lag, for draining a broker and for retention need not know about
-// members. Departed members are left out, so that they cannot keep the group's offsets from advancing.
+// Besides the offsets of each member, the broker stores ordinary consumer offsets for the group. The code for lag, for
+// draining a broker and for retention reads these offsets, so it need not know about members.
 //
-// A group may have unread messages when an operator sets deliver.to=all. Only one consumer gets these messages, as in
-// an ordinary group. The group's offsets in a topic stay unchanged until the first member reads that topic. That member
-// starts at these offsets. This needs no extra state and no time limit.
+// For each topic, progress.go sets the group's offsets to those of the slowest member that reads the topic. Departed
+// members are left out, so that they cannot keep the group's offsets from advancing.
+//
+// A group may have unread messages in a topic when an operator sets deliver.to=all. Only the first member that reads
+// the topic gets these messages. That member starts at the group's offsets, which stay unchanged until then, however
+// long it takes. So the broker needs no extra state to remember the messages.
 //
 // # Failover
 //
-// The master replicates each member's number, its client id, and the time of that client's first request. The slaves do
-// not learn which members are present. So a new master treats all members as present for a while. Each client can then
-// reconnect before another client adopts its member. The new master also restarts the timeout after which a departed
-// member is deleted.
+// The master replicates three values for each member:
+//   - the random number that identifies the member in its group,
+//   - the id of its client,
+//   - the time of that client's first request.
+//
+// A new master does not know which members were present, so it treats all of them as present for a while. A present
+// member cannot be adopted. So each client has time to reconnect and keep its member.
+//
+// The new master also restarts the timeout after which a departed member is deleted.
 //
 // Lock order: Service.changing, then Service.mu, then the locks of group.Members.
 //

@@ -15,11 +15,14 @@
 //   - A cut-over is the point in the log at which a lane's rule starts to apply, is replaced, or stops applying. It is
 //     a physical offset, so one value serves all queues. The manual calls it a switch point. It has nothing to do with
 //     the cut-over to a mirror.
+//
+// A message of a lane is unfinished if the lane has not read it yet, or has not acknowledged it yet. Three actions
+// differ in what happens to these messages:
 //   - To roll back means to give a lane a share of 0 percent. The lane gets no new messages, but stays active and keeps
 //     its unfinished messages.
-//   - To fall back means that the base takes over from a lane that has no consumers. The base gets the new messages,
-//     and also the lane's unfinished messages.
 //   - To return messages means to copy the unfinished messages of a lane to the retry topic of its base.
+//   - To fall back means that the base takes over from a lane that has no consumers. The base gets the new messages,
+//     and the unfinished messages are returned.
 //
 // # The states of a lane
 //
@@ -40,18 +43,21 @@
 // and in the consumer offsets, so a new master continues where the previous master has stopped.
 //
 // The rules of a deleted lane stay stored, so that the base still skips the messages that the lane took.
-// Service.RemoveGroup drops these rules when the base is deleted together with its offsets. The rules of lanes that
-// still exist are kept. RemoveGroup runs on the goroutine of the request. A single background goroutine makes all other
-// changes to the state of the lanes.
+// Service.RemoveGroup drops these rules when the base is deleted together with its offsets. A lane that still exists
+// keeps its rules, even if its base is deleted.
 //
-// When the rule that selects a lane's messages changes, cutover.go stops delivery to the base group and all its lanes
-// until the new rule is committed. Without this pause, a message could be lost. Suppose that the base group skips a
-// message because the new rule gives it to a lane, and a failover then loses the rule but keeps the message. The
-// message belongs to the base group again, but that group has already moved past it.
+// A single background goroutine changes the state of the lanes. The only exception is RemoveGroup, which runs on the
+// goroutine of the request.
 //
-// A lane cannot return messages if any group of its family consumes in order, because retries arrive out of order. Such
-// a lane cannot fall back or be deleted while it has unread messages. The messages wait until a consumer of the lane
-// reads them, or an operator skips them.
+// When a lane's rule changes, cutover.go pauses delivery to the base and all its lanes. Delivery continues when the new
+// rule is on disk and on the replicas. Without this pause, a message could be lost:
+//  1. The new rule gives a message to a lane, so the base skips the message.
+//  2. The master fails. The new master has the message, but not the new rule.
+//  3. The message belongs to the base again, but the base has already moved past it.
+//
+// Returned messages reach the base through its retry topic, so they arrive out of order. A lane therefore cannot return
+// messages if any group of its family consumes in order. Such a lane cannot fall back or be deleted while it has unread
+// messages. The messages wait until a consumer of the lane reads them, or an operator skips them.
 //
 // When a lane is added, or its filter or percentage changes, the later messages of a key may go to a different group
 // than the earlier ones. Groups that consume in order must still process the earlier messages first. So for such

@@ -32,9 +32,12 @@
 // so a new master has nothing to take over. For the same reason, compaction works even if the other brokers of the
 // group are Java brokers or run an earlier release.
 //
-// Compaction removes the older message of a key only after the newer message has been copied from the log to a segment.
-// Until then, a failover may still truncate the log and so remove the newer message. If the older message were gone
-// already, the key would have no message left.
+// Compaction removes the older message of a key only after the newer message has been copied to a segment. The copy
+// step reads only messages that consumers may read too, so it waits for replication as they do. An earlier removal
+// could leave a key without any message:
+//  1. A newer message arrives, and compaction removes the older one.
+//  2. The master fails before the newer message is replicated.
+//  3. The failover truncates the log, which removes the newer message too.
 //
 // The lock order is: Compactor.working, catalog.saving, catalog.mu.
 //

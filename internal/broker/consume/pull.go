@@ -69,8 +69,8 @@ var ErrWouldBlock = errors.New("the pull would block")
 type pulling struct {
 	// req is the pull request. In a held pull, req.QueueOffset may have moved past messages that the filter rejected.
 	//
-	// Do not keep the byte slices of req, such as the topic name, after this attempt. They point into a buffer that is
-	// reused: the received request in the first attempt, and the field "names" in later attempts.
+	// Do not keep the byte slices of req, such as the topic name, after this attempt, because their memory is reused.
+	// In the first attempt, they point into the received request. Later they point into pulling.names.
 	req   Request
 	reply Reply
 	// held is the waiting pull that this attempt resumes. It is nil in the first attempt to serve a pull.
@@ -126,9 +126,11 @@ func (p *pulling) requested() int64 {
 
 // Pull serves a pull. It keeps no reference to req, except to req.Peer and req.Account.
 //
-// The result is passed to reply.Answer, and may be an error response. That method is called before Pull returns, or
-// later if the pull waits for messages. It is never called if Pull returns an error, or if the connection closes while
-// the pull waits.
+// There are four cases:
+//   - The request can be answered at once. Pull calls reply.Answer before it returns, possibly with an error response.
+//   - The request waits for messages. Pull returns nil, and reply.Answer is called later.
+//   - The connection closes while the request waits. reply.Answer is never called.
+//   - Pull returns an error. reply.Answer is never called.
 func (h *Reader) Pull(req *Request, reply Reply) error {
 	p := pullings.Get().(*pulling)
 	defer p.release()
@@ -290,13 +292,14 @@ func (h *Reader) inMemory(p *pulling) bool {
 	return outside || h.d.Store.InMemory(p.topic.TopicName, p.req.QueueID, p.req.QueueOffset)
 }
 
-// setPulled records how far the consumer group has read the queue, and through which connection.
+// setPulled records the offset of the group's next pull in this queue, and the connection that has pulled. This offset
+// can be ahead of the committed offset, because the consumer has yet to process the messages.
 func (h *Reader) setPulled(p *pulling) {
 	h.d.Offsets.SetPulled(p.req.Topic, p.req.Group, p.req.QueueID, h.pullAt(p, p.result.Next))
 }
 
-// pullAt builds an offset.Pull that describes p. The caller passes the result to the table of consumer offsets. The
-// argument "next" is the queue offset at which the consumer will continue.
+// pullAt describes p for offset.Table, which remembers each group's last pull of a queue. The argument "next" is the
+// queue offset at which the consumer will continue.
 func (h *Reader) pullAt(p *pulling, next int64) offset.Pull {
 	return offset.Pull{
 		Next:    next,
@@ -318,9 +321,9 @@ func (h *Reader) setMoved(p *pulling, offset int64) {
 // setNoMessage sets p.result to "no new message", without reading the queue. A consumer that gets this result pulls
 // again from the same offset.
 //
-// For example, the broker uses this empty result for a consumer that has stopped reading from its connection. Responses
-// to such a consumer pile up in the broker's memory, and the consumer may have thousands of held pulls. Empty responses
-// need far less memory than responses with messages.
+// For example, a consumer gets this result if too many unsent bytes have piled up on its connection. That consumer may
+// have thousands of held pulls, and the response to each would also wait in the broker's memory. Empty responses need
+// far less memory than responses with messages.
 func (h *Reader) setNoMessage(p *pulling) {
 	first, end := h.d.Store.QueueRange(p.topic.TopicName, p.req.QueueID)
 	p.body = p.body[:0]
@@ -338,8 +341,10 @@ func (h *Reader) keepOffset(p *pulling) {
 	if pullCode(p.result.Status, p.read.Offset) != protocol.PullOffsetMoved {
 		return
 	}
-	// A broker hides a stored message from consumers until it knows that the message is committed. Another replica may
-	// know that earlier, and deliver the message. So an offset among the hidden messages is valid.
+	// An offset after the last readable message can be valid:
+	//  1. This broker has stored a message, but hides it until it knows that the message is committed.
+	//  2. Another replica knows that earlier, and delivers the message to the consumer.
+	//  3. The consumer then pulls from this broker, at the offset after the hidden message.
 	unconfirmed := p.read.Offset > p.result.Max && p.read.Offset <= h.d.Store.NextOffset(p.read.Topic, p.read.QueueID)
 	mayLag := !h.d.Role.IsMaster() && !p.cfg.CheckOffsets
 	if unconfirmed || mayLag || h.d.Role.Settling() || h.d.Role.Isolation() != nil {
@@ -352,8 +357,8 @@ func (h *Reader) complete(p *pulling) {
 	r := &p.result
 	status := r.Status
 	if status == store.OffsetOverflowOne && p.read.Offset > p.requested() {
-		// While the pull was held, messages arrived, but the filter rejected all of them. Report that instead of "no
-		// new message".
+		// While the pull was held, messages arrived, but the filter rejected all of them. So the correct status is "no
+		// matched message", not "no new message".
 		status = store.NoMatchedMessage
 	}
 	p.answer = Result{Code: pullCode(status, p.requested()), Remark: status.String()}

@@ -75,9 +75,9 @@ func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
 	}
 	h.admitSide(p)
 	if p.topic.IsRetry() && retry.IsRecorded(p.topic) {
-		// Let a group that owns this retry topic see only its own retried messages. Other readers, such as tools, see
-		// all messages. The topic can have several owners, because names can collide. For example, %RETRY%a_b serves
-		// the group "a_b", and also the POP consumers of group "a" in topic "b".
+		// Several groups can store their retries in the same topic, because names can collide. For example, %RETRY%a_b
+		// serves the group "a_b", and also the POP consumers of group "a" in topic "b". Show each of these groups only
+		// its own messages. Other readers, such as tools, see all messages.
 		if _, fits := protocol.RetryOwnerFor(p.topic.TopicName, p.group.GroupName); fits {
 			p.read.Filter = &retry.Filter{Topic: p.topic.TopicName, Group: p.group.GroupName, Next: p.read.Filter}
 		}
@@ -239,13 +239,13 @@ func (h *Reader) subscription(p *pulling, consumers *group.Consumers) *pullRefus
 // them. RocketMQ's clients do so because the broker filters only by the hash of the tag, and two tags can have the same
 // hash.
 //
-// The broker may not know a client's current filter. For example, the pull may have a newer subscription version than
-// that client's last heartbeat. There are two cases:
-//   - The client filters messages itself. The broker can safely send it all messages.
-//   - The client does not. The broker makes a second comparison, with the version of the whole consumer group. It
-//     refuses the pull if the pull's version is newer.
+// The result matters if the broker does not know the client's current filter. For example, the pull may have a newer
+// subscription version than the client's last heartbeat. There are two cases:
+//   - If the client filters messages itself, the broker can safely send it all messages.
+//   - Otherwise the broker looks at the newest subscription that any member of the group has reported. It refuses the
+//     pull if that subscription is also older than the pull's version.
 //
-// The first case prevents a stall in about one of ten starts of a Java 5.x consumer:
+// If the broker refused the pull in both cases, a Java 5.x consumer would stall in about one of ten starts:
 //  1. The client gives its subscription a new version in its first rebalance.
 //  2. Another thread is sending a heartbeat at that moment. So the client skips the heartbeat with the new version.
 //  3. The broker learns the version only from the next periodic heartbeat. If the broker refused the pulls until then,

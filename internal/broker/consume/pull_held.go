@@ -126,8 +126,8 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 		// New messages have arrived, but the SQL92 filter or the rules of a canary release have rejected all of them.
 		// Keep holding the pull, and let the next attempt start after the rejected messages.
 		//
-		// Also make the deadline earlier. The rejected messages count as lag until the client moves its offset past
-		// them. The client can do that only after a response.
+		// Answer at most DefaultMissDelay after the first rejection, even if the pull's timeout is longer. The response
+		// lets the client move its offset past the rejected messages. Until then, they count as lag.
 		if held.Offset == held.requested {
 			held.Deadline = min(held.Deadline, longpoll.Now()+int64(longpoll.DefaultMissDelay))
 		}
@@ -167,8 +167,8 @@ func (h *Reader) addPending(held *heldPull) error {
 	if _, end := h.d.Store.QueueRange(held.Topic, held.QueueID); end > offset && !quiet {
 		h.d.PendingPulls.Wake(&held.Pull)
 	}
-	// The connection may have closed just before this pull was added. The cleanup of the connection's pulls has then
-	// already run, and has not seen this pull. So repeat the cleanup.
+	// The connection may have closed just before the call of Hold above. The cleanup of the connection's pulls has then
+	// already run, and has missed this pull. So repeat the cleanup.
 	if conn.Closed() {
 		h.d.PendingPulls.DropConn(conn.ID())
 	}

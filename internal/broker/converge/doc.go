@@ -23,10 +23,10 @@
 //   - An agreement is a saved copy of the settings of a topic or consumer group, from the last time when the master and
 //     the cluster's metadata had the same settings. Every broker of the broker group stores the agreements.
 //   - In an import, the controllers take a broker group's existing topics and consumer groups into the metadata. The
-//     master starts an import when its broker group gets its first controllers, or new ones. An import changes nothing
-//     that the broker group already has.
-//   - A marker is a log position that limits which messages the deletion of a topic may remove (see below). Markers are
-//     stored with the agreements.
+//     master starts an import when its broker group first joins a cluster with controllers. It starts another whenever
+//     the cluster's id changes. An import changes nothing that the broker group already has.
+//   - A marker is a log position at which the master had not yet missed any deletion of a topic (see below). Markers
+//     are stored with the agreements.
 //
 // # Deleted topics
 //
@@ -35,7 +35,9 @@
 // freshness.go):
 //  1. The master regularly notes where its log ends. It then asks the controllers whether its metadata is up to date.
 //  2. If the answer is yes, the master saves the noted position as a marker.
-//  3. When the master later learns of a deletion, it keeps the messages after the marker.
+//  3. The master later learns of a deletion. That deletion happened after step 1, so the messages before the marker
+//     belong to the old topic.
+//  4. The master keeps the messages after the marker, because they may belong to the new topic.
 //
 // A topic that is created again has the same name as the deleted topic. To tell such topics apart, the agreement of a
 // topic also stores three values:
@@ -46,9 +48,9 @@
 //
 // These values show whether the broker's table and the metadata still describe the same topic.
 //
-// A master deletes a topic only if the cluster's metadata explicitly records the deletion. A topic that is merely
-// missing from the metadata is kept. If a topic was deleted and then created again, the recorded deletion of the old
-// topic does not delete the new topic. The same rules apply to consumer groups.
+// A topic that is merely missing from the cluster's metadata stays in the master's table. The comparison deletes a
+// topic only if the metadata explicitly records the deletion. If a topic was deleted and then created again, the
+// recorded deletion of the old topic does not delete the new topic. The same rules apply to consumer groups.
 //
 // RocketMQ has no counterpart of this package.
 package converge

@@ -8,8 +8,8 @@
 // memory. [Filters] holds the compiled SQL92 expressions of the subscriptions. [Locks] holds the queues that are locked
 // for ordered consumption.
 //
-// A subscription belongs to the group, not to a member. All members should have the same subscriptions. If they differ,
-// the newest subscription counts as that of the group.
+// Each member reports its subscriptions in its heartbeats, and all members of a group should report the same ones. The
+// group itself has one subscription for each topic. If the members disagree, the group gets the newest subscription.
 //
 // The corresponding classes of RocketMQ are SubscriptionGroupManager (with the file config/subscriptionGroup.json),
 // ConsumerManager, ProducerManager, ConsumerFilterManager (with config/consumerFilter.json) and RebalanceLockManager.

@@ -72,9 +72,9 @@ type Members struct {
 	conns map[Peer]*connGroups
 	// producing maps the client id of each producer to the producer's newest connection.
 	producing map[string]Peer
-	// moving is a map whose keys are the client ids of producers that should soon reconnect. Another server forwarded
-	// their requests to this broker, and that server is stopping. For a limited time, a reply message for such a
-	// producer waits until the producer has reconnected (see ProducerMoves).
+	// moving is a map from a producer's client id to the number of its recent moves. A producer moves when the server
+	// that forwards its requests to this broker stops. The broker then expects the producer to reconnect. For a limited
+	// time, a reply message for the producer waits for the new connection (see ProducerMoves).
 	//
 	// The value is a counter, because a producer may move again within that time. Each move adds 1, and starts a timer
 	// that subtracts 1 again. The entry is removed when the counter reaches 0.

@@ -24,9 +24,8 @@ import (
 // Config holds the settings of a consumer group. A Config is shared between goroutines, and must not be modified.
 type Config = protocol.SubscriptionGroupConfig
 
-// maxAutoCreated is the maximum length of the name of an auto-created consumer group. The name of the group's retry
-// topic is "%RETRY%" plus the group name, and may have at most 255 characters. So the group name must be shorter than
-// the 255 characters that some clients allow.
+// maxAutoCreated is the maximum length of the name of an auto-created consumer group: 248 characters. Some clients
+// allow longer names. But the name of the group's retry topic adds "%RETRY%", and must fit in 255 characters.
 const maxAutoCreated = protocol.MaxRetryTopicLength - len(protocol.RetryPrefix)
 
 // maxConfigBytes is the maximum size of the settings of a consumer group as JSON. The limit exists because slaves have
@@ -83,8 +82,8 @@ type Table struct {
 
 	// mu is held while a consumer group is created, changed or deleted.
 	mu vsync.Mutex
-	// forbidden maps a consumer group and then a topic to a bit mask of the operations that the group may not perform
-	// on that topic. The inner maps are never modified.
+	// forbidden is a table with one map for each consumer group. The key of that map is a topic. The value is a bit
+	// mask of the operations that the group may not perform on the topic. The maps are never modified.
 	forbidden *nametable.Table[map[string]int32]
 	full      faultlog.Fault // limits the log messages about reaching Options.Limit
 	// creations is a map with an entry for each consumer group that was created after Open. The key is the group's
@@ -177,9 +176,8 @@ func (t *Table) FindFor(client Asker, name []byte) *Config {
 	if c := t.GetBytes(name); c != nil {
 		return c
 	}
-	// A request of a client that has left must not bring back a deleted group. This check must come after the lookup.
-	// The opposite order would allow this race:
-	//  1. The check finds that the client is connected.
+	// Call PeerClosed only after the lookup above. In the opposite order, a deleted group could come back:
+	//  1. PeerClosed reports that the client is still connected.
 	//  2. The client disconnects, and an operator deletes the group.
 	//  3. The lookup finds nothing, and this request creates the group again.
 	if client.PeerClosed() {

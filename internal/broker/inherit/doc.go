@@ -11,19 +11,21 @@
 // # Terms
 //
 //   - An own setting is one that an operator has set on this broker, for example with a flag or in a file. The broker
-//     keeps this value even if the master has another value. Such a difference can block a planned change of master to
-//     this broker. The operator then gets an error that names the setting.
+//     keeps this value even if the master has another value.
 //   - An inherited setting is one that no operator has set on this broker. The broker uses the value that it last
 //     copied from a master. If it has copied none, it uses the default.
 //   - A removed setting was an own setting at an earlier start of this broker, but the operator no longer sets it.
 //
-// A removed setting returns to its default only when no broker of the broker group sets it any more. Until then, the
-// broker inherits the value. So nothing changes if an operator restarts one broker and forgets to pass a flag. The
-// exception is a master without controllers, which uses the default at once.
+// If an own setting differs from the master's value, an operator's request to make this broker the master is refused.
+// The error names the setting. The exception is a value that only allows more, such as a longer retention time.
+//
+// Suppose that an operator restarts one broker, and forgets a flag that the broker had before. The value does not
+// change, because this broker now inherits it. The setting returns to its default only when no broker of the broker
+// group sets it any more. The exception is a master without controllers, which uses the default at once.
 //
 // If the master has enableLmq or enableMultiDispatch switched on, the replica switches that setting on too. The replica
-// needs these settings to build its queues from the copied log. They have the scope config.Index. This is the only case
-// in which the master's value overrides an own setting.
+// needs these settings to build its queues from the copied log. Only for these two settings does the master override a
+// value that an operator has set on the replica.
 //
 // A replica reads its master's settings with the request GET_BROKER_CONFIG, which Java brokers and earlier releases
 // answer too. The replica sends this request:

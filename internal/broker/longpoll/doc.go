@@ -11,10 +11,11 @@
 // but it moves the consumer's offset past that message. Otherwise the message would count as lag until the pull's
 // deadline.
 //
-// A held pull needs memory, but no goroutine. One goroutine watches all deadlines. Resumed pulls run on a limited
-// number of goroutines that exist only while there is work. They never run on the goroutine that reports a new message,
-// so that goroutine is not delayed. Pulls with slow filters have their own goroutines, so that they do not delay other
-// pulls.
+// A held pull needs memory, but no goroutine. One goroutine watches all deadlines.
+//
+// Resumed pulls run on a limited number of workers, which exist only while there is work. The caller that reports a new
+// message never has to run a pull itself. Pulls with slow filters have separate workers, so that they do not delay
+// other pulls.
 //
 // The package corresponds to RocketMQ's classes PullRequestHoldService and NotifyMessageArrivingListener.
 package longpoll
