@@ -123,7 +123,7 @@ func TestClientNeedsFewModules(t *testing.T) {
 	}
 }
 
-// listPackages returns the packages of this module. Imports of test files are not included.
+// listPackages returns the packages of this module, each with the packages that it imports. It ignores _test.go files.
 func listPackages(t *testing.T) []pkg {
 	t.Helper()
 	list := exec.Command("go", "list", "-e", "-json=ImportPath,Imports,Deps", "./...")

@@ -95,7 +95,7 @@ func (o *operation) require(k *auth.Check, n names) {
 		group(auth.Sub, n.Group)
 		topic(auth.Sub, protocol.DeadLetterTopic(n.Group))
 		topic(auth.Pub, "")
-	// These lists show message keys, so the user needs the right Get on the topic.
+	// These lists show message keys, so the user needs the permission auth.Get on the topic.
 	case "GET /timers", "GET /transactions":
 		topic(auth.Get, n.Topic)
 	case "GET /transactions/{transaction}":
@@ -127,11 +127,11 @@ func (o *operation) require(k *auth.Check, n names) {
 	}
 }
 
-// caller returns the two values that are needed to check the user's ACL entries: the auth.Guard that makes the check,
-// and the user's name and address.
-//
-// If the result "restricted" is false, no ACL check is needed. The user may then do everything that the user's console
-// role allows.
+// caller returns what is needed to check the user's ACL entries:
+//   - guard makes the check.
+//   - caller holds the user's name and address.
+//   - restricted is true if the check is needed. Otherwise the user may do everything that the user's console role
+//     allows.
 func (c *call) caller() (guard *auth.Guard, caller auth.Caller, restricted bool) {
 	stored, _ := c.users.directory.Find(c.user.Name)
 	guard = c.users.directory.Guard()

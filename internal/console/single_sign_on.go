@@ -156,7 +156,8 @@ func (s *signOn) addRoutes(mux *http.ServeMux, pages *pages) {
 	})
 }
 
-// serveLogout ends the sessions of a person, and shows the login page with the outcome.
+// serveLogout ends all sessions of a person at all servers, and shows the login page. The page warns the person if the
+// logout may not have reached the other servers.
 func (s *signOn) serveLogout(w http.ResponseWriter, r *http.Request, pages *pages, p sso.Person) {
 	err := s.LogOut(context.WithoutCancel(r.Context()), p)
 	s.record(r, logOut, p, err)

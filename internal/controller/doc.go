@@ -17,8 +17,8 @@
 //   - A broker is suspect if it may have lost messages that it had confirmed, for example in a power cut. It is
 //     normally not elected.
 //   - A voter is a controller that takes part in raft's elections.
-//   - The leader is the voter that raft has elected. Only the leader proposes events.
-//   - The goroutine of consensus is the goroutine that runs the raft loop, consensus.run.
+//   - The leader is the voter that raft has elected. Only the leader adds new events to the raft log.
+//   - The raft loop is the method consensus.run. Comments call its goroutine "the goroutine of consensus".
 //
 // # Parts
 //
@@ -65,22 +65,25 @@
 //
 // # Decisions
 //
-// These decisions concern the registration of brokers and the in-sync set:
+// These decisions concern the registration of brokers:
 //
 //   - The controllers detect a broker that runs on an old copy of its data (State.register). At each start, a broker
 //     generates a random string and saves it with its data. When it registers, it also sends the strings of its earlier
 //     starts. An old copy of the data lacks the string of the last registration. Reason for not simply counting the
 //     starts: a broker that was restored from a backup could reach the expected count just by starting again.
-//   - State.alter refuses a change of the in-sync set only for a cause that cannot go away, such as an outdated version
-//     of the set. Reason: a delayed duplicate of the request must fail too. Otherwise it would change the set without
-//     the master's knowledge.
-//   - A master may ask to remove all its followers from the in-sync set. The leader keeps those that still run, so that
-//     new messages still get a second copy. But it answers with success, and increases the set's version
-//     (registry.proposeSet). Reason: "the followers still run" is a cause that can go away, so a refusal would break
-//     the previous rule. The new version makes every duplicate of the request outdated.
 //   - A broker sends its cluster's id with its requests, and forwarder.ofThisCluster refuses the id of another cluster.
 //     Reason: otherwise a controller that was started with another cluster's data directory could tell the broker to
 //     follow the wrong master.
+//
+// These decisions concern changes of the in-sync set:
+//
+//   - State.alter refuses a request only if it would also refuse that request at any later time. An example is a
+//     request that names an outdated version of the set. Reason: otherwise a delayed duplicate could succeed, and
+//     change the set without the master's knowledge.
+//   - If a master asks to remove all its followers, those that still run stay in the set (registry.proposeSet). The
+//     response tells the master which brokers are in the set. Reason: new messages should get a second copy.
+//   - Such a request succeeds even if all followers stay. Reason: a success increases the set's version, so every
+//     duplicate is refused. After a refusal, a duplicate could still succeed when the followers have stopped.
 //
 // These decisions concern the election of masters:
 //
@@ -117,9 +120,12 @@
 //     stop the controllers.
 //   - When the leader's port refuses connections, the other controllers start an election at once, the lowest id first
 //     (exitWatcher.ended). Reason: waiting for raft's timeout would take a second.
-//   - A server whose flag --join lists only itself waits 1.5 s before it creates a cluster (joiner.join). Reason: a
-//     member of an existing cluster looks like a new server after it has lost its disk. That cluster's controllers
-//     contact the server during the wait, so the server rejoins them and creates no second cluster.
+//
+// These decisions concern a server that may have lost its controller's files:
+//
+//   - A server whose flag --join lists only itself waits 1.5 s before it creates a cluster (joiner.join). Reason: the
+//     server may be a member of a cluster, and have lost its disk. The other controllers still have its address, and
+//     contact it during the wait. The server then rejoins them, and creates no second cluster.
 //   - A server with an empty disk gets a new controller id (membership.admit). Reason: it may have voted under its old
 //     id, and has forgotten that vote. With the old id, it could vote twice in the same election.
 //   - A controller with damaged files also gets a new id, and does not use the intact rest of its log (rejoin.go).

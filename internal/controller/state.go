@@ -24,8 +24,9 @@ type State struct {
 	// DefaultGroup is the name of the broker group with which the cluster begins, usually "broker-a". All servers use
 	// this name as the default of the setting brokerName.
 	DefaultGroup string `json:"defaultGroup"`
-	// GroupCount is the number of broker groups that each server runs. ServerGroups returns their names. GroupCount is
-	// 0 while the cluster is so new that no server has reported the number.
+	// GroupCount is the number of broker groups that have a broker on every server. With the value 2, each server runs
+	// one broker of broker-a and one of broker-b (see ServerGroups). In a new cluster, the value is 0 until a server
+	// with a broker has reported the number.
 	GroupCount int `json:"groupCount"`
 	// Groups lists the broker groups, sorted by name.
 	Groups []*Group `json:"groups"`
@@ -96,8 +97,9 @@ type Group struct {
 	// broker on that server must become the first master, because otherwise these messages would be lost. Origin is ""
 	// if no server had messages, or if that server was removed. The id has the same form as Replica.Server.
 	Origin string `json:"origin,omitempty"`
-	// Holders lists the ids of all servers that had messages of this group when the cluster was created. The first
-	// election waits until the brokers of these servers have registered, so that their messages are not overlooked.
+	// Holders lists the ids of the servers that brought messages of this group into the new cluster. For example, a
+	// server may have run alone before the cluster was created. The first election waits until the brokers of these
+	// servers have registered, so that their messages are not overlooked.
 	//
 	// Earlier releases ignore Holders. They read only the field Origin, which names a single such server.
 	Holders []string `json:"holders,omitempty"`
@@ -126,15 +128,16 @@ type Replica struct {
 	// Lease is true if the broker, as master, needs a lease: a permission from the controllers to acknowledge messages
 	// for a limited time. Brokers that run with allAckInSyncStateSet=false need a lease.
 	Lease bool `json:"lease"`
-	// Since is the oldest epoch in which the broker may be a follower. The broker may be the master only in later
-	// epochs. For example, if Since is 5, it may follow from epoch 5 on, and be the master from epoch 6 on.
+	// Since is an epoch number that limits the roles of the broker. With the value 5, the broker may be a follower from
+	// epoch 5 on, and the master from epoch 6 on.
 	//
 	// This rule is for a broker that may have lost data. It may have been the master of epoch 5, and now lack messages
 	// that it wrote then. It must not write different messages with the same epoch and offsets.
 	//
 	// The field is set to the group's present epoch in two cases:
 	//   - The broker is added to the group. It could be a former member that has lost its disk.
-	//   - The broker may have lost messages (Suspect), and is now outside the in-sync set. See clearSuspects.
+	//   - The field Suspect is cleared because the broker is outside the in-sync set (clearSuspects). Until then, a
+	//     suspect broker needs no limit, because it acts neither as master nor as follower.
 	Since int32 `json:"since"`
 }
 
@@ -341,8 +344,8 @@ func (s *State) hasRoom() error {
 	return nil
 }
 
-// maxEpoch limits the epoch that a broker may report in its registration. The limit is maxEpoch or the group's present
-// epoch, whichever is higher.
+// maxEpoch is the highest epoch that a broker may normally report in its registration. Elections can still raise a
+// group's epoch above maxEpoch. The brokers of such a group may report any epoch up to the group's present one.
 //
 // Each election increases the epoch, which is an int32. Without a limit, a broker could report an epoch near the
 // maximum of int32, and no further election would be possible.
@@ -355,8 +358,8 @@ type Register struct {
 	// ID is the id of the broker. It is 0 for a new broker, to which the controller assigns an id.
 	ID   int64
 	Addr string
-	// Instance identifies the broker's process. It is a random string that the process generated at its start. It is ""
-	// for a RocketMQ broker.
+	// Instance is a random string that the broker's process generated at its start. It is "" for a Java broker. A Java
+	// broker's Replica.Instance comes from its earlier request for an id, and not from this event.
 	Instance string
 	// Previous is a list of the Instance strings from the broker's earlier starts, without the present start. The
 	// broker keeps the list in its store. The first entry is from the last start that completed its registration. The
@@ -426,8 +429,9 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	case r.Instance == e.Instance: // This process is already registered, and has only repeated its request.
 		return g, r, nil
 	case r.Registration > 0 && !slices.Contains(e.Previous, r.Instance):
-		// The sender does not know the last start that was registered under its broker id. Refuse the registration and
-		// change nothing. There are two possible causes:
+		// r.Instance is the random string of this broker's last registered start. It should be in e.Previous, the
+		// sender's list of its earlier starts, but is missing. Refuse the registration and change nothing. There are
+		// two possible causes:
 		//   - The broker runs on a copy or an old backup of its store. e.Previous is read from that store, so it lacks
 		//     the later starts. After the refusal, the broker registers again with Suspect set ("may have lost
 		//     messages").
@@ -542,17 +546,17 @@ type Alter struct {
 	// Registrations maps the id of each broker that joins the in-sync set to that broker's start count
 	// (Replica.Registration), as the master knows it.
 	//
-	// If the controllers have a different count, they refuse the request. The broker has then restarted after it caught
-	// up with the master, and may have lost messages in that restart.
+	// The controllers refuse the request if their count differs. A different count means that the joining broker has
+	// restarted since it caught up with the master. It may have lost messages in that restart.
 	Registrations map[int64]int64
 }
 
 // alter replaces the in-sync set of a broker group. The request must come from the present master, and must name the
 // present version of the set.
 //
-// If alter refuses a request, a delayed duplicate fails too, and cannot change the set without the master's knowledge.
-// alter does not have to remember requests for this. Epochs, set versions and registration numbers only grow, so a
-// request with an outdated number stays outdated.
+// A request that was refused once is always refused. So a delayed duplicate cannot change the in-sync set without the
+// master's knowledge. No list of refused requests is needed for this. The numbers in a request (Epoch, SetEpoch and
+// Registrations) are compared with counters that only grow, so an outdated request stays outdated.
 func (s *State) alter(e *Alter) (*Group, error) {
 	g := s.Group(e.Group)
 	if g == nil {
@@ -591,8 +595,8 @@ func (s *State) alter(e *Alter) (*Group, error) {
 
 // clearSuspects clears the field Suspect ("may have lost messages") of each broker that is outside the in-sync set.
 //
-// Suspect keeps a member of the in-sync set from being elected. A broker outside the set needs no such mark, because it
-// is not elected anyway. Before it joins the set again, it must copy all missing messages from the master.
+// The purpose of the field is to prevent the broker's election. A broker outside the in-sync set is not elected anyway.
+// Before it joins the set again, it must copy all missing messages from the master.
 func (g *Group) clearSuspects() {
 	for _, r := range g.Replicas {
 		if r.Suspect != "" && !g.IsInSync(r.ID) {
@@ -611,8 +615,8 @@ type Elect struct {
 	Master int64
 	// InSync is the new in-sync set. The new master is added to it.
 	InSync []int64
-	// Lossy allows the election of a broker that may lack acknowledged messages. If Lossy is false, Master and all
-	// brokers in InSync must have been in the in-sync set before the election.
+	// Lossy is true if the elected broker may lack acknowledged messages. If it is false, all members of the new
+	// in-sync set, including the master, must come from the old in-sync set.
 	Lossy bool
 }
 

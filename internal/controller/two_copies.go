@@ -9,9 +9,11 @@ package controller
 // the fault may be at the master, for example in its network link, and messages that only this master stores would then
 // be at risk. So the controllers agree only if they too find that the followers are gone. Until then, producers wait.
 //
-// Rule R10 of the formal model in test/model checks that a master continues alone only if its followers count as gone.
-// The model does not say when that is. In this file, even followers that run count as gone after they have received
-// nothing for 10 s (unreachableAfter).
+// A follower is also treated as gone if it still runs, but no follower has received anything for 10 s
+// (unreachableAfter).
+//
+// This file implements rule R10 of the formal model in test/model: a master continues alone only if its followers are
+// gone. The model leaves the definition of "gone" to this file.
 
 import (
 	"slices"
@@ -32,12 +34,13 @@ const (
 	// strandedAfter is how long the controllers wait before they replace a master whose followers are alive but receive
 	// nothing. After this time, the controllers assume that the fault is at the master.
 	strandedAfter = 4 * time.Second
-	// unreachableAfter is how long a master must wait for followers that still run, but receive nothing from it. After
-	// this time, the master may continue without them.
+	// unreachableAfter is how long the controllers keep followers in the in-sync set if these followers send
+	// heartbeats, but copy nothing. After this time, the master may continue without them.
 	//
-	// The value is longer than strandedAfter, so that the controllers try another master first:
-	//  1. After 4 s (strandedAfter), the controllers replace the master.
-	//  2. After 10 s, if the followers still receive nothing, the new master continues alone.
+	// The value is longer than strandedAfter, so that the controllers try another master first. Both times count from
+	// the start of the outage:
+	//  1. At 4 s (strandedAfter), the controllers replace the master.
+	//  2. At 10 s, if the followers still copy nothing, the new master continues alone.
 	unreachableAfter = 10 * time.Second
 )
 
@@ -58,9 +61,9 @@ type loneMaster struct {
 	// for a disk sync. For example, if its syncs take 300 ms, the deadline is at least 600 ms from now. So a follower
 	// with a slow disk has time to finish its next write.
 	progress time.Time
-	// relieved is an epoch number. It identifies the master that the controller has decided to replace, and is 0 before
-	// that decision. The controller replaces only one master while the followers stay out of contact. If they receive
-	// nothing from the next master either, a second replacement would not help.
+	// relieved is the epoch of the master that the controller has decided to replace, or 0 before that decision. The
+	// controller replaces the master only once per outage. If the followers receive nothing from the next master
+	// either, a second replacement would not help.
 	relieved int32
 }
 
@@ -76,9 +79,9 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trust bool) (kept []i
 	if master == nil || e.Epoch != g.Epoch || e.SetEpoch != g.SetEpoch || !slices.Equal(e.InSync, []int64{g.Master}) {
 		return nil
 	}
-	// A master with allAckInSyncStateSet=false may remove its followers. The field Lease is true for exactly these
-	// masters. They acknowledge messages without waiting for the whole in-sync set, so keeping the followers in the set
-	// would not protect the messages.
+	// Keep no followers if the master runs with allAckInSyncStateSet=false, which is what master.Lease shows. Such a
+	// master acknowledges messages without waiting for the whole in-sync set. So keeping the followers in the set would
+	// not protect the messages.
 	if master.Lease {
 		return nil
 	}
@@ -175,9 +178,9 @@ func (reg *registry) proposeSet(e *Alter, requested time.Time, done func(Result)
 		// still seem to run. They may have crashed a moment ago, before the controller could notice. So delay the
 		// answer and check again.
 		//
-		// The first pause is only 1 ms, because producers are waiting. If the followers have crashed, the controller
-		// notices that within milliseconds. Keep then returns nil, and the request goes ahead. Later pauses grow up to
-		// one raft tick.
+		// The first pause is only 1 ms, because producers are waiting. The controller notices a crash within
+		// milliseconds, and the next check then lets the master remove the followers. Later pauses grow up to one raft
+		// tick.
 		pause := min(max(now.Sub(requested), time.Millisecond), tick)
 		time.AfterFunc(pause, func() { reg.consensus.call(func() { reg.proposeSet(e, requested, done) }) })
 		return

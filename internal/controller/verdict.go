@@ -20,11 +20,11 @@ import (
 const (
 	// reportLifetime is how long the controller uses the health report from a broker's last heartbeat.
 	//
-	// The value is longer than the heartbeat timeout (masterTimeout), because a slow server may send its heartbeats
-	// late. Such a server counts as failed only until its next heartbeat arrives. The health check needs the report
-	// during these gaps too, to find out that the server is slow.
+	// The value is longer than the heartbeat timeout (masterTimeout), because a slow server may often miss that
+	// timeout. If its report expired with each late heartbeat, the health check would lack the data to see that the
+	// server is slow.
 	reportLifetime = 3 * time.Second
-	// verdictLifetime is how long the controller sends the result of a health check to brokers.
+	// verdictLifetime is how long the result of a health check stays valid. An older result is not sent to brokers.
 	//
 	// The method Judge normally runs the check several times a second. If the last check is more than a second old,
 	// this controller was blocked, probably by its disk. Another controller may be the leader by now, and the old
@@ -109,15 +109,15 @@ func (l *Liveness) healthier(now time.Time, g *Group, to, from *Replica) bool {
 	if next != old || next == disabled {
 		return next < old
 	}
-	// The ratings are equal, so compare the disk usage. A server with a nearly full disk can still be rated healthy,
-	// because only a minority of the servers can be rated impaired. For example, if two of three servers lack space, at
-	// most one is rated impaired.
+	// Both brokers have the same rating, so compare their disk usage. The rating alone can hide a nearly full disk,
+	// because health.Judge never rates more than a minority of the servers as impaired. For example, if two of three
+	// servers lack space, at most one is rated impaired.
 	return health.LacksRoom(&l.contactOf(now, g, from).Health) && health.HasRoom(&l.contactOf(now, g, to).Health)
 }
 
 // preferable reports whether the first of the two given brokers would be a better master than the second. The healthier
-// broker is better. If both are equally healthy, a broker with a complete copy of the master's data is better than a
-// broker with an incomplete copy.
+// broker is better. If both are equally healthy, a broker is worse if it reports that some of its data is missing.
+// Examples are a table of offsets, or the oldest messages of a queue (see protocol.Lack).
 func (l *Liveness) preferable(now time.Time, g *Group, a, b *Replica) bool {
 	onlyBLacks := l.contactOf(now, g, b).Health.Incomplete && !l.contactOf(now, g, a).Health.Incomplete
 	return l.healthier(now, g, a, b) || (onlyBLacks && !l.healthier(now, g, b, a))
@@ -170,8 +170,8 @@ func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 // startingSet returns the in-sync set with which a new master begins. It takes the brokers in the argument "live", and
 // leaves out those that would slow the new master down:
 //   - A broker whose server is slow.
-//   - The old master, if it is unhealthy. Every replaced master must reopen its store before it can copy messages. The
-//     new master should not have to wait while an unhealthy broker does this.
+//   - The old master, if it is unhealthy. A replaced master must reopen its store before it can copy messages, and the
+//     new master would wait for that. This wait is acceptable only if the old master is healthy.
 //
 // The set needs at least two members, and at least as many as the new master requires (MinCopies). If leaving brokers
 // out would make the set too small, startingSet returns all brokers in "live".
@@ -237,10 +237,9 @@ func (l *Liveness) compareCandidates(now time.Time, g *Group, a, b *Replica) int
 	} else if l.preferable(now, g, b, a) {
 		byHealth = 1
 	}
-	// Replica.Lease is set for brokers that run with allAckInSyncStateSet=false. With that setting, a master may
-	// acknowledge a message before all in-sync replicas have it. So the candidate with the shorter log may lack
-	// acknowledged messages. To avoid losing them, prefer the longer log, and let health decide only between equal
-	// logs.
+	// With allAckInSyncStateSet=false (which r.Lease shows), the longer log wins, and health decides only between equal
+	// logs. With that setting, a master may acknowledge a message before all in-sync replicas have it. So the candidate
+	// with the shorter log may lack acknowledged messages.
 	if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Lease }) {
 		return cmp.Or(byLog, byHealth)
 	}
@@ -260,7 +259,7 @@ func (l *Liveness) MissesMajority(now time.Time, s *State) bool {
 			}
 		}
 	}
-	// Usually no heartbeat is late, so return early. The result can be true only if at least two servers are late.
+	// Return early in the usual case. A single late server is no sign that this controller's own link has failed.
 	if len(late) < 2 {
 		return false
 	}

@@ -2,8 +2,8 @@
 // Copyright The Goddard Authors
 
 // Package listener serves everything that clients need on one port: the name server, all brokers and gRPC. It does the
-// job of the remoting port of RocketMQ's proxy. Unlike that proxy, it keeps no consumer state: the members of consumer
-// groups, queue locks and the invisible times of popped messages stay at the brokers.
+// job of the remoting port of RocketMQ's proxy. Unlike that proxy, it keeps no consumer state. The brokers keep the
+// queue locks, the invisible times of popped messages, and the list of each consumer group's members.
 //
 // # Terms
 //
@@ -27,19 +27,24 @@
 //
 // # Rules
 //
+// These rules concern access control:
+//
 //   - The client's rights are checked by the server that executes a request. The listener relays the request with all
 //     of its fields, so the client's signature stays valid.
 //   - To a broker, a relayed request would seem to come from the server that runs the listener, not from the client. So
 //     before the listener relays the first request on a connection, it sends DECLARE_ORIGIN to say who the client is.
 //     From then on, the connection has only the rights of that client.
+//
+// These rules concern the relaying of requests and responses:
+//
 //   - A request that may have reached a broker is never sent again, because the broker might execute it twice.
 //     Heartbeats are the exception, since repeating them is harmless (presence.go).
 //   - If a port leads to several broker groups and a request names no broker, the request code decides what happens.
 //     Some requests go to all groups, such as heartbeats and changes of topics (all_groups.go). For a few others, the
 //     listener finds the group itself, for example in the request's body. The rest are refused.
-//   - A stored message contains the address of its broker, and so does its offset id (the message id that the broker
-//     assigns). RocketMQ's tools connect to that address, which would bypass the listener. So in responses, the
-//     listener replaces the broker's address with its own address for that broker group (store_host.go). The message on
-//     disk is not changed.
+//   - In responses, the listener's address replaces the broker's address in messages and offset ids (store_host.go). An
+//     offset id is the message id that the broker assigns. RocketMQ's tools connect to the address in it, and must not
+//     bypass the listener. The new address has the broker group's group port, if there is one, or else the main port.
+//     The message on disk is not changed.
 //   - The listener holds no lock while it calls a method of a peer or of a network connection.
 package listener

@@ -164,8 +164,8 @@ type comparison struct {
 }
 
 // ownTopics is the number of topics in a new master's first registration. One topic is named after the cluster, and one
-// after the broker group. The master registers all other topics later. These include system topics, so a complete
-// registration has more than two topics even if no application has created any.
+// after the broker group. The master registers all other topics later, and these always include system topics. So if a
+// group has no more than ownTopics topics, the name server knows that the group's routes are still incomplete.
 const ownTopics = 2
 
 // compare returns the difference between the route table and the elected masters. The argument "masters" maps the name
@@ -188,7 +188,8 @@ func (t *routeTable) compare(masters map[string]string) (c comparison) {
 // (package router). The wrapper adds these steps:
 //   - It records the connection as a client's connection, for closeClients.
 //   - It delays the request for at most queryWait if a missing broker is expected to register soon.
-//   - It marks the response if the routes are outdated.
+//   - It adds protocol.OutdatedField to the response if the routes are outdated. The field tells the client that
+//     another name server may have newer routes.
 //
 // The handler may return router.ErrWouldBlock, and is then called again later.
 func (m *masterCheck) query(
@@ -273,8 +274,8 @@ func (s *Server) watchRoutes(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		// It is safe to read masterCheck.masters without the lock. SetMasters writes this field only once, and the
-		// select at the start of this function has waited for that write.
+		// It is safe to read masterCheck.masters without locking masterCheck.mu. SetMasters writes the field only once,
+		// and the select at the start of this function has waited for that write.
 		if masters, known := s.masterCheck.masters(); known {
 			s.table.forgetLostGroups(masters)
 		}

@@ -191,12 +191,11 @@ func (r *redirector) addTo(routes []router.Route, disk *router.Lane) []router.Ro
 	)
 }
 
-// before is a wrapper for the handler of a name server query. The returned handler forwards some queries to the
-// mirror's name servers, and passes the rest to the original handler. What it forwards depends on the stage of the
-// cut-over:
-//  1. No redirect is set: nothing.
-//  2. A redirect is set, but the mirror is not promoted yet: route queries.
-//  3. The mirror is promoted (Redirect.Complete): route queries, and queries for the lists of brokers and topics.
+// before is a method that wraps the handler of a name server query. The returned handler forwards some queries to the
+// mirror's name servers, and passes the rest to the original handler. A cut-over has three stages:
+//  1. While no redirect is set, the handler forwards nothing.
+//  2. Once a redirect is set, it forwards route queries.
+//  3. Once the mirror is promoted (Redirect.Complete), it also forwards queries for the lists of brokers and topics.
 func (r *redirector) before(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		to := r.now.Load()

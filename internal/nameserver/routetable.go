@@ -13,8 +13,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// routeTable holds the live brokers, and the queues that each of them has of each topic. It opens no sockets and reads
-// no clock.
+// routeTable holds the live brokers, and records which brokers have the queues of each topic. It opens no sockets and
+// reads no clock.
 //
 // One change, such as the registration of a broker, can affect a hundred thousand topics, and route queries must not
 // wait that long. So the table has two mutexes. The mutex "writing" is held for the whole change, and keeps other
@@ -80,7 +80,7 @@ type topic struct {
 	encoded [2]atomic.Pointer[encodedRoute]
 }
 
-// brokerQueues describes the queues that one broker group has of a topic.
+// brokerQueues describes a topic's queues in one broker group.
 type brokerQueues struct {
 	protocol.QueueData
 	group *brokerGroup
@@ -127,8 +127,9 @@ type liveBroker struct {
 	//  2. The broker registers again, and gets a higher number.
 	//  3. The task runs. The higher number shows that the broker is back, so the task does not remove it.
 	seq uint64
-	// lacking is a set of topics that were deleted from the route table, but may still exist on this broker. It is used
-	// to restore their routes:
+	// lacking is a set of topics that were deleted from the route table, but may still exist on this broker. Deleting a
+	// route does not delete the topic, and clients need a route to reach a topic that still exists. So the route is
+	// restored:
 	//  1. deleteTopic removes a topic's route, and adds the topic to this set.
 	//  2. While the set has entries, the name server tells the broker that its registration is outdated.
 	//  3. The broker registers its topics again. Each topic that it still has gets its route back.
@@ -157,9 +158,9 @@ func (t *routeTable) sizes() (topics, brokers int) {
 // That many topics take about 100 microseconds.
 const pauseEvery = 256
 
-// pauseLocked lets waiting route queries run during a long change of the route table. A change that can affect many
-// topics calls pauseLocked after each topic, and every 256th call (pauseEvery) releases mu for a moment. The caller
-// holds both routeTable.writing and routeTable.mu.
+// pauseLocked releases mu for a moment at every 256th call (pauseEvery). Route queries can then run during a long
+// change of the route table. Call it after each topic in a loop over many topics. The caller holds both
+// routeTable.writing and routeTable.mu.
 func (t *routeTable) pauseLocked() {
 	t.steps++
 	if t.steps%pauseEvery == 0 {
@@ -312,8 +313,8 @@ func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 // registerTopic sets the queues of a topic in the route table. Each entry of the given list describes the topic's
 // queues on one broker.
 //
-// If the list names a broker that is not registered, registerTopic behaves like RocketMQ's name server. For example,
-// the list is A, B, C, and B is not registered:
+// registerTopic stops at the first broker in the list that is not registered, as RocketMQ's name server does. For
+// example, the list is A, B, C, and B is not registered:
 //   - If the topic is new, it is not created.
 //   - If the topic exists, only its queues on A are updated.
 func (t *routeTable) registerTopic(name string, queues []protocol.QueueData) {

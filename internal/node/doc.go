@@ -54,13 +54,13 @@
 //   - If the server is stopped while broker.New recovers a message store, the recovery is canceled. Nothing is lost,
 //     because the next start repeats it. Reason: recovery can take minutes, and an orchestrator would kill the process
 //     before the recovery ends.
-//   - A planned stop first waits for clients to move to other servers (drain.go). By default, only two kinds of servers
-//     wait. One is a server behind a load balancer. The other runs a master with remoting clients, which find the new
-//     master only at their next route refresh. Reason: waiting helps only if clients can move. The clients of a single
-//     server have no other server to move to.
+//   - A planned stop first waits for clients to move to other servers (drain.go). Reason: a load balancer needs time to
+//     notice the stop, and remoting clients find a new master only at their next route refresh.
+//   - By default, a server waits only if it is behind a load balancer, or runs a master with remoting clients.
+//     Reason: waiting helps only if clients can move. The clients of a single server have no other server to move to.
 //   - The server then waits up to 700 ms for requests in progress. Reason: a single server should end within a second,
 //     and acknowledged messages are on disk anyway.
-//   - If clients can move to another server, requests through package listener or the gRPC endpoint get up to 2 s. This
-//     time is in addition to the 700 ms. Reason: these requests may have to wait for an election.
+//   - Requests that the server relays to brokers as a proxy (gRPC, or package listener) get up to 2 s more. This
+//     applies only if clients can move to another server. Reason: these requests may have to wait for an election.
 //   - A second SIGINT or SIGTERM ends the process immediately.
 package node

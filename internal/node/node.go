@@ -155,8 +155,10 @@ type node struct {
 	// controller, it is a random number.
 	ownID  int64
 	member bool // the server already belonged to a cluster when it started
-	// joinedEarlier is true if the server had joined a cluster before this start, even if its controller's files are
-	// now damaged. The field "member" above is false after such damage, because the controller must join again.
+	// joinedEarlier is true if the server had joined a cluster before this start. It differs from the field "member" if
+	// the controller's files are damaged:
+	//   - joinedEarlier stays true. Use it to decide whether the cluster has a copy of this server's metadata.
+	//   - member is false. Use it to decide whether the controller could start without joining again.
 	joinedEarlier bool
 	// unjoined is a rate limiter for the log lines that say that another server could not join this one.
 	unjoined faultlog.Fault
@@ -172,8 +174,8 @@ type node struct {
 	// group is configured by cfg.Broker. Each other broker has its own configuration, with its own name, ports and
 	// store.
 	brokers []*brokerPart
-	// entrances holds the parts that pass clients' requests on to the brokers: the gRPC endpoint, and the proxy ports
-	// of package listener. They are stopped together.
+	// entrances holds the parts that pass clients' requests on to the brokers. They are the gRPC endpoint and package
+	// listener, through which a client reaches all brokers at one port. They are stopped together.
 	entrances []*part
 	// restored is the name of the broker group that was restored from a backup into the directory storePathRootDir, or
 	// "". That directory holds only one group. The server's other groups have directories of their own.
@@ -513,12 +515,12 @@ type part struct {
 	role
 	name   string
 	cancel context.CancelFunc // ends the role's Run method
-	// dropped is true if the role is being stopped while the node keeps running. Its errors are then only logged.
+	// dropped is true if this part is being stopped while the node keeps running. Its errors are then only logged.
 	dropped atomic.Bool
 }
 
-// run starts one server within this process, such as a broker or the name server. It starts one goroutine for the
-// server's background work, and one for each port. The caller must stop the server later, using the returned value.
+// run starts one part of the node, such as a broker or the name server. It starts one goroutine for the part's
+// background work, and one for each port. The caller must stop the returned part later.
 func (n *node) run(name string, r role, listeners ...net.Listener) *part {
 	n.roles[name] = r
 	ctx, cancel := context.WithCancel(context.Background())

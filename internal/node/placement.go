@@ -35,15 +35,16 @@ const (
 // MostPlacedGroups returns how many broker groups a cluster can have if each group has the given number of replicas.
 func MostPlacedGroups(replicas int) int { return controller.MostPlacedGroups(replicas) }
 
-// removalPoll is how often a server that has no brokers left asks whether the cluster has removed it.
+// removalPoll is the time between two checks whether this server's removal from the cluster is complete. The checks
+// begin when all brokers have moved away. The server stops when the removal is complete.
 const removalPoll = 500 * time.Millisecond
 
-// storedBrokers returns the instance ids that are saved in each store on this server's disk. An instance id is a random
-// text that identifies one start of a broker. A store keeps the id of the last start that the controllers accepted,
-// followed by the ids of later starts.
+// storedBrokers returns a map from each broker group on this server's disk to the instance ids in the group's store. An
+// instance id is a random text that a broker generates at each start. The first id in a list is from the last start at
+// which the broker completed its registration with the controllers. Any other ids are from later starts.
 //
-// The map's key is the broker group, as named by the store's directory. For example, "store-broker-b" has the key
-// "broker-b". The server's first store, "store", has the key "".
+// The group's name comes from the store's directory. For example, "store-broker-b" has the key "broker-b". The server's
+// first store, "store", has the key "".
 func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 	stores := map[string][]string{}
 	add := func(group, root string) {
@@ -64,8 +65,8 @@ func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 // serverReport describes this server for the controllers: its setting brokerName, its rack, and the stores on its disk.
 // The server's own controller sends the report to the other controllers.
 //
-// The argument is the value of brokerName. Pass protocol.AnyGroup if brokerName is not set, so that the server's
-// brokers get their names from the cluster.
+// The argument is the value of brokerName, or protocol.AnyGroup if brokerName is not set. AnyGroup tells the
+// controllers to choose the names of this server's brokers.
 func (n *node) serverReport(group string) protocol.ServerReport {
 	var admitted []string
 	for _, instances := range storedBrokers(n.cfg.Env.FS(), n.cfg.Broker) {
@@ -74,9 +75,8 @@ func (n *node) serverReport(group string) protocol.ServerReport {
 	return protocol.ServerReport{Group: group, Rack: n.cfg.Rack, Stores: strings.Join(admitted, ",")}
 }
 
-// assigned reports whether the controllers decide which brokers this server runs. Otherwise the server's own settings
-// decide. That is so if the server has no controller or no broker, or if its brokerName differs from the cluster's
-// default.
+// assigned reports whether the controllers decide which brokers this server runs. They decide if the server has a
+// controller and a broker, and its brokerName is the cluster's default. On any other server, the settings decide.
 func (n *node) assigned() bool {
 	return n.controller != nil && n.cfg.Broker != nil && n.inServerGroup()
 }
@@ -156,9 +156,12 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 	// A store is "released" if the controllers no longer need its data. Stop the broker of each released store, so that
 	// the store can be deleted below.
 	//
-	// Do this even if the store's group is assigned to this server. That happens when a group moves away, and returns
-	// before its old store is deleted. The old store must be deleted anyway. followAssignment then starts the broker
-	// with an empty store.
+	// A store can be released although its group is assigned to this server:
+	//  1. The group moves away. The controllers remove this server's broker from the group, and release its store.
+	//  2. The group moves back before the store is deleted.
+	//
+	// The broker must then join as a new member, and a new member needs an empty log. So delete this store too.
+	// followAssignment starts the broker again afterwards.
 	left := released()
 	for _, b := range slices.Clone(n.brokers) {
 		assigned := slices.ContainsFunc(a.Groups, func(g controller.AssignedGroup) bool { return g.Name == b.group })
@@ -171,12 +174,14 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 	}
 	undeleted := map[string]error{}
-	// Check again which stores may be deleted, because a broker may have rejoined its group since the first check. The
-	// controllers release a store by naming the random id of one start of its broker. This race is possible:
+	// Check again which stores may be deleted, because a broker may have rejoined its group since the first check.
+	//
+	// A broker generates an id at each start, and saves it in its store. A store may be deleted if one of its ids is in
+	// a.Released. So the answer can change:
 	//  1. A broker restarts. Its store now holds the old id A and the new id B.
-	//  2. The controllers have released A, so the first check selects the store.
+	//  2. a.Released contains A, so the first check selects the store.
 	//  3. The broker registers with B before the loop above stops it. It removes A from its store.
-	//  4. The controllers now count the broker as a member of its group again, so the store must be kept.
+	//  4. The broker is a member of its group again, so the store must be kept.
 	for _, group := range released() {
 		// Load the broker's settings to find its store. The first argument of ownSettings only selects the broker's
 		// ports, which do not matter here, so pass 0.

@@ -30,8 +30,8 @@ func (n *node) decorate(gate router.Gate, r router.Route) router.Route {
 	return auditroute.Record(n.audit, gate, r)
 }
 
-// brokerRoutes returns the handlers that the node adds to each broker's port. They serve requests about the whole
-// process, such as those for quotas, the audit log and backups.
+// brokerRoutes returns additional handlers for each broker's port. Their requests concern the whole process, and not
+// one broker. Examples are the requests for quotas, the audit log and backups.
 func (n *node) brokerRoutes() []router.Route {
 	return slices.Concat(
 		quotaroute.Routes(n.quotas, n.cfg.Access != nil),

@@ -19,9 +19,9 @@
 // JournaledFile and Table use the same format for their journals. Both write the complete file through a small buffer,
 // so they need not hold its whole encoded content in memory.
 //
-// JournaledFile and Table use the same rule for when to rewrite the whole state file. A small file is written after
-// each change. A large file is written only when its journal has become as large as the file, so that a small change
-// does not cause a large write.
+// JournaledFile and Table use the same rule for when to rewrite the whole state file. A file below 64 KiB (SmallBytes)
+// is written after each change. A larger file is written only when its journal has become as large as the file. So a
+// small change does not cause a large write.
 //
 // The type Sealed is for files that belong to no message store, such as the controller's state or the name server's
 // key-value settings. A Sealed file contains its own checksum. Its backup holds the current content, not the previous

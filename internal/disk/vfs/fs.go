@@ -62,8 +62,9 @@ type File interface {
 	// another file on the same disk does not have to wait for the whole file. If the callback is not nil, it is called
 	// after each part with the time that the part took.
 	//
-	// The method writes the byte range [off, off+n) in parts, and then syncs the rest of the file in one step. The
-	// range lets the caller avoid useless work: each part costs a system call, even if none of its bytes have changed.
+	// Pass the range [off, off+n) that may have changed since the last sync. The method writes this range in parts, and
+	// then syncs the rest of the file in one step. A larger range wastes time, because even an unchanged part costs a
+	// system call.
 	DatasyncInParts(off, n int64, pause func(took time.Duration)) error
 	// Evict removes [off, off+n) from the page cache, if possible. It does not change the content.
 	Evict(off, n int64)

@@ -148,15 +148,15 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 			rank[a.Server == self]-rank[b.Server == self],
 		)
 	})
-	// Prefer the local server as the first master. If it was not chosen above, ask it once more to finish copying, and
-	// choose it if it succeeds.
+	// Make the local server the first master if possible, because clients are already connected to it. In a planned
+	// move, clients get the mirror's routes before the promotion. These routes name the broker on the server whose
+	// controller is the leader, and this code runs on that server.
 	//
-	// The reason is that clients are already connected to the local server. A planned move gives them the mirror's
-	// routes before the promotion. These routes lead to the leader of the controllers, which is where this code runs.
+	// So if another server was chosen above, repeat the request FinishMirror at the local server. Without --force, the
+	// request succeeds only if the server has all messages, topics, consumer groups and offsets of the source.
 	//
-	// No message is lost, even if another server has a longer log. Without --force, a server reports success only if it
-	// has all messages of the source, and has copied its topics, consumer groups and offsets. The extra records in a
-	// longer log are not messages. They only describe changes of such broker state.
+	// No message is then lost, even if another server has a longer log. The extra records in that log only describe
+	// changes of the broker's state, such as its topics and offsets.
 	if first.Server != self && !p.request.Force {
 		again, cancel := context.WithTimeout(ctx, lastServerWait)
 		defer cancel()

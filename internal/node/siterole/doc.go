@@ -15,8 +15,11 @@
 //   - Conflict: both sites accept messages for the same broker group. Only an operator can end a conflict, because two
 //     sites cannot form a majority that decides which site is right.
 //
-// Normally, a site is demoted at its start if --mirror names its own mirror, and that mirror has been promoted. But a
-// site ignores a leftover flag if the site has kept serving clients after that promotion. For example:
+// Suppose that site B was a mirror of site A, and has been promoted. If A then starts with a --mirror flag that names
+// B, A is normally demoted.
+//
+// There is one exception. A ignores the flag if it is a leftover flag, and A has kept serving clients since B's
+// promotion. For example:
 //
 //  1. Site A starts with a --mirror flag that names site B.
 //  2. A is promoted, and serves the clients. Nobody removes the flag.

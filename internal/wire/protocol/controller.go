@@ -123,7 +123,9 @@ type RegisterReplicaResponse struct {
 	// Suspect: the broker must not take part, because it may have lost data and is still in the in-sync set. It registers
 	// again, with the same fields, until Suspect is false.
 	Suspect bool `header:"suspect,omitempty"`
-	// Since is the epoch that a broker stores if it is new, or was suspect: it must not act in this epoch or an older one.
+	// Since is an epoch number that limits the roles of a broker that is new, or was suspect. The broker stores it.
+	// With the value 5, the broker may be a follower from epoch 5 on, and the master from epoch 6 on. See
+	// controller.Replica.Since.
 	Since int32 `header:"sinceEpoch,omitempty"`
 	// Instance is set with code 2014: the start that the controller knows. The broker registers again as suspect, with this one
 	// among the previous instances.
