@@ -51,10 +51,9 @@ type offsetHandler struct {
 // exists and was stored recently (see store.Store.Recent). A client can turn this rule off with the field
 // SetZeroIfNotFound.
 //
-// Canary groups are a special case. Such a group takes over some messages of another consumer group, to test a new
-// release. Package canary calls it a lane, which is unrelated to the worker pools of the same name. When a canary group
-// is created, the master saves the physical offset at which the group's messages begin. If the group has no committed
-// offset, query converts the saved physical offset to a queue offset. That may need a read from disk.
+// A canary group (IsLane below) takes over some messages of another group, to test a new release. Without a committed
+// offset, it starts at a physical offset that the master saved when the group was created. query converts that physical
+// offset to a queue offset, which may need a read from disk.
 //
 // If "inline" is true, the method must not block. Instead of doing the conversion, it then returns
 // router.ErrWouldBlock, and the router runs the request again on a worker goroutine.
@@ -192,11 +191,13 @@ func hasAmbiguousKey(topic string, group []byte) bool {
 
 // whenCommitted returns the response to a successful offset commit, or nil if the response is sent later. A oneway
 // request gets no response. The time of the response depends on the broker:
-//   - A master that writes offset changes to the commit log responds when the change is stored and replicated. A master
-//     writes these changes once a slave has asked to copy its tables, or after State.StartRecording.
+//   - A master that writes offset changes to the commit log responds when the change is stored and replicated.
 //   - A slave whose master was elected by controllers responds when that master has the offset. The reason is that the
 //     next consumer of the queue asks the master where to begin.
 //   - Any other broker responds at once.
+//
+// A master begins to write offset changes to the log when a slave first asks for the master's tables. It also begins
+// when a feature such as POP or purging is first used (see State.StartRecording).
 func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 	if h.role.FollowsElectedMaster() && !x.ReplyTo().Oneway() {
 		h.state.WhenMasterHasKept(answerUnless(x, okEmpty))

@@ -51,9 +51,9 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		}
 	}
 	pause := func(before *group.Config) (*group.Config, error) {
-		// One request can change the consumer group on several brokers, and this broker computes the new settings for
-		// all of them. The argument holds the old settings on one of these brokers. It is nil if that broker does not
-		// have the group yet. In that case, start from the group's settings on this broker.
+		// One request can change the consumer group on several brokers. This function computes the new settings for any
+		// one of them, from its old settings in "before". If a broker does not have the group yet, "before" is nil, and
+		// the local settings are used instead.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,
@@ -95,8 +95,8 @@ func pausedMembers(groups *group.Table, only string) map[string][]string {
 	return paused
 }
 
-// keepingPauses returns a function that takes the encoded settings of a consumer group, and returns the new settings.
-// The new settings are c, with the old list of paused members.
+// keepingPauses returns a function that replaces the settings of a consumer group with c, but keeps the group's paused
+// members. The function takes the old settings and returns the new settings, both encoded.
 //
 // The function is used when an operator applies a file of topic and group definitions. Applying that file must not
 // resume a faulty consumer that was paused on purpose.

@@ -35,9 +35,9 @@ import (
 const pushReplyTimeout = 10 * time.Second
 
 const (
-	// requesterWait is the longest time that the broker holds back the reply of a request-reply call. The broker does
-	// so if the requester, the client that waits for the reply, is reconnecting because its server is stopping. The
-	// time is shorter than 3 s, because the sender of the reply gives up after 3 s.
+	// requesterWait is the longest time that the broker holds back the reply of a request-reply call, while the client
+	// that waits for the reply is reconnecting (see serveAfterMove). The time is shorter than 3 s, because the sender
+	// of the reply gives up after 3 s.
 	requesterWait = 2 * time.Second
 	// requesterInterval is how often the broker checks whether a client that waits for a reply has reconnected.
 	requesterInterval = 50 * time.Millisecond
@@ -51,9 +51,9 @@ type replyHandler struct {
 	background *background.Group
 	sender     *produce.Sender
 	producers  *group.Members
-	// pushing is a count of the replies that the broker has pushed to clients, and that are not confirmed yet. Their
-	// total is limited. Each reply counts for the connection on which it reached the broker, so that one sender cannot
-	// use up the whole limit.
+	// pushing is a count of the replies that the broker has pushed to clients, and that are not confirmed yet. It
+	// limits their total, and also their number for each connection that sends replies. One connection can use at most
+	// half of the total, so that other senders still have room.
 	pushing fairshare.Share
 }
 
@@ -99,9 +99,12 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	return nil, nil
 }
 
-// serveAfterMove postpones a reply while the requester, the client that waits for the reply, is reconnecting. The
-// requester was connected to this broker through a server that is now stopping. A goroutine serves the reply when the
-// requester is back through another server, or at the latest after requesterWait. serveAfterMove does not block.
+// serveAfterMove postpones a reply while the requester, the client that waits for the reply, is reconnecting. It does
+// not block.
+//
+// A client can reach this broker through another Goddard server that relays its requests (see package listener). When
+// that server stops, the client reconnects through a different one. A goroutine serves the reply when the client is
+// back, or at the latest after requesterWait.
 func (h *replyHandler) serveAfterMove(x *remoting.Exchange, requester []byte) error {
 	memory, ok := x.ReserveCopy()
 	if !ok {

@@ -50,8 +50,11 @@ type Options struct {
 	// Exists is called with locks held, and must not block. If it is nil, all topics and groups count as existing.
 	Exists func(topic, group string) bool
 
-	// ReadsLite reports whether a consumer group is a lite group: a group that reads the lite topics of one parent
-	// topic. It is called with locks held, and must not block. If it is nil, no group counts as a lite group.
+	// ReadsLite reports whether a consumer group reads lite topics, which are small streams inside a parent topic. When
+	// a topic is deleted, the table normally remembers its groups, because their clients may still hold old offsets.
+	// The table skips this for a lite topic and such a group, whose clients hold no offsets.
+	//
+	// ReadsLite is called with locks held, and must not block. A nil function means false.
 	ReadsLite func(group string) bool
 
 	// AllowJournal is called before the table starts a journal, which is a file that holds only the changes to the
@@ -98,9 +101,9 @@ type Table struct {
 	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
 	byTopic, byGroup index
 	deleted          deletedTopics
-	// unsavedMarks holds the topics whose entry in t.deleted has changed and is not saved yet. Such an entry, called a
-	// mark, lists the consumer groups that had read a deleted topic. If the topic is created again, these groups must
-	// start at offset 0, and not at their old offsets.
+	// unsavedMarks holds the names of the deleted topics whose list of former consumer groups has unsaved changes. The
+	// lists, called marks, are in t.deleted. If a topic is created again, the groups on its list must start at offset
+	// 0, and not at their old offsets.
 	unsavedMarks map[string]struct{}
 	version      protocol.DataVersion
 
@@ -152,10 +155,10 @@ func (t *Table) CommitBytes(topic, group []byte, queue int32, offset int64) {
 	}
 }
 
-// Publish commits an offset like CommitBytes, but does not change Table.Revision.
+// Publish commits an offset for the POP service. It works like CommitBytes, but does not change Table.Revision.
 //
-// The POP service uses Publish for its own commits. A new revision then shows the service that someone else has changed
-// its offsets, for example an operator with a reset.
+// The POP service watches the revision to notice when someone else changes its offsets, for example with a reset. So
+// the service's own commits must leave the revision as it is.
 func (t *Table) Publish(topic, group []byte, queue int32, offset int64) {
 	for {
 		if e := t.entryForClient(topic, group); e == nil || e.commit(t, queue, offset, false) {
@@ -260,8 +263,8 @@ func (t *Table) count() {
 	}
 }
 
-// Query returns the offset at which a consumer group continues in a queue. Usually that is the committed offset. If an
-// offset reset is still pending, Query returns the offset that the reset has set.
+// Query returns the offset at which a consumer group continues in a queue. Usually that is the committed offset. After
+// an operator has reset the offset, Query returns the target of the reset until a consumer has received that reset.
 //
 // Query returns false if there is no offset, or if the committed offset is negative.
 func (t *Table) Query(topic, group string, queue int32) (int64, bool) {

@@ -27,9 +27,10 @@
 // After a restart, the broker rebuilds the cursors and leases in two steps. It loads a saved snapshot of them, and then
 // replays their changes from the commit log, in order.
 //
-// It is harmless to replay a logged change that the loaded snapshot already contains, because each change sets or
-// removes a value without reading the previous value. So the replay may start at any point before the snapshot began,
-// and pops may continue while a snapshot is taken.
+// Pops may continue while a snapshot is taken. The snapshot may then contain some of their changes, which the replay
+// applies a second time. That is harmless, because each change sets or removes a value without reading the previous
+// value. The replay only must not miss a change. For example, if the log ended at offset 1000 when the snapshot began,
+// the replay may start at 1000 or earlier.
 //
 // Idle queues cost almost nothing. The file ready.go tracks which queues have new messages, so that a pop can skip the
 // others. The file idle.go frees the in-memory POP state of a lite topic when nobody pops that topic and none of its

@@ -49,9 +49,11 @@ func (s *Service) Run(ctx context.Context) error {
 	return background.RunAll(ctx, e.run, s.importCheckpoints, s.dropOrphans, s.releaseIdle)
 }
 
-// dropOrphans periodically cancels the long-polling requests that should no longer wait, until ctx ends. A request is
-// canceled if its client is gone, or if its situation has changed, for example because an operator has paused the
-// client (see Service.outdated).
+// dropOrphans periodically cancels the long-polling requests that should no longer wait, until ctx ends. It cancels a
+// request in these cases:
+//   - The client has disconnected.
+//   - An operator has paused or resumed the client, or has changed the group's attribute deliver.to.
+//   - The client has lost its own offsets in a group with deliver.to=all (see Service.outdated).
 func (s *Service) dropOrphans(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if s.polls.count.Load() == 0 {
@@ -83,9 +85,10 @@ type expirer struct {
 	// to the group's POP retry topics, as forward.go describes. Normally it forwards each message only once. But an
 	// offset reset asks for a redelivery, so in the queues listed here, it forwards the messages again.
 	wasReset map[key]bool
-	// unconfirmed is a map that holds a range of messages for a queue of %RETRY%GROUP. The expirer has copied these
-	// messages to the POP retry topics. But its wait for the disk and the replicas has failed. The next round repeats
-	// only the wait, and does not copy the messages again.
+	// unconfirmed is a map that keeps the expirer from forwarding messages twice after an error:
+	//  1. The expirer copies a range of messages from a queue of %RETRY%GROUP to the POP retry topics.
+	//  2. The disk or the replicas fail to confirm the copies. The expirer stores the range here, under that queue.
+	//  3. On its next attempt, the expirer finds the range here, and only waits for the confirmation again.
 	unconfirmed map[key]forwarded
 }
 
@@ -123,10 +126,12 @@ func (e *expirer) run(ctx context.Context) error {
 	return nil
 }
 
-// levelOf returns the log level for the failure of a background task:
-//   - It is a warning if the code is SERVICE_NOT_AVAILABLE and the broker is stopping, or its role forbids writes. This
-//     happens in every planned change of master, just before the tasks end.
-//   - Every other failure is an error. That includes SERVICE_NOT_AVAILABLE from a master that cannot write its log.
+// levelOf returns the log level for the failure of a background task. The level is a warning if both of these are true,
+// as they are in every planned change of master:
+//   - The error has the code SERVICE_NOT_AVAILABLE.
+//   - The broker is stopping, or its role forbids writes.
+//
+// Every other failure is an error. That includes SERVICE_NOT_AVAILABLE from a master that cannot write its log.
 func (s *Service) levelOf(err error) slog.Level {
 	refusal, ok := errors.AsType[*protocol.Error](err)
 	if !ok || refusal.Code != protocol.ServiceNotAvailable {
@@ -186,15 +191,14 @@ func (e *expirer) round() (removed int, full bool, err error) {
 	list, ordered := e.table.ended(e.d.Now(), expiryBatch, e.retries)
 	e.unlock()
 	if len(list) > 0 {
-		// Wait until all lease changes are in the log, before copying the messages to the retry or dead-letter topic. A
-		// lease may have changed since its pop, for example in shortenFutureLeases above.
+		// Write the current end times of the leases to the log before copying the messages. Otherwise a message could
+		// be retried twice:
+		//  1. A lease is shortened, for example by shortenFutureLeases above. The log still has the old end time.
+		//  2. This broker copies the message to the retry topic, and crashes.
+		//  3. The next master finds the copy (see copiedBefore), which was stored before the old end time.
+		//  4. That master concludes that the copy belongs to an earlier delivery, and copies the message again.
 		//
-		// If this broker crashes while it copies, the next master needs the correct end time of each lease. It looks
-		// for existing copies (see copiedBefore), and ignores those that were stored before the lease ended. Such a
-		// copy belongs to an earlier delivery of the message.
-		//
-		// Go on even if the leases cannot be written to the log. At worst, the next master does not recognize a copy
-		// after a crash, and the message is retried twice.
+		// Go on even if the write fails, because that second retry is the worst result.
 		_ = e.commit()
 		copies := e.copyAll(list)
 		e.saveMoved()
@@ -225,9 +229,8 @@ type copying struct {
 }
 
 func (c *copying) Appended(a *store.Appended) {
-	// The argument is the result of appending the copy to the retry or dead-letter topic. A copy that is in the log
-	// counts as a success, even if it is not synced or replicated yet. The expirer then removes the lease of the
-	// original message.
+	// The copy counts as a success as soon as it is in the log, even if it is not synced or replicated yet. The expirer
+	// then removes the lease of the original message.
 	//
 	// That is safe, because the removal comes after the copy in the log. If a crash loses the copy, it loses the
 	// removal too, so the original is copied again.
@@ -293,8 +296,8 @@ func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
 	if c.message, err = e.copyOf(&r, &c.expiry); err != nil {
 		return false, err
 	}
-	// Check again that the message still has to be copied. Preparing the copy may have blocked to create the retry or
-	// dead-letter topic, and the message's own topic may have been deleted during that time.
+	// Call isDue again, because the message's topic may have been deleted while copyOf ran. copyOf can take long if it
+	// has to create the retry or dead-letter topic.
 	return e.isDue(&c.expiry) && !e.copiedBefore(c), nil
 }
 
@@ -363,9 +366,9 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	}
 	last := x.last
 	if group != x.queue.group && !nameMember(&m, s.d.Broadcast.Label(x.queue.group), b.PropertyLimit) {
-		// The properties of this message are too large to add the member's name, so make the message a dead letter. In
-		// this group, every member gets every message. A retry without the name would go to all members, not only to
-		// the member that did not acknowledge the message.
+		// In this group, every member gets every message. A retry must name the member that did not acknowledge the
+		// message, or all members would get the retry. The properties have no room for that name, so make the message a
+		// dead letter.
 		last = true
 	}
 	if last || (!x.uncounted && r.ReconsumeTimes >= s.retries(group)) {

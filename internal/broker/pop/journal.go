@@ -48,8 +48,9 @@ type journal struct {
 	// failed is the error from the latest attempt to write POP changes to the log, or nil if that attempt succeeded.
 	failed error
 	closed bool
-	// unconfirmed is true if the broker still has to confirm that it is the master and can write its log. The journal
-	// does so by committing a record, which is empty if the POP state has not changed. Here are two such cases:
+	// unconfirmed is true if the journal must commit a record even if the POP state has not changed. The record is then
+	// empty. Only a master that can write its log can commit a record, so success proves that this broker is such a
+	// master. The broker needs this proof in cases like these:
 	//   - A consumer acknowledges a message for which this broker has no lease. Perhaps another broker has become the
 	//     master and delivered the message. So this broker may report success only if it is still the master.
 	//   - The previous write has failed. The broker then refuses pops until a write succeeds. But a refused pop
@@ -144,8 +145,8 @@ func (s *Service) write() {
 		if err == nil {
 			s.table.committed(size)
 		} else {
-			// After a failed write, the broker refuses pops until a later write succeeds. There may be no further
-			// changes to write, so force another write, if necessary of an empty record.
+			// Force another write, even if there are no changes. The broker now refuses pops until a write succeeds,
+			// and refused pops cause no writes. Without a forced write, it might refuse pops forever.
 			j.unconfirmed = true
 		}
 		j.failed = err

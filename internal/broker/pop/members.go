@@ -57,8 +57,8 @@ func (s *Service) isPaused(r *request) bool {
 }
 
 const (
-	// maxStarting limits how many requests may wait at the same time for the first offsets of new consumers to be saved
-	// and replicated. This wait occurs in groups with deliver.to=all, where each consumer has its own offsets.
+	// maxStarting limits how many requests of new consumers may wait at the same time. In a group with deliver.to=all,
+	// each new consumer gets its own start offsets. Its request waits until these offsets are saved and replicated.
 	//
 	// A waiting request occupies one of the worker goroutines that serve the pulls and pops of all groups. By default
 	// there are at least 18 workers, so the limit leaves some for other requests.
@@ -121,7 +121,7 @@ func (s *Service) admitMember(p *poll, c settings) error {
 // every message (deliver.to=all), and so has its own offsets. It sets the offsets in all queues of a topic and of its
 // retry topics, and blocks until they are committed.
 //
-// Normally the member reads the messages that were stored from the given time on, in Unix milliseconds.
+// Normally the member starts at the first message whose store time is at least "since", in Unix milliseconds.
 //
 // The first member to read the topic is an exception. The group may have consumed the topic as an ordinary group,
 // before it got deliver.to=all. The first member then continues at the group's old offsets, so that no unread message
@@ -155,9 +155,9 @@ func (s *Service) startMember(n name, since int64) error {
 // StartMember sets the offsets at which a new consumer starts. It is for groups that deliver every message to all
 // members (deliver.to=all), in which each member has its own offsets. It may block.
 //
-// When an application first asks for messages, the server that pops for it sends GET_CONSUME_MODE to every broker of
-// the topic. That request calls StartMember. So the member gets offsets even on brokers that have had no pop from it
-// yet. Without this call, the first pop at each broker sets the offsets there.
+// The handler of GET_CONSUME_MODE calls StartMember. The HTTP API sends that request to every broker of the topic when
+// an application first asks for messages. So the member has offsets on all brokers, even before it has popped from
+// them. Delivery does not depend on this call, because a pop also sets missing offsets.
 func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader) error {
 	p := &poll{request: &request{
 		name:   name{h.Group, h.Topic},

@@ -82,8 +82,9 @@ func (l *lease) exhausted(retries int32) bool { return !l.uncounted && l.redeliv
 
 // nextRedeliveries returns the redelivery count that the message would have if it were delivered again now. Normally
 // that is the current count plus 1. The count stays the same in two cases:
-//   - The message is still invisible. It is delivered again if its client got no response and repeats an ordered pop.
-//   - The next delivery must not use up a retry (l.uncounted).
+//   - The lease has not ended. Such a message is delivered again only if its client got no response to an ordered pop,
+//     and repeats the pop.
+//   - l.uncounted is set. For example, the broker has ended the lease because the message never reached a consumer.
 func (l *lease) nextRedeliveries(now int64) int32 {
 	if l.visibleAt <= now && !l.uncounted && l.redeliveries < math.MaxInt32 {
 		return l.redeliveries + 1
@@ -137,9 +138,11 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 	}
 	for l := range q.leases.from(0) {
 		if len(again) > 0 && l.visibleAt <= now && l.nextRedeliveries(now) >= d.retries {
-			// This message has only one attempt left, so keep it for a later pop in which it comes first. A pop uses up
-			// one attempt of every message that it returns. But an ordered consumer stops at the first message that
-			// fails. So this message could lose its last attempt without being processed, and become a dead letter.
+			// This message has only one attempt left. Hold it back until it can be the first message of a response.
+			// Otherwise this could happen:
+			//  1. The pop returns the messages A and B, which uses up the last attempt of B.
+			//  2. The ordered consumer fails on A, and so does not process B.
+			//  3. B becomes a dead letter.
 			break
 		}
 		again = append(again, l)
@@ -150,9 +153,9 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 	return again, false
 }
 
-// take records that a pop delivers the messages at the given offsets for the first time. Each message gets a lease,
-// which hides it from other pops during its invisible time. The last argument is the offset at which the next pop
-// starts to read.
+// take is called when a pop delivers the messages at the given offsets for the first time. It gives each message a
+// lease, which hides the message from other pops during its invisible time. The last argument is the offset at which
+// the next pop starts to read.
 func (t *table) take(q *queue, d *demand, offsets []int64, next int64) {
 	if len(offsets) > 0 {
 		t.setOrder(q, d)
@@ -278,9 +281,9 @@ func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (le
 type expiry struct {
 	queue *queue
 	lease
-	// last is true if the message must go to the dead-letter topic, even if its stored ReconsumeTimes is below the
-	// retry limit. For example, an ordered queue redelivers the same record, so ReconsumeTimes never grows. The lease
-	// counts those retries instead, and this field is set when they are used up.
+	// last is true if the message must go to the dead-letter topic, whatever the value of its ReconsumeTimes. For
+	// example, it is set when a message of an ordered queue has used up its retries. ReconsumeTimes cannot show that,
+	// because an ordered queue redelivers the same record unchanged.
 	last bool
 }
 
@@ -290,8 +293,8 @@ type expiry struct {
 // The result "list" holds the leases whose messages must be copied to a retry or dead-letter topic, up to the given
 // limit. The caller must pass each of these leases to table.finish or table.postpone.
 //
-// The second result lists the ordered queues that were checked, whether or not a lease has ended in them. The caller
-// must wake the pops that wait for these queues, because the leases that blocked them may have ended.
+// The result "ordered" lists the ordered queues in which a lease may have ended, because their time queue.checkAt has
+// come. An ended lease can unblock such a queue, so the caller must wake the pops that wait for these queues.
 //
 // The callback returns the maximum number of retries of a consumer group.
 func (t *table) ended(now int64, limit int, retries func(group string) int32) (list []expiry, ordered []*queue) {

@@ -118,9 +118,12 @@ func (p *Pending) Many() bool { return p.many }
 
 // Send stores a message or a batch, and blocks until the outcome is known. req.Inline must not be set.
 //
-// If the send fails, the error is a *protocol.Error. The Result is nil if the broker accepts no messages at the moment.
-// Otherwise its field Header.MaybeStored is true if the message may be stored despite the error. For example, the
-// message can be in the log although the replicas have not confirmed it.
+// If the send fails, the error is a *protocol.Error. The Result depends on the kind of failure:
+//   - The broker accepts no messages at all now, for example because it is not the master. The Result is nil.
+//   - This particular send has failed. The Result is not nil.
+//
+// Result.Header.MaybeStored is true if the message may be stored despite the error. For example, the message can be in
+// the log although the replicas have not confirmed it.
 //
 // If ctx ends first, Send returns ctx.Err(), but the message may still be stored.
 func (h *Sender) Send(ctx context.Context, req *Request) (*Result, error) {

@@ -21,9 +21,11 @@ type Request struct {
 	Origin
 	Body   []byte
 	Oneway bool // the client wants no response, so the result has no message ids
-	// MayWait allows Start to wait until the log has enough free buffer memory for a large message. It is needed only
-	// with Origin.Inline, which tells Start not to block the calling goroutine. Without Inline, Start may always wait.
-	// Set MayWait only if the wait cannot delay other connections.
+	// MayWait is true if Start may wait for free buffer memory in the log, even though Origin.Inline is set. Inline
+	// still forbids all other waits, such as the wait for a new topic. Without Inline, MayWait has no effect.
+	//
+	// The wait slows down a client that sends large messages. Set MayWait only if the wait cannot delay other
+	// connections.
 	MayWait bool
 }
 
@@ -49,8 +51,8 @@ type Result struct {
 // If Start returns nil, nil, the store reports the outcome to the waiter w, possibly even before Start returns.
 // w.Appended must then call p.Finish to get the result of the send.
 //
-// If Start returns a result or an error, it has stored nothing, and w is never called:
-//   - A result means that this request is refused, for example because its topic does not exist.
+// In all other cases, Start has stored nothing, and w is never called:
+//   - A non-nil *Result is an error response for the client, for example because the topic does not exist.
 //   - ErrWouldBlock means that the caller must repeat the request without req.Inline.
 //   - Any other error means that the broker cannot accept messages now.
 func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Result, err error) {
@@ -73,8 +75,10 @@ func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Resul
 
 // appendPrepared appends the message in s to the log. The message must already be checked and built.
 //
-// If both results are nil, w is notified of the outcome. Otherwise nothing was stored, and w is never called. A Result
-// is a refusal to send to the client. ErrWouldBlock means that the caller must repeat the send without Inline.
+// If appendPrepared returns nil, nil, w is notified of the outcome. Otherwise nothing was stored, and w is never
+// called:
+//   - A non-nil *Result is an error response, which the caller must pass on to the client.
+//   - ErrWouldBlock means that the caller must repeat the send without Inline.
 func (h *Sender) appendPrepared(s *sending, p *Pending, w store.Waiter) (refused *Result, err error) {
 	if s.cancels() {
 		return h.cancel(s, p, w)
@@ -179,8 +183,9 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 			return nil, err
 		}
 	}
-	// Refuse sends to rmq_sys_wheel_timer, the system topic of timed messages. A Java broker allows them. But it stops
-	// delivering all timed messages if one message in that topic lacks the property TIMER_OUT_MS.
+	// Refuse sends to rmq_sys_wheel_timer, the system topic of timed messages. This differs from a Java broker, which
+	// accepts them. Such sends are dangerous: one message without the property TIMER_OUT_MS makes a Java broker stop
+	// delivering all timed messages. A Java broker may later run on this store.
 	//
 	// Also refuse sends to store.StateTopic. In that topic, the master logs the changes of its tables, such as consumer
 	// offsets. A client could otherwise forge such a record, and the slaves would apply it to their tables.

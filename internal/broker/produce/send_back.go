@@ -65,8 +65,9 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 	if err != nil {
 		return false, err
 	}
-	// A broker without write permission, for example one that is being drained, refuses retries. The client then sends
-	// them to another broker. Dead letters are still accepted, because the client has no other way to store them.
+	// A broker without write permission, for example one that is being drained, refuses retries but accepts dead
+	// letters. After a refusal, the client itself sends the message to the retry topic on another broker. The client
+	// has no such fallback for the dead-letter topic, so a dead letter must not be refused.
 	if !protocol.CanWrite(identity.Perm) && !protocol.IsDeadLetterTopic(to.Topic) {
 		return false, sendForbidden(identity)
 	}
@@ -100,12 +101,13 @@ const deadLetterExists = 10 * time.Minute
 // duplicateTime returns the time during which a repeated send-back request counts as a duplicate. The broker then
 // does not store a second copy of the message.
 //
-// A request identifies the message by its physical offset. So a second failure of the same record looks like a
-// duplicate. The broker can safely ignore such a request while the first copy still waits for its delay. Once that copy
-// may have been delivered, the request must create a new copy.
+// A consumer can receive the same record twice, for example after a rebalance, and fail both times. Both requests name
+// the same physical offset, so the second looks like a duplicate. There are two cases:
+//   - The first copy still waits for its delay. The broker can ignore the request, because a retry is still to come.
+//   - The first copy may have been delivered. The broker must store a new copy, or the second failure gets no retry.
 //
-// The result is therefore the copy's delay, minus 1 ms. The delay itself does not change. It counts from the store
-// time, which is rounded down to whole milliseconds. That rounding can make the copy due up to 1 ms early.
+// So the time must end before the first copy is due. The copy can be due up to 1 ms early, because its store time is
+// rounded down to whole milliseconds. The result for a retry is therefore its delay minus 1 ms.
 func (h *Sender) duplicateTime(to redelivery.Target) time.Duration {
 	if to.Level == 0 {
 		return deadLetterExists

@@ -68,8 +68,7 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	}
 	switch message.Transaction(s.message.SysFlag) {
 	case message.TransactionPrepared, message.TransactionRollback:
-		// There is no delivery to delay: consumers never get a record with one of these flags. The commit of a
-		// transaction stores a new record, and consumers get that one.
+		// Ignore any delay, because consumers never get a record that is flagged as prepared or rolled back.
 		return nil
 	}
 	s.level = max(h.d.Levels().Clamp(level), 0)
@@ -115,7 +114,8 @@ var errNoKey = &protocol.Error{Code: protocol.MessageIllegal, Remark: "Required 
 // isTombstone reports whether a message without a body belongs to a compacted topic. Such a message is a tombstone: it
 // deletes its message key from the topic. The broker refuses all other messages without a body.
 //
-// A retry or dead letter counts as a tombstone if its original topic is compacted. So a consumer can retry a tombstone.
+// For a retry or dead letter without a body, isTombstone checks the original topic instead of t. Otherwise the broker
+// would refuse the retry of a tombstone as an empty message.
 func (h *Sender) isTombstone(s *sending, t *topic.Config) bool {
 	if t.IsRetry() || s.dead {
 		origin, _ := message.FindProperty(s.req.Properties, message.PropRetryTopic)

@@ -63,10 +63,12 @@ func illegalTime(c *TimerSettings) error {
 // RecallTime returns the time to put into the recall handle of a timed message. A client uses the handle to cancel the
 // message.
 //
-// Timed messages are grouped into intervals called slots. A recall searches the slot that contains the time in the
-// handle. The argument is the message's property TIMER_OUT_MS, which is the last millisecond before its slot. For
-// example, TIMER_OUT_MS=1000 stands for the times 1001 to 2000 if the precision is one second. RecallTime then returns
-// 1001, the first time inside the slot.
+// Timed messages are grouped by due time into intervals called slots. A recall searches the slot that contains the time
+// in the handle. So RecallTime returns the first millisecond of the message's slot.
+//
+// For example, a slot of one second covers the times 1001 to 2000. This slot is identified by the number 1000, the
+// millisecond before it begins. That number is the argument, and also the message's property TIMER_OUT_MS. The result
+// is 1001.
 func RecallTime(slot int64) int64 { return slot + 1 }
 
 // writeTimed addresses a timed message to rmq_sys_wheel_timer, the system topic in which it waits until it is due. It

@@ -113,9 +113,12 @@ func (h *Sender) endAt(
 
 // late reports whether it is too late for a producer to commit or roll back a transaction on its own initiative.
 //
-// There is a deadline only if the half message specifies a delay before its first transaction check
-// (transaction.Half.Immunity). The deadline is that delay or the transaction timeout, whichever is longer. After the
-// deadline, the producer can end the transaction only by answering a check from the broker, as in RocketMQ.
+// It is too late if both of these times have passed since the producer created the message:
+//   - the transaction timeout;
+//   - the message's own delay before its first transaction check (transaction.Half.Immunity).
+//
+// The producer can then end the transaction only by answering a check from the broker, as in RocketMQ. For a message
+// that specifies no such delay, it is never too late.
 func (h *Sender) late(half *transaction.Half, now time.Time) bool {
 	immunity, ok := half.Immunity()
 	return ok &&
@@ -145,10 +148,11 @@ func (s *sending) writeHalf() (drop func(name []byte) bool) {
 // The delay level is removed because a Java broker may later run on this store. If a half message has a delay level, a
 // Java broker never delivers it to consumers.
 //
-// PropCheckTimes and PropPreparedQueueOff are removed so that a client cannot replace another half message. A Java
-// broker stores a copy of a half message when it checks the transaction, and marks the copy with these properties.
-// Goddard can start on a store that a Java broker has written. So at startup, a half message with these properties
-// replaces the earlier one with the same id.
+// PropCheckTimes and PropPreparedQueueOff mark the copy of a half message that a Java broker stores during a
+// transaction check. They are removed so that a client cannot forge such a copy. Otherwise this could happen:
+//  1. A client sends a half message with these properties, and with the id of another half message.
+//  2. At its next start, Goddard assumes that a Java broker has written this message as a copy.
+//  3. Goddard replaces the other half message with the client's message.
 func notStoredHalf(name []byte) bool {
 	switch string(name) {
 	case message.PropDelay, message.PropCheckTimes, message.PropPreparedQueueOff:
@@ -274,9 +278,12 @@ func (e *ending) begin(half *transaction.Half, d transaction.Decision) (taken bo
 
 var _ store.Waiter = (*ending)(nil)
 
-// Appended is called by the store with the outcome of the append. If the commit or rollback was stored, Appended ends
-// the transaction. It then queues the response. Duplicates of the request that arrived during the append get the same
-// response, unless the replicas have yet to confirm the append.
+// Appended is called by the store with the outcome of the append. It queues the response to the request. Duplicates of
+// the request may have arrived during the append. There are three cases:
+//   - The commit or rollback is stored. The transaction ends, and the duplicates get the same response.
+//   - It is not stored. The transaction stays pending, and the duplicates get the same response.
+//   - It is in the log, but the replicas have not confirmed it. The transaction stays pending, and the duplicates wait
+//     for that confirmation.
 func (e *ending) Appended(a *store.Appended) {
 	h := e.handler
 	h.inFlight.Add(-1)

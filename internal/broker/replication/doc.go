@@ -34,17 +34,16 @@
 //     from before the first step. Reason: a busy master acknowledges new messages all the time. Without the first step,
 //     the follower might never have all acknowledged messages.
 //
-//   - If two epochs (terms of a master) begin at the same offset, the EpochFile keeps only the newer one. This happens
-//     when a master is replaced before it has stored anything, because starting an epoch writes nothing to the log.
-//     Reason: the older epoch has no records, so nothing is lost.
+//   - If two epochs (terms of a master) begin at the same offset, the EpochFile keeps only the newer one. For example,
+//     A becomes the master at offset 100, and writes nothing. B replaces A, so B's epoch begins at 100 too. Reason: the
+//     older epoch has no records, so nothing is lost.
 //
 //   - When a replica moves to another server, pace.go limits the speed of the copy. The limit controls how fast the
 //     replica's lag shrinks, not how many bytes it receives. For example, with a limit of 10 MB/s and producers that
 //     send 20 MB/s, the replica receives 30 MB/s. Reason: at 10 MB/s in total, it would never catch up.
 //
-//   - A master considers itself cut off from the cluster (Replica.Isolated) after two failures. First, a follower stops
-//     responding. Then the controllers do not answer the request to remove that follower from the in-sync set. Reason:
-//     heartbeats cannot show that a master is cut off. Suppose that the network separates the master and one of three
-//     controllers from the rest. That controller still answers heartbeats. But the request gets no answer, because only
-//     the controllers' leader can answer it.
+//   - A master asks the controllers to remove a follower from the in-sync set when that follower stops responding. If
+//     this request gets no answer, the master considers itself cut off from the cluster (Replica.Isolated). Reason:
+//     only the controllers' leader can answer this request. The master's heartbeats would be a worse test, because
+//     every controller answers them, even one that is cut off together with the master.
 package replication

@@ -57,8 +57,8 @@
 //
 // # Forwarding
 //
-// A broker that is not the master can pass on to the master the requests that only a master can serve, such as sends.
-// The type forwarder in forward.go does this.
+// Only a master can serve some requests, such as sends. Another broker that receives such a request can forward it to
+// the master. The code is in forward.go.
 //
 // Forwarding is restricted on a master that has just been replaced. As long as that broker still counts as an in-sync
 // replica, it forwards only oneway requests, which need no response.
@@ -69,9 +69,10 @@
 //
 // # Decisions
 //
-//   - A follower becomes the master without closing its store, because its log only grows. A replaced master closes
-//     its store and opens it again (broker/reopen.go). Reason: the replaced master may have to undo changes in all its
-//     tables. Opening the store runs the recovery code, which already does that.
+//   - A replaced master closes its store and opens it again (broker/reopen.go). Reason: it must remove the records that
+//     the new master lacks. It must also undo their effects on its tables, such as a committed offset. Opening the
+//     store runs the recovery code, which does that. A follower that becomes the master removes no records, so its
+//     store stays open.
 //
 //   - When a broker reads a damaged record, it replaces only that record, with a copy from another broker. Reason:
 //     truncating the log there would also remove intact records, and the other broker's copies of those may be damaged.
@@ -104,10 +105,10 @@
 //     (failover.callControllers). Reason: a frozen controller then delays nothing. Every controller passes the request
 //     on to the controllers' leader, which accepts it only once.
 //
-//   - A replica that fails to apply a change to its tables reports itself as suspect, as if it had lost messages. To do
-//     so, it registers with the controllers again (failover.watchTables). Reason: this replica must not be elected. A
-//     suspect broker is elected only if an operator forces it, or if the group has no other broker. This case has no
-//     flag of its own, because controllers of earlier releases already understand "suspect".
+//   - A replica that fails to apply a change to its tables registers with the controllers again, with the flag
+//     "suspect" (failover.watchTables). Reason: this replica must not be elected. A suspect broker is elected only if
+//     an operator forces it, or if the group has no other broker. The flag normally means that messages may be lost. It
+//     is reused here because controllers of earlier releases would not understand a new flag.
 //
 //   - A slave keeps track of the pending transactions (transaction/follow.go). Reason: as a new master, it must accept
 //     commits and rollbacks at once.

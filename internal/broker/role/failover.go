@@ -28,10 +28,10 @@ import (
 // registered with the controllers, it is in one of three states:
 //   - Waiting: the broker knows no master, and waits for the controllers to decide its role.
 //   - Follower: the broker copies from the master. It can become the master, or go back to waiting.
-//   - Master: the broker accepts messages. When it loses this role, it is reopened.
+//   - Master: the broker accepts messages. When it loses this role, it goes back to waiting.
 //
-// To reopen a broker means to close it and open it again while the process keeps running (see ReopenError). The broker
-// then registers again, and waits for its next role.
+// To go back to waiting, a master closes, opens again and registers again, while the process keeps running. This is
+// called reopening the broker (see ReopenError).
 //
 // A follower becomes the master without closing its store. But a replaced master must reopen its store before it
 // becomes a follower, because its log, queues and tables may contain messages that the new master lacks. Reopening
@@ -87,13 +87,13 @@ type failover struct {
 	lost chan struct{}
 	// handOver receives a value when the controllers want this master to hand over to another broker.
 	handOver chan struct{}
-	// fullSince is the time at which this master found its disk full. The master waits for a while after that time
-	// before it deletes unexpired messages, so that another broker can take over. The field needs no lock, because only
+	// fullSince is the time at which this master found its disk full. For a while after that time, the master deletes
+	// no unexpired messages. This pause lets a broker with free space take over. The field needs no lock, because only
 	// the store's cleaner uses it, through mayRemoveEarly.
 	fullSince time.Time
-	// registration is a number that the controllers assign anew each time the broker is opened. The broker includes it
-	// in heartbeats and in reports to the master, to distinguish them from those of an earlier start. It is set before
-	// the channel f.ready is closed.
+	// registration is a number that identifies this start of the broker. Reopening counts as a new start. The
+	// controllers assign the number, and the broker sends it in heartbeats and in reports to the master. The receivers
+	// can then recognize data from an earlier start. The field is set before f.ready is closed.
 	registration int64
 
 	mu vsync.Mutex
@@ -114,25 +114,26 @@ type failover struct {
 	leaving bool
 	// failed is the error that failover.run has to return, or nil.
 	failed error
-	// settled is the offset at which the log ended when this broker was elected master. The last messages before this
-	// offset are not readable here until the other replicas have confirmed them. But a consumer may have received such
-	// a message from the old master, and may now ask to retry it. So requests that refer to stored messages wait until
-	// the log is readable up to this offset (see failover.settling).
+	// settled is the offset up to which a new master's log must be readable before the master serves requests such as
+	// pops and send-backs (see failover.settling). It is the end of the log at the time of the election.
+	//
+	// The last messages of the log become readable only when the other replicas confirm them. But a consumer may have
+	// received such a message from the old master, and may already ask to retry it.
 	settled int64
 	// numbers is a map from the id of each broker in the group to its newest registration number. Such a number
 	// identifies one start of a broker. The master gets these numbers from the controllers.
 	//
-	// A follower sends its own number with its reports. If the two numbers differ, the reports come from another start
-	// of the follower, which may have had other data. The controllers would not admit the follower to the in-sync set
-	// with that number, so the master does not add it.
+	// The master adds a follower to the in-sync set only if the follower's reports carry the number in this map. For
+	// example, the map has 5, and a report has 4. That report is from before the follower's restart, when the follower
+	// may have had other data. The controllers would not accept the number 4 either.
 	numbers map[int64]int64
 
 	// stops is true once the broker has begun a planned stop. The broker's heartbeats pass this flag to the
 	// controllers.
 	stops atomic.Bool
-	// stopsSent counts the heartbeats that have announced the planned stop. A heartbeat is counted when it has been
-	// answered or has failed. Before the broker stops, it waits briefly until the count reaches the number of
-	// controllers.
+	// stopsSent counts the heartbeats with the flag f.stops that have been answered or have failed. The broker sends a
+	// separate heartbeat to each controller. Before it stops, it waits briefly until it has counted as many heartbeats
+	// as there are controllers.
 	stopsSent atomic.Int32
 }
 
@@ -244,7 +245,7 @@ func (f *failover) saveReopening(e *ReopenError) error {
 		return err
 	}
 	// The disk is too full to write config/replica.json. Delete this broker's log to free space, and try again. The log
-	// must be discarded anyway: e.old means that it holds only messages that the master has already removed.
+	// is too far behind to be continued (e.old): the master has already removed the messages that come next.
 	if err := store.SetAside(f.d.FS, &f.d.Files, ""); err != nil {
 		return err
 	}
@@ -280,8 +281,8 @@ func (f *failover) logOpened() error {
 	//   - Goddard writes each new epoch first to config/replica.json, and then to the epoch file (f.epochs).
 	//   - A Java broker writes only the epoch file.
 	//
-	// So a higher epoch in the epoch file shows that config/replica.json is out of date. This broker relies on
-	// config/replica.json to know whether it has lost messages. It cannot rule out a loss now, so mark it as suspect.
+	// So a higher epoch in the epoch file shows that config/replica.json is out of date. Without a current
+	// config/replica.json, the broker cannot know whether it has lost messages. Mark the broker as suspect.
 	if e := f.epochs.All(); len(e) > 0 && e[len(e)-1].Number > newest {
 		newest = e[len(e)-1].Number
 		f.suspect = cmp.Or(f.suspect, "its newest epoch is not known to it")
@@ -382,9 +383,10 @@ func (f *failover) masterAddr() string {
 // all sends, because the new master waits for every in-sync replica, and this broker copies nothing until it has been
 // reopened as a follower.
 //
-// While delaysMaster is true, this broker should not forward sends. The client would never get the response:
-//  1. The new master waits for this broker to copy the message.
-//  2. This broker can copy only after it has shut down and started again as a follower, within the same process.
+// While delaysMaster is true, this broker should not forward sends to the new master. The client would never get the
+// response:
+//  1. The new master waits for this broker, the old master, to copy the message.
+//  2. The old master can copy only as a follower. To become a follower, it must shut down and open again.
 //  3. Shutting down closes the client's connection.
 func (f *failover) delaysMaster() bool {
 	f.mu.Lock()
@@ -530,12 +532,12 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	// Refuse to become the master if this broker has failed to apply a change to its tables (topics, offsets and so
 	// on). The other brokers copy the master's tables, so the whole group would lose that change.
 	//
-	// The exception is a broker that the controllers have elected although they knew that it may lack data. They do so
-	// only if an operator demands it, or if the group has no other broker. There are three cases:
-	//   - f.suspect is empty: the broker did not warn the controllers when it registered. Refuse.
-	//   - The broker warned them, but later copied all tables from a master (WasComplete). The failure came after that
-	//     copy, so the warning did not cover it. Refuse.
-	//   - The broker warned them, and has not copied all tables since. The warning still holds. Accept.
+	// Accept the role only if the controllers knew that this broker lacks data, and have elected it anyway. They do so
+	// only if an operator demands it, or if the group has no other broker. The controllers knew if both of these are
+	// true:
+	//   - The broker told them at its registration that it may lack data (f.suspect is set).
+	//   - The broker has not copied all tables from a master since then (WasComplete is false). A failure after such a
+	//     copy is a new one, which the registration did not cover.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}
