@@ -64,7 +64,7 @@ func (b *Broker) transactionMetrics(limit *seriesLimit) prometheus.Collector {
 			"as in RocketMQ.", "topic")
 	pending := s.describe("rocketmq_half_messages",
 		"Transactions that are neither committed nor rolled back. The label topic is empty until "+
-			"the first check of a transaction.",
+			"the broker has read the half message, which can take a while after a restart.",
 		"topic")
 	s.collect = func(c chan<- prometheus.Metric) {
 		for _, p := range atMost(limit, b.stats.AllPuts(), func(p stats.Puts) [2]string { return [2]string{p.Topic} }) {
