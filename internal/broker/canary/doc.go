@@ -56,7 +56,7 @@
 //  3. The message belongs to the base again, but the base has already moved past it.
 //
 // Returned messages reach the base through its retry topic, so they arrive out of order. A lane therefore cannot return
-// messages if any group of its family consumes in order. Such a lane cannot fall back or be deleted while it has unread
+// messages if any group of its family consumes in order. Such a lane cannot fall back or be retired while it has unread
 // messages. The messages wait until a consumer of the lane reads them, or an operator skips them.
 //
 // When a lane is added, or its filter or percentage changes, the later messages of a key may go to a different group

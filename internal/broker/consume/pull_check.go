@@ -177,7 +177,7 @@ func (h *Reader) recheck(p *pulling) *pullRefusal {
 // rejectPullConsumerEnable uses this test to reject pull consumers that have not joined their group.
 //
 //   - In a group of pull consumers, the client must have joined with a heartbeat on conn.
-//   - In a group of push consumers, every client counts as a member. The setting is aimed at pull consumers.
+//   - In a group of push consumers, every client counts as a member.
 //   - If the group has no members, the first argument is nil and the result is false.
 func isMember(consumers *group.Consumers, conn Peer) bool {
 	return consumers != nil && (consumers.Type != protocol.ConsumeActively ||

@@ -16,8 +16,9 @@
 //     copied from a master. If it has copied none, it uses the default.
 //   - A removed setting was an own setting at an earlier start of this broker, but the operator no longer sets it.
 //
-// If an own setting differs from the master's value, an operator's request to make this broker the master is refused.
-// The error names the setting. The exception is a value that only allows more, such as a longer retention time.
+// If an own setting differs from the master's value, that is reported before a planned change makes this broker the
+// master. "goddard cluster elect" then continues, but a promotion needs --accept-loss settings. A value that only
+// allows more, such as a longer retention time, is no obstacle.
 //
 // Suppose that an operator restarts one broker, and forgets a flag that the broker had before. The value does not
 // change, because this broker now inherits it. The setting returns to its default only when no broker of the broker

@@ -36,7 +36,7 @@
 //
 //   - If two epochs (terms of a master) begin at the same offset, the EpochFile keeps only the newer one. For example,
 //     A becomes the master at offset 100, and writes nothing. B replaces A, so B's epoch begins at 100 too. Reason: the
-//     older epoch has no records, so nothing is lost.
+//     older epoch has no records, so nothing is lost. No record in the log marks the start of an epoch.
 //
 //   - When a replica moves to another server, pace.go limits the speed of the copy. The limit controls how fast the
 //     replica's lag shrinks, not how many bytes it receives. For example, with a limit of 10 MB/s and producers that

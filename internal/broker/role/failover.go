@@ -281,8 +281,8 @@ func (f *failover) logOpened() error {
 	//   - Goddard writes each new epoch first to config/replica.json, and then to the epoch file (f.epochs).
 	//   - A Java broker writes only the epoch file.
 	//
-	// So a higher epoch in the epoch file shows that config/replica.json is out of date. Without a current
-	// config/replica.json, the broker cannot know whether it has lost messages. Mark the broker as suspect.
+	// So a higher epoch in the epoch file shows that config/replica.json is out of date. Mark the broker as suspect,
+	// which means that it may lack messages.
 	if e := f.epochs.All(); len(e) > 0 && e[len(e)-1].Number > newest {
 		newest = e[len(e)-1].Number
 		f.suspect = cmp.Or(f.suspect, "its newest epoch is not known to it")
