@@ -14,5 +14,6 @@
 // replicas). Otherwise the backup could contain messages that the cluster later drops in a failover.
 //
 // The log of a snapshot may record changes, such as a new topic, that its state files do not contain yet. A restored
-// broker reads these changes from the log and applies them, so they are not lost.
+// broker reads these changes from the log and applies them, so they are not lost. A slave that has lost its master
+// recovers in the same way.
 package snapshot

@@ -24,8 +24,8 @@
 // Table.Get and Table.Of look up subgroups. They take no lock and do not allocate, so each request may call them.
 //
 // To create or replace subgroups, call Table.Put on the master:
-//   - The call blocks until the change is on disk and the replicas have it. So call it when a consumer joins or leaves,
-//     and not for each request.
+//   - The call blocks until the change is on disk and the replicas have it. It writes to the log and to the table's
+//     file. So call it when a consumer joins or leaves, and not for each request.
 //   - The call fails while the broker can still be rolled back to a release that cannot read subgroups. The error tells
 //     the operator what to do.
 //   - Subgroup.Start is an offset in the commit log. The subgroup gets no message that is stored before it, in any
