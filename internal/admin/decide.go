@@ -35,10 +35,12 @@ type Decision struct {
 // topic, from the controllers, and applies it without a request from the caller.
 func (d *Decision) Covers(group string) bool { return slices.Contains(d.Groups, group) }
 
-// withScope returns a copy of an admin request with extra header fields, which protocol.Scope defines. A tool sends the
-// same change twice, with different fields:
-//  1. With Scope.Groups, the broker asks the controllers to record the change for those broker groups.
-//  2. With Scope.Decided, the broker responds once it has applied that recorded change.
+// withScope returns a copy of an admin request with extra header fields, which protocol.Scope defines. A tool uses
+// these fields to make a change in two steps:
+//  1. The tool sends the request to one broker, and lists the broker groups to change in Scope.Groups. That broker asks
+//     the controllers to record the change.
+//  2. The tool sends the request to each affected broker, with Scope.Decided. Each broker responds once it has applied
+//     the recorded change.
 func withScope(req *remoting.Command, scope *protocol.Scope) *remoting.Command {
 	fields := header.Collect(header.Of(scope))
 	if req.Header != nil {
@@ -146,8 +148,8 @@ func (a *Conn) Decide(
 // isNoLongerMaster reports whether the name servers have stopped listing b as the master of its broker group. If so,
 // that is the likely reason why req has failed.
 //
-// The result is false if req changes broker settings. Slaves accept that request too, so the loss of the master role
-// cannot explain its failure.
+// The result is false if req changes broker settings. Such a request does not need a master, because slaves accept it
+// too.
 func (a *Conn) isNoLongerMaster(ctx context.Context, b Broker, req *remoting.Command) bool {
 	return req.Code != protocol.UpdateBrokerConfig && a.masterOf(ctx, &b) != b.Addr
 }

@@ -140,12 +140,13 @@ func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(n
 
 // both is a method that requires the permissions in n.actions on a topic and on a consumer group.
 //
-// It differs from calling n.topic and n.group only if two groups share a retry topic. For example, %RETRY%a_b holds the
-// retries of group "a_b", and also the POP retries of group "a" in topic "b". For a request of group "a_b":
-//   - n.topic requires rights on group "a" too, because the request might return that group's messages.
-//   - n.both requires no rights on group "a". So group "a_b" can consume its retries with only its own rights.
-//
-// Use n.both only for requests that cannot return another group's messages. Otherwise call n.topic and n.group.
+// Calling n.both(topic, group) is usually the same as calling n.topic(topic) and n.group(group). The difference matters
+// if two groups share a retry topic. For example, %RETRY%a_b holds the retries of group "a_b", and also the POP retries
+// of group "a" in topic "b". For a request of group "a_b", choose by the kind of request:
+//   - If the request cannot return messages of group "a", call n.both(). An acknowledgement is an example. The client
+//     then needs no rights on group "a".
+//   - If the request might return messages of group "a", call n.topic() and n.group(). The client then needs rights on
+//     group "a" too.
 func (n needs) both(topic, group string) {
 	n.check.AsMember([]byte(group))
 	n.topic(topic)

@@ -126,17 +126,16 @@ func (c *storedCheck) before(handle router.HandlerFunc, inline bool) router.Hand
 func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	guard := c.gate.Guard
 	caller := auth.Caller(c.gate.Caller(x))
-	// mustBeQueued is true if the record at the offset must have an entry in a consume queue. The entry proves that the
-	// record is real, and not a fake inside a message body. Every request that returns or copies a record needs this
-	// proof, unless access control only logs its refusals.
-	//
-	// Without the proof, a client could read other topics:
+	// mustBeQueued is true if a consume queue must point to the requested offset, which proves that a record starts
+	// there. Without this proof, a client could read other topics:
 	//  1. The client sends a message whose body looks like the header of a long record.
 	//  2. The client asks for the record at the offset of that body.
 	//  3. The broker returns this fake record. It includes the next messages in the log, whatever their topics.
 	//
-	// A caller with all rights needs the proof too. The gRPC endpoint has all rights, but its offsets come from
-	// ordinary clients. Such a client could make the same attack through the endpoint.
+	// Every request that returns or copies a record needs the proof, even if the caller has all rights. For example,
+	// the gRPC endpoint has all rights, but it passes on physical offsets that ordinary clients have chosen.
+	//
+	// The proof is skipped in log-only mode, in which access control logs missing rights but allows the request.
 	mustBeQueued := c.actions == auth.Sub && !guard.LogOnly()
 	if !mustBeQueued && guard.Unrestricted(caller) {
 		return nil
@@ -149,11 +148,11 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	if inline && !c.store.RecordInMemory(offset) {
 		return router.ErrWouldBlock
 	}
-	// logBegin is the first offset of the local log. Older records are read from the tiered store.
-	//
-	// An offset in the local log could point into a message body. IsQueued detects that, because a consume queue points
-	// only to the starts of real records. Older offsets need no such check. The tiered store returns data only if a
-	// record starts at the offset.
+	// logBegin is the first offset of the local log. There are two cases:
+	//   - An offset from logBegin on is read from the local log, and could point into a message body. IsQueued detects
+	//     that, because a consume queue points only to the starts of real records.
+	//   - An offset below logBegin is read from the tiered store. IsQueued is not needed, because the tiered store
+	//     returns data only if a record starts at the offset.
 	logBegin, _ := c.store.LogRange()
 	encoded, err := c.store.View(offset)
 	var record message.Record
@@ -181,11 +180,11 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	return protocol.Errorf(protocol.SystemError, "can not find message by the offset, %d", offset)
 }
 
-// withRightToParent wraps a handler, so that the caller needs auth.Get or auth.Sub on the parent topic of a lite group.
-// The reason is that the response lists the lite topics of that parent topic.
+// withRightToParent adds an access check to the handler of GetLiteClientInfo or GetLiteGroupInfo.
 //
-// A lite group is a consumer group that reads the lite topics of one parent topic. The group's attribute
-// lite.bind.topic names the parent topic.
+// These requests ask about a consumer group that reads the lite topics of one parent topic. The group's attribute
+// lite.bind.topic names the parent topic. The responses reveal the names of these lite topics. So the caller needs
+// auth.Get or auth.Sub on the parent topic.
 func (b *Broker) withRightToParent(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		var req protocol.LiteInfoHeader

@@ -91,9 +91,9 @@ type Deps struct {
 	Slaves net.Listener
 	// Server is the id of the server that runs this broker. The broker reports it to the controllers when it registers.
 	Server string
-	// Groups is the number of broker groups that this server is configured to run. The broker does not use the number
-	// itself, but reports it when it registers with the controllers. The controllers keep one number for the whole
-	// cluster, and raise it to the highest number that a server reports.
+	// Groups is the number of broker groups that this server is configured to run. The broker only reports the number
+	// when it registers with the controllers. The controllers keep the highest number that any server has reported.
+	// That is the number of broker groups that have a broker on every server (controller.State.GroupCount).
 	Groups int
 	// ClockOffset, if set, returns how far the clock of this machine is ahead of the clocks of most other servers. The
 	// broker reports a large offset to the controllers.
@@ -272,8 +272,8 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	// This check cannot be part of Config.Validate. A starting server validates its settings first. Only afterwards
-	// does it get the addresses from its own controller, and add them to the settings.
+	// This check cannot be part of Config.Validate, which a starting server may call before it knows the controllers'
+	// addresses. The server gets these addresses later, from the controller that runs in the same process.
 	if cfg.Replication.Controller && len(cfg.Replication.Controllers) == 0 {
 		return nil, errors.New("enableControllerMode=true needs controllerAddr, the addresses of the controllers")
 	}
@@ -317,8 +317,8 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	} {
 		// The effect of a canceled ctx depends on whether the store is open:
 		//   - Before the store is open, New skips the remaining steps. Each of them may wait for a slow disk.
-		//   - Afterwards, New runs all steps. The recovered log may hold changes to topics and offsets that the tables
-		//     do not have yet. The later steps must apply these changes.
+		//   - Once the store is open, New ignores the cancellation. The topics and offsets may still lack changes that
+		//     are in the recovered log. The remaining steps apply these changes before b.close saves the tables.
 		err := ctx.Err()
 		if err == nil || b.store != nil {
 			err = step(ctx, &d)
@@ -367,9 +367,12 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := remoting.DefaultConfig()
 	rc.Logger = b.log
 	rc.Sign = router.Signer(b.gate.Guard.Credentials())
-	// Other servers recognize Goddard by the language and version fields of its requests. When such a server stops, it
-	// waits for this broker to finish its requests and disconnect. If the server disconnected first, this broker might
-	// not know whether its last request was executed. See remoting.Server.Shutdown.
+	// The language and version fields mark this broker's requests as coming from Goddard. The mark matters when a
+	// Goddard server that receives these requests stops (see remoting.Server.Shutdown):
+	//  1. The stopping server sees the mark, and so asks this broker to close the connection.
+	//  2. This broker finishes its requests, and disconnects.
+	//
+	// If the server disconnected first, this broker might not know whether its last request was executed.
 	rc.Language = remoting.LanguageGo
 	b.client = remoting.NewClient(nil, d.Key.Dial, rc)
 	b.registrations = remoting.NewClient(nil, d.Key.Dial, rc)

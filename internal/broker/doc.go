@@ -35,8 +35,9 @@
 // It may run while the handler is still working, and would then miss the data.
 //
 // To decide whether a send waits for the disk, use only store.Message.NoWait. Package produce sets this field from the
-// producer's request. Do not use the message property WAIT. The broker's copy of a delayed or sent-back message has
-// WAIT=false. But that copy replaces the original message, so it must wait for the disk.
+// producer's request. Do not use the message property WAIT. The broker sets WAIT=false in its copies of delayed and
+// sent-back messages, as RocketMQ does. But these copies must wait for the disk. The original is not delivered again,
+// so losing the copy would lose the message.
 //
 // Settings can change while the broker runs, so get them from Broker.cfg, a config.Live, each time they are needed. Its
 // method Load returns the values in effect. Its method Configured also includes the changes that take effect only at
@@ -119,11 +120,11 @@
 // begins when the topic is created again, the offsets are reset, or the consumer group is deleted. The master ignores
 // offsets from older generations.
 //
-// The number of a generation is the position at which the commit log ended when the generation began. The log keeps
-// growing across elections, so a later generation has a higher number. No separate counter is needed. The number is
-// stored in one of two places:
-//   - in the settings of the topic, if the topic was created again,
-//   - in offset.Table, if the offsets were reset or the consumer group was deleted.
+// The number of a generation is based on the position at which the commit log ended when the generation began. There
+// are two cases:
+//   - A topic is created again. The number is that position, and is stored in the settings of the topic.
+//   - Offsets are reset, or a consumer group is deleted. offset.Table chooses and stores a number above that position,
+//     and above all its earlier numbers. So the number rises even if the log has not grown.
 //
 // The broker registers with each name server on a separate goroutine (package registration), so that a slow name server
 // does not delay the others. Changes that happen during a registration are sent together in the next one. After a

@@ -100,7 +100,8 @@ func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protoco
 	}
 	done := make(chan outcome, 1)
 	callers := budget.FromContext(ctx)
-	// Count the bytes of the popped messages in a separate reservation. There are two cases:
+	// The pop gets its own memory reservation for the popped messages, and does not use the caller's. There are two
+	// cases:
 	//   - The pop finishes first. popHere moves the bytes to the caller's reservation.
 	//   - The broker stops first. popHere returns, and a goroutine releases the bytes when the pop has finished.
 	//

@@ -51,9 +51,9 @@ type offsetHandler struct {
 // exists and was stored recently (see store.Store.Recent). A client can turn this rule off with the field
 // SetZeroIfNotFound.
 //
-// A canary group (IsLane below) takes over some messages of another group, to test a new release. Without a committed
-// offset, it starts at a physical offset that the master saved when the group was created. query converts that physical
-// offset to a queue offset, which may need a read from disk.
+// A lane is a consumer group that takes over some messages of another group, to test a new release. Without a committed
+// offset, a lane starts at a physical offset that the master saved when the lane was created. Converting that physical
+// offset to a queue offset may need a read from disk.
 //
 // If "inline" is true, the method must not block. Instead of doing the conversion, it then returns
 // router.ErrWouldBlock, and the router runs the request again on a worker goroutine.
@@ -86,9 +86,11 @@ func (h *offsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Comm
 	}
 	name := string(req.Topic)
 	first, end := h.store.QueueRange(name, req.QueueID)
-	// For an empty light message queue (LMQ), answer clients older than 5.0 with offset 0, as RocketMQ 4 does. The MQTT
-	// gateway relies on this. If it got "not found", it would ask for the end of the queue and start there. It would
-	// then miss a message that arrived between its two requests.
+	// Return offset 0 if the queue is an empty light message queue (LMQ) and the client is older than 5.0. RocketMQ 4
+	// does the same. The MQTT gateway is such a client, and could otherwise miss a message:
+	//  1. The gateway gets "not found".
+	//  2. A message arrives.
+	//  3. The gateway asks for the end of the queue, and starts there, after the message.
 	emptyLight := end <= 0 && protocol.IsLMQ(name) && x.Request.Version < protocol.V5_0_0
 	if emptyLight || (first <= 0 && h.store.Recent(name, req.QueueID, 0)) {
 		return offsetAnswer(0), nil
@@ -192,12 +194,13 @@ func hasAmbiguousKey(topic string, group []byte) bool {
 // whenCommitted returns the response to a successful offset commit, or nil if the response is sent later. A oneway
 // request gets no response. The time of the response depends on the broker:
 //   - A master that writes offset changes to the commit log responds when the change is stored and replicated.
-//   - A slave whose master was elected by controllers responds when that master has the offset. The reason is that the
-//     next consumer of the queue asks the master where to begin.
+//   - A slave whose master was elected by controllers forwards the offset to that master. The slave responds once the
+//     master has the offset, because the next consumer of the queue asks the master where to begin.
 //   - Any other broker responds at once.
 //
-// A master begins to write offset changes to the log when a slave first asks for the master's tables. It also begins
-// when a feature such as POP or purging is first used (see State.StartRecording).
+// A master begins to write the changes of its tables, including offsets, to the log at the earlier of two events:
+//   - A slave asks for the master's tables.
+//   - A feature such as POP or purging needs the log to make its own changes durable (see State.StartRecording).
 func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 	if h.role.FollowsElectedMaster() && !x.ReplyTo().Oneway() {
 		h.state.WhenMasterHasKept(answerUnless(x, okEmpty))

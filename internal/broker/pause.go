@@ -43,17 +43,17 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	if !req.Resume {
-		// Refuse the pause if the cluster has not finished its upgrade to a release that supports pausing. A pause is
-		// stored in the group's settings, and h.check refuses settings that the cluster does not support yet. So pass
-		// h.check temporary settings in which the member is paused.
+		// Refuse the pause if the cluster has not finished its upgrade to a release that supports pausing. To find that
+		// out, build temporary group settings in which the member is paused. The function h.check returns an error for
+		// settings that the cluster does not support yet.
 		if err := h.check(protocol.NewSubscriptionGroupConfig(req.Group).WithPausedList(req.Member)); err != nil {
 			return nil, err
 		}
 	}
 	pause := func(before *group.Config) (*group.Config, error) {
-		// One request can change the consumer group on several brokers. This function computes the new settings for any
-		// one of them, from its old settings in "before". If a broker does not have the group yet, "before" is nil, and
-		// the local settings are used instead.
+		// The broker that has received the request computes the new group settings for every affected broker. The
+		// argument "before" holds the old settings of one affected broker. It is nil if that broker lacks the consumer
+		// group. The receiving broker then starts from its own settings of the group.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,

@@ -32,12 +32,13 @@
 //  3. The broker notices that the old connection is dead. The old member now counts as departed.
 //  4. The client adopts the old member. The broker removes the second member.
 //
-// The broker can mistake another process on the same host for a restart of the old client. That process may then get
-// messages twice, but an adoption never skips messages. For example:
+// The broker can mistake another process on the same host for a restart of the old client. An adoption may then repeat
+// messages, but it never skips any. For example:
 //  1. The new client first asks for messages at 10:00.
 //  2. The old client receives a message that was stored at 10:01, and then stops.
-//  3. The new client adopts the member. The broker moves the member's offsets back to 10:00, so the new client gets
-//     that message too.
+//  3. The new client adopts the member. The broker moves the member's offsets back to 10:00.
+//  4. The new client gets the message from 10:01. If it has already received that message before the adoption, it now
+//     has a duplicate.
 //
 // # Retries
 //
@@ -52,9 +53,9 @@
 // For each topic, progress.go sets the group's offsets to those of the slowest member that reads the topic. Departed
 // members are left out, so that they cannot keep the group's offsets from advancing.
 //
-// A group may have unread messages in a topic when an operator sets deliver.to=all. Only the first member that reads
-// the topic gets these messages. That member starts at the group's offsets, which stay unchanged until then, however
-// long it takes. So the broker needs no extra state to remember the messages.
+// A group may have unread messages in a topic when an operator sets deliver.to=all. The group's offsets stay unchanged
+// as long as no member reads that topic. The first member that reads the topic starts at these offsets, and only this
+// member gets the unread messages. So the broker needs no extra state to remember the messages.
 //
 // # Failover
 //

@@ -16,13 +16,13 @@
 //     a physical offset, so one value serves all queues. The manual calls it a switch point. It has nothing to do with
 //     the cut-over to a mirror.
 //
-// A message of a lane is unfinished if the lane has not read it yet, or has not acknowledged it yet. Three actions
-// differ in what happens to these messages:
-//   - To roll back means to give a lane a share of 0 percent. The lane gets no new messages, but stays active and keeps
-//     its unfinished messages.
-//   - To return messages means to copy the unfinished messages of a lane to the retry topic of its base.
-//   - To fall back means that the base takes over from a lane that has no consumers. The base gets the new messages,
-//     and the unfinished messages are returned.
+// A message of a lane is unfinished if the lane has not read it yet, or has not acknowledged it yet. Three similar
+// terms have different meanings:
+//   - The user "rolls back" a lane by setting it to take 0 percent of the new messages. The lane stays active, and
+//     keeps its unfinished messages.
+//   - The master "returns" the unfinished messages of a lane by copying them to the retry topic of the base.
+//   - A lane "falls back" automatically when it has had no consumers for too long. The base then gets both the new
+//     messages and the lane's unfinished messages.
 //
 // # The states of a lane
 //

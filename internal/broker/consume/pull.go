@@ -321,9 +321,9 @@ func (h *Reader) setMoved(p *pulling, offset int64) {
 // setNoMessage sets p.result to "no new message", without reading the queue. A consumer that gets this result pulls
 // again from the same offset.
 //
-// For example, a consumer gets this result if too many unsent bytes have piled up on its connection. That consumer may
-// have thousands of held pulls, and the response to each would also wait in the broker's memory. Empty responses need
-// far less memory than responses with messages.
+// For example, a consumer gets this result if it reads its connection too slowly. The responses to that consumer pile
+// up in the broker's memory, and thousands of its held pulls may still need a response. Empty responses need far less
+// memory than responses with messages.
 func (h *Reader) setNoMessage(p *pulling) {
 	first, end := h.d.Store.QueueRange(p.topic.TopicName, p.req.QueueID)
 	p.body = p.body[:0]
@@ -342,8 +342,9 @@ func (h *Reader) keepOffset(p *pulling) {
 		return
 	}
 	// An offset after the last readable message can be valid:
-	//  1. This broker has stored a message, but hides it until it knows that the message is committed.
-	//  2. Another replica knows that earlier, and delivers the message to the consumer.
+	//  1. This broker has stored a message, but does not know yet that the message is committed. So it hides the
+	//     message.
+	//  2. Another replica already knows that the message is committed, and delivers it to the consumer.
 	//  3. The consumer then pulls from this broker, at the offset after the hidden message.
 	unconfirmed := p.read.Offset > p.result.Max && p.read.Offset <= h.d.Store.NextOffset(p.read.Topic, p.read.QueueID)
 	mayLag := !h.d.Role.IsMaster() && !p.cfg.CheckOffsets

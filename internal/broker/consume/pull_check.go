@@ -239,17 +239,15 @@ func (h *Reader) subscription(p *pulling, consumers *group.Consumers) *pullRefus
 // them. RocketMQ's clients do so because the broker filters only by the hash of the tag, and two tags can have the same
 // hash.
 //
-// The result matters if the broker does not know the client's current filter. For example, the pull may have a newer
-// subscription version than the client's last heartbeat. There are two cases:
+// The result matters if the broker does not know the client's current filter. For example, the pull has subscription
+// version 8, but the client's last heartbeat had version 7. There are two cases:
 //   - If the client filters messages itself, the broker can safely send it all messages.
-//   - Otherwise the broker looks at the newest subscription that any member of the group has reported. It refuses the
-//     pull if that subscription is also older than the pull's version.
+//   - Otherwise the broker serves the pull only if some member of the group has reported version 8 or newer.
 //
-// If the broker refused the pull in both cases, a Java 5.x consumer would stall in about one of ten starts:
+// Without the first rule, a Java 5.x consumer would stall in about one of ten starts:
 //  1. The client gives its subscription a new version in its first rebalance.
-//  2. Another thread is sending a heartbeat at that moment. So the client skips the heartbeat with the new version.
-//  3. The broker learns the version only from the next periodic heartbeat. If the broker refused the pulls until then,
-//     the consumer would stall for 30 s.
+//  2. The client tries to report that version in a heartbeat. It gives up if it is already sending a heartbeat.
+//  3. The broker would refuse the client's pulls for 30 s, until the next periodic heartbeat.
 func filtersItself(req *protocol.PullRequest) bool {
 	return string(req.ExpressionType) == protocol.ExpressionTag && len(req.Subscription) == 0
 }

@@ -33,8 +33,8 @@ type heldPull struct {
 	group    string
 	filter   Filter
 	maxCount int32
-	// large is a copy of the request field LargeMessages, which only Goddard's clients set. If the value is greater
-	// than maxCount, the pull may return that many messages, even beyond the broker's default limit.
+	// large is a number of messages, copied from the request field LargeMessages. Only Goddard's clients set it. If the
+	// number is greater than maxCount, it replaces maxCount, and may exceed the broker's default limit.
 	large int32
 	// client is the consumer's client id. It is set only in broadcasting mode.
 	client  string
@@ -98,8 +98,8 @@ func (h *Reader) newHeld(p *pulling) *heldPull {
 // message and the client has asked for long polling.
 //
 // A pull that has already waited once is normally answered. It waits again in these cases:
-//   - Delivery is paused, for example because the consumer group has reached its rate limit, or an operator has paused
-//     the consumer.
+//   - The broker must not deliver messages now, for example because the consumer group has reached its rate limit.
+//   - An operator has paused the consumer.
 //   - The pull's SQL92 filter has rejected all new messages.
 //   - A canary release divides the messages between several consumer groups, and all new messages are meant for the
 //     other groups (see package canary).

@@ -25,26 +25,28 @@
 //   - In an import, the controllers take a broker group's existing topics and consumer groups into the metadata. The
 //     master starts an import when its broker group first joins a cluster with controllers. It starts another whenever
 //     the cluster's id changes. An import changes nothing that the broker group already has.
-//   - A marker is a log position at which the master had not yet missed any deletion of a topic (see below). Markers
-//     are stored with the agreements.
+//   - A marker is a log position that tells the master which messages of a deleted topic it can safely remove (see
+//     below). Markers are stored with the agreements.
 //
 // # Deleted topics
 //
 // A master may learn late that a topic was deleted and created again, for example after a network failure. The messages
 // that the master stored meanwhile may be meant for the new topic. The master protects them as follows (see
 // freshness.go):
-//  1. The master regularly notes where its log ends. It then asks the controllers whether its metadata is up to date.
-//  2. If the answer is yes, the master saves the noted position as a marker.
-//  3. The master later learns of a deletion. That deletion happened after step 1, so the messages before the marker
-//     belong to the old topic.
-//  4. The master keeps the messages after the marker, because they may belong to the new topic.
+//  1. The master regularly notes where its log ends, for example at position 500.
+//  2. The master then asks the controllers whether its copy of the metadata has all their changes.
+//  3. If so, the master knows of every deletion that happened before step 1. It saves 500 as a marker.
+//  4. The master later learns of another deletion, which must therefore have happened after step 1.
+//  5. So the messages before 500 belong to the old topic. The master keeps the messages from 500 on, because they may
+//     belong to the new topic.
 //
 // A topic that is created again has the same name as the deleted topic. To tell such topics apart, the agreement of a
-// topic also stores three values:
-//   - The cluster's id, which the code calls the source. Another id means that the metadata is from another cluster.
-//   - The time when a topic of this name was last deleted. A later time in the metadata means a new deletion.
-//   - The log position at which the topic began. A later position in the broker's table means that the broker has
-//     created the topic again.
+// topic also saves three values. The master compares each saved value with the current one:
+//   - The cluster's id, which the code calls the source. If the id has changed, the metadata is from another cluster.
+//   - The time of the topic's last deletion, taken from the metadata. If this time has increased, the topic was deleted
+//     again.
+//   - The log position at which the topic began, taken from the broker's table. If this position has increased, the
+//     broker has created the topic again.
 //
 // These values show whether the broker's table and the metadata still describe the same topic.
 //

@@ -82,8 +82,8 @@ type Table struct {
 
 	// mu is held while a consumer group is created, changed or deleted.
 	mu vsync.Mutex
-	// forbidden is a table with one map for each consumer group. The key of that map is a topic. The value is a bit
-	// mask of the operations that the group may not perform on the topic. The maps are never modified.
+	// forbidden is a table that stores what each consumer group may not do. A group's entry is a map from a topic to a
+	// bit mask of the denied operations. To change a permission, replace the whole map. Never modify a stored map.
 	forbidden *nametable.Table[map[string]int32]
 	full      faultlog.Fault // limits the log messages about reaching Options.Limit
 	// creations is a map with an entry for each consumer group that was created after Open. The key is the group's

@@ -16,13 +16,19 @@
 //     copied from a master. If it has copied none, it uses the default.
 //   - A removed setting was an own setting at an earlier start of this broker, but the operator no longer sets it.
 //
-// If an own setting differs from the master's value, that is reported before a planned change makes this broker the
-// master. "goddard cluster elect" then continues, but a promotion needs --accept-loss settings. A value that only
-// allows more, such as a longer retention time, is no obstacle.
+// A replica's own setting can differ from the master's value. Before a planned change makes the replica the master, the
+// two values are compared:
+//   - The replica's value may be a more generous limit, such as a longer retention time. The change then continues.
+//   - Any other difference is reported. "goddard cluster elect" still continues, but a promotion needs the flag
+//     --accept-loss settings.
 //
-// Suppose that an operator restarts one broker, and forgets a flag that the broker had before. The value does not
-// change, because this broker now inherits it. The setting returns to its default only when no broker of the broker
-// group sets it any more. The exception is a master without controllers, which uses the default at once.
+// A removed setting does not return to its default at once:
+//  1. An operator restarts a broker, and leaves out a flag that the broker had before.
+//  2. The broker reads the old value from its file config/dataSettings.json, and treats the value as inherited.
+//  3. The master regularly checks the own settings of all brokers of the group. If all brokers answer, and none sets
+//     the value any more, the master restores the default.
+//
+// A master without controllers skips steps 2 and 3. If it restarts without the flag, it uses the default at once.
 //
 // If the master has enableLmq or enableMultiDispatch switched on, the replica switches that setting on too. The replica
 // needs these settings to build its queues from the copied log. Only for these two settings does the master override a

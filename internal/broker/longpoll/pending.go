@@ -100,7 +100,7 @@ func (l *PendingPulls) shard(topic string, queueID int32) *shard {
 //
 // Config.Capacity is the number of slots for held pulls, which all connections share. Hold returns ErrFull if p's
 // connection already uses at least as many slots as are still free. This leaves slots for other connections. For
-// example, a single connection can use 500 of 1000 slots, because then only 500 are free.
+// example, with 1000 slots, a single connection can hold at most 500 pulls.
 func (l *PendingPulls) Hold(p *Pull) error {
 	if !l.held.Take(p.ConnID, l.cfg.Capacity()) {
 		return ErrFull

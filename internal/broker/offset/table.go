@@ -50,9 +50,11 @@ type Options struct {
 	// Exists is called with locks held, and must not block. If it is nil, all topics and groups count as existing.
 	Exists func(topic, group string) bool
 
-	// ReadsLite reports whether a consumer group reads lite topics, which are small streams inside a parent topic. When
-	// a topic is deleted, the table normally remembers its groups, because their clients may still hold old offsets.
-	// The table skips this for a lite topic and such a group, whose clients hold no offsets.
+	// ReadsLite reports whether a consumer group reads lite topics, which are small streams inside a parent topic.
+	//
+	// When a topic is deleted, the table normally remembers each group that has read it. The group's clients may still
+	// hold old offsets. But the clients of a group for which ReadsLite is true hold no offsets. So the table does not
+	// remember that group when a lite topic is deleted.
 	//
 	// ReadsLite is called with locks held, and must not block. A nil function means false.
 	ReadsLite func(group string) bool
@@ -101,9 +103,10 @@ type Table struct {
 	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
 	byTopic, byGroup index
 	deleted          deletedTopics
-	// unsavedMarks holds the names of the deleted topics whose list of former consumer groups has unsaved changes. The
-	// lists, called marks, are in t.deleted. If a topic is created again, the groups on its list must start at offset
-	// 0, and not at their old offsets.
+	// unsavedMarks holds the names of the topics whose entry in t.deleted has changed and is not saved yet.
+	//
+	// An entry in t.deleted is called a mark. It lists the consumer groups that have read a deleted topic. If the topic
+	// is created again, these groups must start at offset 0, and not at their old offsets.
 	unsavedMarks map[string]struct{}
 	version      protocol.DataVersion
 
@@ -357,8 +360,9 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 // RemoveGroup removes all offsets of a consumer group, and reports whether there were any. The removal is on disk after
 // the next Flush.
 //
-// Set hasMembers if consumers of the group are still connected. The table then still remembers which queues the group
-// must read from the start. Otherwise the consumers could skip messages:
+// Set hasMembers if consumers of the group are still connected. The table then keeps one fact about the group: it must
+// start at offset 0 in topics that were deleted and created again. Without this fact, the consumers could skip
+// messages:
 //  1. A topic is deleted and created again. The consumers still have offsets of the old topic in memory.
 //  2. The group is removed, and the connected consumers auto-create it again.
 //  3. The consumers continue at the old offsets, and miss the first messages of the new topic.

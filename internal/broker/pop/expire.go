@@ -191,23 +191,23 @@ func (e *expirer) round() (removed int, full bool, err error) {
 	list, ordered := e.table.ended(e.d.Now(), expiryBatch, e.retries)
 	e.unlock()
 	if len(list) > 0 {
-		// Write the current end times of the leases to the log before copying the messages. Otherwise a message could
-		// be retried twice:
-		//  1. A lease is shortened, for example by shortenFutureLeases above. The log still has the old end time.
-		//  2. This broker copies the message to the retry topic, and crashes.
-		//  3. The next master finds the copy (see copiedBefore), which was stored before the old end time.
-		//  4. That master concludes that the copy belongs to an earlier delivery, and copies the message again.
+		// Write the current end times of the leases to the log before copying the messages. A new master recognizes an
+		// existing copy only if the copy was stored after the lease's end (see copiedBefore). So an outdated end time
+		// could cause a second retry:
+		//  1. A lease's end moves from 10:05 to 10:01, for example in shortenFutureLeases. The log still says 10:05.
+		//  2. At 10:01, this broker copies the message to the retry topic, and crashes.
+		//  3. The next master ignores that copy, which is older than 10:05, and copies the message again.
 		//
-		// Go on even if the write fails, because that second retry is the worst result.
+		// Ignore a failed write. At worst, a message is retried twice.
 		_ = e.commit()
 		copies := e.copyAll(list)
 		e.saveMoved()
 		removed, err = e.finish(copies)
 		// Wait until the removal of these leases is in the log, before copying the next batch of messages.
 		//
-		// A crash can leave a message that is already copied but still has its lease. To avoid a second copy, the next
-		// master searches the retry or dead-letter queue, but only its last expiryBatch messages (see copiedBefore).
-		// Waiting here ensures that a crash affects at most one batch, so this short search is enough.
+		// A crash can leave messages that are already copied but still have their leases. The wait limits these
+		// messages to one batch. So the next master searches for the copies only in the last expiryBatch messages of
+		// the retry or dead-letter queue (see copiedBefore). If it misses a copy, it copies that message again.
 		if removed > 0 {
 			err = errors.Join(err, e.commit())
 		}
@@ -360,8 +360,9 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		// All properties together are too large. Remove those that were just added: the time of the first pop and the
 		// group's name.
 		//
-		// Also remove the name of the original topic (PropRetryTopic). A retry that names its topic but not its group
-		// looks like the retry of a pull consumer. retry.Filter would hide it from POP consumers.
+		// Also remove the name of the original topic (PropRetryTopic), so that POP consumers still get the retry. If a
+		// retry names no group, retry.Filter decides by PropRetryTopic. The retries of pull consumers always have that
+		// property, so the filter would hide this retry from POP consumers.
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	last := x.last

@@ -48,13 +48,14 @@ type journal struct {
 	// failed is the error from the latest attempt to write POP changes to the log, or nil if that attempt succeeded.
 	failed error
 	closed bool
-	// unconfirmed is true if the journal must commit a record even if the POP state has not changed. The record is then
-	// empty. Only a master that can write its log can commit a record, so success proves that this broker is such a
-	// master. The broker needs this proof in cases like these:
-	//   - A consumer acknowledges a message for which this broker has no lease. Perhaps another broker has become the
-	//     master and delivered the message. So this broker may report success only if it is still the master.
-	//   - The previous write has failed. The broker then refuses pops until a write succeeds. But a refused pop
-	//     produces no change to write, so without an empty record the broker might refuse pops forever.
+	// unconfirmed is true if the broker has yet to confirm that it can commit a record to the log. The journal then
+	// writes a record as a test. The record is empty if the POP state has not changed. The test answers questions like
+	// these:
+	//   - Is this broker still the master? Only a master can commit. This matters if a consumer acknowledges a message
+	//     for which this broker has no lease. A new master may have delivered that message, and this broker must then
+	//     not report success.
+	//   - Does writing work again? After a failed write, the broker refuses pops until a write succeeds. But a refused
+	//     pop writes nothing, so without the test the broker might refuse pops forever.
 	unconfirmed bool
 }
 

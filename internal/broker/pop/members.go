@@ -41,9 +41,9 @@ func (s *Service) groupExists(n name) bool {
 
 // isPaused reports whether an operator has paused the consumer that sent the request.
 //
-// A notification request only asks whether there are messages. A proxy sends a single notification request, without a
-// member id, on behalf of many clients. Pausing that request would affect all of these clients. So isPaused returns
-// false for notification requests without a member id.
+// The result is always false for a notification request without a member id. Such a request only asks whether there are
+// messages, and a proxy sends one on behalf of many clients. A pause could match the request by its IP address, and
+// would then affect all these clients.
 func (s *Service) isPaused(r *request) bool {
 	g := s.d.Groups.Get(r.base())
 	if !g.HasPausedMembers() || (r.member.MemberID == "" && !r.takes) {

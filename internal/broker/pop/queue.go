@@ -293,8 +293,8 @@ type expiry struct {
 // The result "list" holds the leases whose messages must be copied to a retry or dead-letter topic, up to the given
 // limit. The caller must pass each of these leases to table.finish or table.postpone.
 //
-// The result "ordered" lists the ordered queues in which a lease may have ended, because their time queue.checkAt has
-// come. An ended lease can unblock such a queue, so the caller must wake the pops that wait for these queues.
+// The result "ordered" lists the ordered queues that this call has searched for ended leases. An ended lease can
+// unblock such a queue, so the caller must wake the pops that wait for these queues.
 //
 // The callback returns the maximum number of retries of a consumer group.
 func (t *table) ended(now int64, limit int, retries func(group string) int32) (list []expiry, ordered []*queue) {

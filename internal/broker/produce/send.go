@@ -21,11 +21,13 @@ type Request struct {
 	Origin
 	Body   []byte
 	Oneway bool // the client wants no response, so the result has no message ids
-	// MayWait is true if Start may wait for free buffer memory in the log, even though Origin.Inline is set. Inline
-	// still forbids all other waits, such as the wait for a new topic. Without Inline, MayWait has no effect.
+	// MayWait is true if Start may wait for free buffer memory in the log. The purpose of this wait is to slow down a
+	// client that sends large messages.
 	//
-	// The wait slows down a client that sends large messages. Set MayWait only if the wait cannot delay other
-	// connections.
+	// The field matters only if Origin.Inline is set, which normally forbids Start to block. MayWait then allows this
+	// one wait, but no other, such as the wait for a new topic. Without Inline, Start may always wait.
+	//
+	// Set MayWait only if the calling goroutine serves a single connection, so that the wait delays no others.
 	MayWait bool
 }
 

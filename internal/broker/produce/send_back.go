@@ -106,8 +106,9 @@ const deadLetterExists = 10 * time.Minute
 //   - The first copy still waits for its delay. The broker can ignore the request, because a retry is still to come.
 //   - The first copy may have been delivered. The broker must store a new copy, or the second failure gets no retry.
 //
-// So the time must end before the first copy is due. The copy can be due up to 1 ms early, because its store time is
-// rounded down to whole milliseconds. The result for a retry is therefore its delay minus 1 ms.
+// So a request may count as a duplicate only until the first copy is due. For a retry, duplicateTime returns the delay
+// minus 1 ms, because store times are rounded down to whole milliseconds. For example, a copy with a delay of 1000 ms
+// is stored at the time 0.9 ms. It is due at the time 1000 ms, only 999.1 ms later.
 func (h *Sender) duplicateTime(to redelivery.Target) time.Duration {
 	if to.Level == 0 {
 		return deadLetterExists

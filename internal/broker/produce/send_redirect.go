@@ -68,7 +68,8 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	}
 	switch message.Transaction(s.message.SysFlag) {
 	case message.TransactionPrepared, message.TransactionRollback:
-		// Ignore any delay, because consumers never get a record that is flagged as prepared or rolled back.
+		// The message has a transaction flag, but is not a half message: those have returned above. Consumers never get
+		// a record with one of these flags, so ignore any delay.
 		return nil
 	}
 	s.level = max(h.d.Levels().Clamp(level), 0)

@@ -66,9 +66,9 @@ func illegalTime(c *TimerSettings) error {
 // Timed messages are grouped by due time into intervals called slots. A recall searches the slot that contains the time
 // in the handle. So RecallTime returns the first millisecond of the message's slot.
 //
-// For example, a slot of one second covers the times 1001 to 2000. This slot is identified by the number 1000, the
-// millisecond before it begins. That number is the argument, and also the message's property TIMER_OUT_MS. The result
-// is 1001.
+// The argument is the message's property TIMER_OUT_MS, the lower bound of the slot. A slot excludes its lower bound and
+// includes its upper bound (see timer.SlotOf). For example, the slot (1000, 2000] has TIMER_OUT_MS=1000, and RecallTime
+// returns 1001.
 func RecallTime(slot int64) int64 { return slot + 1 }
 
 // writeTimed addresses a timed message to rmq_sys_wheel_timer, the system topic in which it waits until it is due. It

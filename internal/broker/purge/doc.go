@@ -13,10 +13,10 @@
 //   - A purge request identifies the last message to remove. It never says "all messages", so repeating it removes
 //     nothing more. The master refuses the request if its log has lost that message, for example in a crash. Otherwise
 //     the purge could hide newer messages that have since been written at the same position.
-//   - A purge position that lies beyond the end of the log is lowered to that end. For example, a topic is purged up to
-//     physical offset 1000, and after a power cut the log ends at 900. New messages between 900 and 1000 would be
-//     hidden, so the position becomes 900. The same can happen at a replica that has not caught up. The code is in
-//     table.go.
+//   - A purge position that lies beyond the end of the log is lowered to that end (see table.go). For example, a topic
+//     is purged up to physical offset 1000, and after a power cut the log ends at 900. New messages between 900 and
+//     1000 would be hidden, so the position becomes 900. A replica that has not caught up may lower a position too. It
+//     then copies the table from its master again, because the master may still have the higher position.
 //   - If a purged topic is deleted and created again, the new topic's messages are stored above the position of the old
 //     purge. So that purge does not hide them.
 //

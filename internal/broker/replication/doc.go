@@ -42,8 +42,8 @@
 //     replica's lag shrinks, not how many bytes it receives. For example, with a limit of 10 MB/s and producers that
 //     send 20 MB/s, the replica receives 30 MB/s. Reason: at 10 MB/s in total, it would never catch up.
 //
-//   - A master asks the controllers to remove a follower from the in-sync set when that follower stops responding. If
-//     this request gets no answer, the master considers itself cut off from the cluster (Replica.Isolated). Reason:
-//     only the controllers' leader can answer this request. The master's heartbeats would be a worse test, because
-//     every controller answers them, even one that is cut off together with the master.
+//   - A master detects that it is cut off from the cluster (Replica.Isolated) by an unanswered request. That request
+//     asks the controllers to remove an unresponsive follower from the in-sync set. Reason: only the controllers'
+//     leader can answer this request. An answered heartbeat would prove nothing, because every controller answers
+//     heartbeats, even a controller that cannot reach the others.
 package replication

@@ -47,7 +47,8 @@
 //  1. The master appends the copy, and saves progress that counts the message as delivered.
 //  2. Another broker is elected before the followers have the copy.
 //  3. The former master truncates the unconfirmed end of its log, which removes the copy.
-//  4. The saved progress still counts the message as delivered, so the message is not delivered again.
+//  4. The former master's file still counts the message as delivered. If that broker becomes the master again with this
+//     file, it skips the message.
 //
 // The same rule applies to timed messages and transactions. State.Tasks and redelivery.Deliverer implement it.
 //

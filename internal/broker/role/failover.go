@@ -87,9 +87,9 @@ type failover struct {
 	lost chan struct{}
 	// handOver receives a value when the controllers want this master to hand over to another broker.
 	handOver chan struct{}
-	// fullSince is the time at which this master found its disk full. For a while after that time, the master deletes
-	// no unexpired messages. This pause lets a broker with free space take over. The field needs no lock, because only
-	// the store's cleaner uses it, through mayRemoveEarly.
+	// fullSince is the time at which this master found its disk full. A master with a full disk may delete messages
+	// before they expire. But it first waits for handOverWait, so that a broker with free space can take over. The
+	// field needs no lock, because only the store's cleaner uses it, through mayRemoveEarly.
 	fullSince time.Time
 	// registration is a number that identifies this start of the broker. Reopening counts as a new start. The
 	// controllers assign the number, and the broker sends it in heartbeats and in reports to the master. The receivers
@@ -117,8 +117,9 @@ type failover struct {
 	// settled is the offset up to which a new master's log must be readable before the master serves requests such as
 	// pops and send-backs (see failover.settling). It is the end of the log at the time of the election.
 	//
-	// The last messages of the log become readable only when the other replicas confirm them. But a consumer may have
-	// received such a message from the old master, and may already ask to retry it.
+	// The last messages of the log become readable only when the other replicas confirm them. A consumer may already
+	// have received such a message from the old master, and may send it back for a retry. The new master cannot create
+	// that retry until it can read the message.
 	settled int64
 	// numbers is a map from the id of each broker in the group to its newest registration number. Such a number
 	// identifies one start of a broker. The master gets these numbers from the controllers.
@@ -131,9 +132,9 @@ type failover struct {
 	// stops is true once the broker has begun a planned stop. The broker's heartbeats pass this flag to the
 	// controllers.
 	stops atomic.Bool
-	// stopsSent counts the heartbeats with the flag f.stops that have been answered or have failed. The broker sends a
-	// separate heartbeat to each controller. Before it stops, it waits briefly until it has counted as many heartbeats
-	// as there are controllers.
+	// stopsSent counts the heartbeats that have announced the broker's planned stop, whether they were answered or have
+	// failed. The broker waits briefly until the count reaches the number of controllers. Controllers that miss the
+	// announcement could mistake the stop for a failure.
 	stopsSent atomic.Int32
 }
 
@@ -244,8 +245,11 @@ func (f *failover) saveReopening(e *ReopenError) error {
 	if !vfs.Exhausted(err) || !e.truncate || e.end >= 0 || !e.old {
 		return err
 	}
-	// The disk is too full to write config/replica.json. Delete this broker's log to free space, and try again. The log
-	// is too far behind to be continued (e.old): the master has already removed the messages that come next.
+	// The disk is too full to write config/replica.json. Delete this broker's log to free space, and try again. With an
+	// empty suffix, SetAside deletes the files instead of renaming them.
+	//
+	// The broker would delete this log anyway when it reopens. The log is too far behind to be continued (e.old): the
+	// master has already removed the messages that come next.
 	if err := store.SetAside(f.d.FS, &f.d.Files, ""); err != nil {
 		return err
 	}
@@ -281,8 +285,9 @@ func (f *failover) logOpened() error {
 	//   - Goddard writes each new epoch first to config/replica.json, and then to the epoch file (f.epochs).
 	//   - A Java broker writes only the epoch file.
 	//
-	// So a higher epoch in the epoch file shows that config/replica.json is out of date. Mark the broker as suspect,
-	// which means that it may lack messages.
+	// So a higher epoch in the epoch file shows that config/replica.json is out of date. That file also records whether
+	// the broker may have lost messages, and this record can no longer be trusted. So mark the broker as suspect, which
+	// means that it may lack messages.
 	if e := f.epochs.All(); len(e) > 0 && e[len(e)-1].Number > newest {
 		newest = e[len(e)-1].Number
 		f.suspect = cmp.Or(f.suspect, "its newest epoch is not known to it")
@@ -532,12 +537,11 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	// Refuse to become the master if this broker has failed to apply a change to its tables (topics, offsets and so
 	// on). The other brokers copy the master's tables, so the whole group would lose that change.
 	//
-	// Accept the role only if the controllers knew that this broker lacks data, and have elected it anyway. They do so
-	// only if an operator demands it, or if the group has no other broker. The controllers knew if both of these are
-	// true:
-	//   - The broker told them at its registration that it may lack data (f.suspect is set).
-	//   - The broker has not copied all tables from a master since then (WasComplete is false). A failure after such a
-	//     copy is a new one, which the registration did not cover.
+	// There is one exception: the controllers have knowingly elected a broker that lacks data. They do so only if an
+	// operator demands it, or if the group has no other broker. The exception has two conditions:
+	//   - At its registration, the broker warned the controllers that it may lack data (f.suspect is set).
+	//   - The broker has not copied all tables from a master since then (WasComplete is false). Such a copy repairs the
+	//     tables. If they lack a change again afterwards, the old warning does not cover that change.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}
