@@ -44,9 +44,9 @@ func withNamespace(ctx context.Context, headers metadata.MD) context.Context {
 	return ctx
 }
 
-// namespaceOf returns the namespace of a request, or "" if it has none. It looks both in the call's header and in the
-// request's topics and groups (pb.Resource). The Rust client sets the namespace only in the topics and groups, and the
-// Node client sometimes sets it only in the header.
+// namespaceOf returns the namespace of a request, or "" if it has none. It looks in two places:
+//   - The call's header. The Node client sometimes sets only this header.
+//   - The field ResourceNamespace of each topic and group in the request. The Rust client sets only this field.
 //
 // If the request has two different namespaces, the result "other" is the second one. Otherwise it is "".
 func namespaceOf(ctx context.Context, req any) (name, other string) {

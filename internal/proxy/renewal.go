@@ -53,8 +53,8 @@ func (h *handles) add(text string, d delivery) {
 	h.resume(text, &renewal{delivered: time.Now(), broker: d.Broker, ordered: d.Ordered(), delivery: d})
 }
 
-// resume makes the proxy keep extending the invisible time of a message. The string argument is the receipt handle that
-// the client knows.
+// resume adds a message to h. From then on, the proxy regularly extends the message's invisible time. The string
+// argument is the receipt handle that the client got with the message. An extension may give the proxy a newer handle.
 //
 // resume is called for a newly delivered message, and also to undo handles.take. For example, the proxy calls take
 // before it sends an acknowledgement to the broker, and calls resume if the broker cannot be reached.
@@ -118,9 +118,9 @@ func (s *session) deliveredBefore(t time.Time) (list []dueRenewal) {
 func (s *service) renewAll(ctx context.Context, now time.Time) {
 	alive, silent := s.sessions.expire(now.Add(-s.cfg.Timings.Expiry))
 	for _, session := range silent {
-		// Keep this client's ordered messages invisible. The client may have moved to another server and still be
-		// processing them, so a second consumer would break the order. If no other server renews these messages, they
-		// become visible when their invisible time ends.
+		// Stop renewing this client's ordered messages, but do not make them visible early. The client may have moved
+		// to another server and still be processing them. A second consumer would then break the order. The messages
+		// become visible when their invisible time ends, unless another server renews them.
 		//
 		// releaseAll makes all messages in the session visible, so remove the ordered ones from the session first.
 		for _, r := range session.deliveredBefore(now) {
@@ -140,9 +140,10 @@ func (s *service) renewAll(ctx context.Context, now time.Time) {
 //   - The message was delivered no later than the time in the argument "before".
 //   - Its remaining invisible time is at most the duration in the argument "within".
 //
-// An ordered message gets its first renewal even if more time than "within" remains. That renewal stores the client id
-// at the broker, so another proxy can keep the message invisible if this proxy crashes. Unordered messages do without
-// this early renewal: they may be delivered twice after a crash, but that breaks no order.
+// The second condition does not apply to the first renewal of an ordered message. That early renewal stores the client
+// id at the broker. If this proxy crashes, another proxy can use the id to keep the message invisible.
+//
+// Unordered messages get no early renewal. They may be delivered twice after a crash, but that breaks no order.
 func (s *service) renewDelivered(ctx context.Context, clients []*session, before time.Time, within time.Duration) {
 	// Each broker gets its own goroutines, so that a broker that hangs does not delay the renewals at the others.
 	byBroker := map[string][]dueRenewal{}
@@ -224,8 +225,8 @@ func (s *service) releaseAll(session *session) {
 // release ends the invisible time of delivered messages early, so that other consumers get them soon. Errors are
 // ignored, because the messages become visible anyway when their invisible time ends.
 //
-// The caller sets "undelivered" if the client never got the messages. The broker then does not count the delivery
-// attempt.
+// The caller sets "undelivered" if the client never got the messages. The next delivery of each message then does not
+// use up one of its retries.
 func (s *service) release(ctx context.Context, from caller, deliveries []delivery, undelivered bool) {
 	change := protocol.ChangeInvisibleHeader{InvisibleTime: s.cfg.Timings.Release.Milliseconds(), Suspend: undelivered}
 	parallel.For(maxParallel, len(deliveries), func(i int) {

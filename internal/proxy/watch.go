@@ -24,9 +24,9 @@ import (
 const (
 	maxWatches = 100_000
 	maxCredit  = 256
-	// watchUnused is how long the proxy keeps an unused watch. A watch holds the long polls that several ReceiveMessage
-	// calls share. Each new call restarts this time. No call lasts that long, so a watch is never removed while it is
-	// in use.
+	// watchUnused is how long the proxy keeps a watch after the last ReceiveMessage call began to use it. A watch holds
+	// the long polls that several calls share. Every call is shorter than watchUnused, so a watch in use is never
+	// removed.
 	watchUnused = time.Minute
 )
 
@@ -36,17 +36,20 @@ type watchKey struct {
 	// liteClient is the client id if the ReceiveMessage calls read lite topics, otherwise "". Each client subscribes to
 	// its own set of lite topics, so such clients cannot share their long polls.
 	liteClient string
-	// member is the client that has this watch to itself. It is set only if the client cannot share long polls:
-	//   - Delivery to this client is paused, while other clients of the consumer group may still get messages.
-	//   - The consumer group delivers every message to all its clients (deliver.to=all).
+	// member is the only client that uses this watch. It is set in either of these cases, in which a client cannot
+	// share long polls:
+	//   - The consumer group's settings pause delivery to this client. Other clients may still get messages.
+	//   - The consumer group delivers every message to all its clients (the group attribute deliver.to=all).
 	member caller
-	// since is the time when the client in watchKey.member first asked for messages of the topic. It is set only with
-	// deliver.to=all. If the client is new to a broker, the broker starts the delivery from this time.
+	// since is a time that is set only if the consumer group delivers every message to all its clients. It says when
+	// the client first asked for messages of the topic. A broker that does not know the client yet delivers the
+	// messages that were stored from then on.
 	since time.Time
 	// filter is a checksum of the consumer's filter expression, or 0 if all messages match.
 	//
-	// Consumers with different filters need different keys, because calls with the same key get the same errors.
-	// Otherwise one consumer's invalid filter would make the calls of other consumers fail.
+	// This field gives consumers with different filters different watches. When a broker rejects a request of a watch,
+	// all calls that wait on that watch can get the error. In a shared watch, one consumer's invalid filter would make
+	// the calls of other consumers fail.
 	filter  uint32
 	ordered bool
 }
@@ -116,8 +119,8 @@ type source struct {
 // visit is the state of one ReceiveMessage call while that call waits for messages from several masters.
 type visit struct {
 	began time.Time
-	// repeats is true if this call asks for ordered messages, and may be the retry of a call whose response was lost.
-	// The broker must then deliver the messages of the lost response again.
+	// repeats is true if this call asks for ordered messages and has an attempt id. Such a call may be the retry of a
+	// call whose response was lost. The broker must then deliver the messages of the lost response again.
 	//
 	// Normally, a call asks a master for messages (a pop) only after the master has reported new ones. But the messages
 	// of the lost response are not new, so the master would never report them. A call that may be a retry therefore
@@ -179,8 +182,8 @@ func (w *watch) signal() {
 
 // followLocked updates w.sources, the list of masters that are asked for messages, to match the given route.
 //
-// A newly added master starts with a credit of 1, so its first pop need not wait until it reports a message. If the
-// consumer group is new, that pop also makes the master set the offsets at which the group starts to read.
+// The watch may send one pop to a newly added master at once, before the master has reported a message. If the consumer
+// group is new, that pop also makes the master set the group's start offsets.
 func (w *watch) followLocked(route *topicRoute) {
 	if route == w.route {
 		return
@@ -251,8 +254,11 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 	return claimed, nil
 }
 
-// pause returns how long the next pop at a master must wait, counted from the sending of the notification request. The
-// wait prevents a busy loop if the master keeps failing, or keeps reporting messages that a pop then does not find.
+// pause returns the minimum time between two steps at a master that seems to have no messages:
+//  1. The watch sends a notification request, which asks the master to report the next message.
+//  2. After the master's report, the watch sends a pop to take the message.
+//
+// This wait prevents a busy loop if the master keeps failing, or keeps reporting messages that a pop does not find.
 //
 // The wait depends on the number of unsuccessful requests in a row. It is 0 for up to 4 such requests, and 2 ms after
 // the fifth. It then doubles with each further one, up to 256 ms.

@@ -65,8 +65,9 @@ func (c *Copier) Cut(offset int64) error {
 // restart. It reads more if a single record is larger.
 const replayBytes = 1 << 20
 
-// appendAgain is called when a replicated store restarts. It reads the records at the physical offsets [from, end) from
-// the log files, and appends them again at the same offsets.
+// appendAgain is called when a replicated store restarts. The store has moved the log's write position back to the
+// physical offset "from". The records in [from, end) are still in the files. appendAgain reads these records and
+// appends them, so each record overwrites itself.
 //
 // The purpose is to hide these records from consumers. They were written just before the restart, so the followers may
 // not have them yet. The log hides every newly appended record until the followers confirm it.
@@ -76,9 +77,11 @@ const replayBytes = 1 << 20
 // The last argument lists the physical offsets of the damaged records that recovery has found, in ascending order.
 // appendAgain keeps their bytes in the log, but adds them to no queue.
 //
-// appendAgain cannot detect all damage itself, because the checksum inside a record covers only the body. Without the
-// list of damaged records, a record with damage in another field would be added to a queue. The store would also
-// compute a new checksum over the wrong bytes, which would hide the damage.
+// appendAgain needs that list, because the checksum inside a record detects damage only in the body. Without the list,
+// a record with another damaged field would be treated as intact:
+//   - The record would be added to a queue.
+//   - The store keeps a separate checksum of the other fields. It would compute that checksum anew from the damaged
+//     bytes, which would hide the damage.
 func (c *Copier) appendAgain(from, end int64, damaged []int64) error {
 	files := c.log.Files()
 	limit := int64(replayBytes)
@@ -254,8 +257,9 @@ func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size i
 // startsAgain reports whether a record from the master may be the first message of a re-created queue. That is the case
 // if the record has queue offset 0, and its queue already exists at this follower.
 //
-// If the result is true, the caller must append all earlier records before it handles rec. The follower re-creates its
-// own queue only if offset 0 arrives for a queue that has already had messages. So this could happen otherwise:
+// If the result is true, the caller must append all earlier records before it handles rec. The reason is that the
+// follower re-creates its own queue only if that queue has already had messages. A caller that did not append the
+// earlier records first could fail like this:
 //  1. The master stores message A at queue offset 0, re-creates the queue, and stores message B at queue offset 0.
 //  2. The follower gets both in one piece of the log. It parses B before it has appended A.
 //  3. The local queue is still empty, so the follower does not re-create it.
@@ -430,9 +434,8 @@ func (c *Copier) Continue(topic string, queueID int32, next int64) error {
 		if q.End() != have || q.PhysicalEnd() > begin {
 			return nil
 		}
-		// The local queue is outdated, because it ends before the requested offset. Remove the queue, so that it can be
-		// created again at that offset. No message is lost: all its entries point to messages that the log no longer
-		// has.
+		// The local queue ends before the requested offset. Remove the queue, and create it again at that offset. This
+		// loses no message: the check above has shown that the queue's records all lie before the start of the log.
 		if err := c.deleter.removeQueues(q); err != nil {
 			return err
 		}

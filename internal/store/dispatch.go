@@ -90,9 +90,11 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	}
 	begin := p.end
 	p.end = end
-	// Remember the position and the store time of the newest record. If the last entry has no store time, keep both old
-	// values, because the checkpoint saves them as a pair. A follower has such an entry for a message that was lost in
-	// a damaged part of the master's log.
+	// Remember the position and the store time of the newest record. The checkpoint saves them as a pair, so change
+	// neither if the last entry has no store time.
+	//
+	// Such an entry stands for a message that was lost in a damaged part of the master's log. A follower adds the entry
+	// so that it never assigns the lost message's queue offset again.
 	if n := len(entries); n > 0 && entries[n-1].StoreTimestamp > 0 {
 		p.lastRecord = entries[n-1].PhysicalOffset
 		p.lastTime = entries[n-1].StoreTimestamp
@@ -169,8 +171,8 @@ func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	case consumequeue.Appended:
 		d.dispatched.addUnsavedLocked(q, pending)
 	case consumequeue.Duplicate:
-		// For a new record, this result of q.put means that the queue has been removed. The log accepts no records for
-		// a removed queue, so the record is older than the removal. Ignore the record.
+		// Here, Duplicate means that the queue has been removed, so ignore the record. The record was appended before
+		// the removal, because the log accepts no records for a removed queue.
 	default:
 		d.logger.Error("message does not follow the last one of its queue and cannot be read there; 'goddard verify "+
 			"--rebuild' of the stopped store adds it",

@@ -50,19 +50,22 @@
 //
 // # Recovery
 //
-// Open always calls recovery.run. After a clean stop, recovery has almost nothing to do. These are its steps:
+// Open always calls recovery.run. After a clean stop, recovery has almost nothing to do. These are its steps, each with
+// the name of its method:
 //
-//   - checkFiles refuses to start if log files are missing.
-//   - loadQueues finds the end of each queue. It removes a queue whose type (simple or batch) is not the one that its
-//     topic is configured for.
-//   - scanFrom chooses where to start reading the log.
-//   - scan reads the log, adds missing entries to the consume queues, and finds the end of the log.
-//   - truncate removes everything after the end of the log. It also writes the newest records again, because their sync
-//     may have failed before the crash. Another sync alone would not help: the kernel skips the data of a failed sync.
-//   - fillGaps repairs the queues that also lack older entries, for example because a queue file was lost. To do so, it
-//     reads the log from an earlier position than the scan did.
-//   - restoreIndex returns the key index to its last consistent state.
-//   - finish sets the next offset of each queue, and writes a checkpoint if the old checkpoint is no longer valid.
+//  1. Refuse to start if log files are missing (checkFiles).
+//  2. Find the end of each queue (loadQueues). Remove a queue whose type, simple or batch, differs from its topic's
+//     configuration.
+//  3. Choose where to start reading the log (scanFrom).
+//  4. Read the log, add missing entries to the consume queues, and find the end of the log (scan).
+//  5. Remove everything after the end of the log, and write the newest records again (truncate).
+//  6. Repair the queues that also lack older entries, for example because a queue file was lost (fillGaps). This step
+//     reads the log from an earlier position than step 4.
+//  7. Return the key index to its last consistent state (restoreIndex).
+//  8. Set the next offset of each queue, and write a checkpoint if the old one is no longer valid (finish).
+//
+// Step 5 writes the newest records again because their sync may have failed before the crash. After a failed sync, the
+// kernel skips that data in later syncs until the data is written again.
 //
 // The checkpoint file contains a position in the log. For all records before that position, the consume queue entries
 // are safely on disk. The entries of later records may be incomplete after a crash, so recovery discards them and
@@ -159,17 +162,18 @@
 //	checkpointer.mu, Log.writing, Repairer.restoring > checksums.frame.mu > checksums.Table.mu > segment.Handles.mu
 //	checkpointer.mu, Log.writing > checksums.Table.saving > checksums.frame.mu
 //
-// The list leaves out one rule. For every other lock x with "Log.writing > x", the full order is "Log.writing >
-// releaser.releasing > x".
+// In this order, releaser.releasing comes directly after Log.writing, before all the other locks that follow
+// Log.writing. For example, a goroutine that needs both releaser.releasing and dispatched.mu must take
+// releaser.releasing first.
 //
 // # Decisions
 //
 // The store syncs the files of the queues and of the key index 256 KiB at a time, with vfs.File.DatasyncInParts. One
 // large sync would keep the disk busy, and would delay the next sync of the commit log.
 //
-// Syncing a file in parts of 256 KiB takes a system call for each part, even for a part that has not changed. So the
-// frequent syncs of the key index go only through the parts with new entries (keyindex.Index.SyncEntries). A checkpoint
-// of the index goes through all parts, because it writes more than just entries.
+// Each part of 256 KiB costs a system call, even if the part has not changed. So the frequent syncs of the key index
+// cover only the parts with new entries (keyindex.Index.SyncEntries). A checkpoint of the index syncs all parts,
+// because it also writes the slots of the hash table.
 //
 // One goroutine adds keys to the key index, and another syncs the index to disk, so that indexing continues during a
 // sync. This matters because the store slows down senders when the index falls far behind the log.
@@ -211,7 +215,7 @@
 // After a replicated store restarts, it does not know whether the followers have its newest records. So it must hide
 // these records from consumers until the followers confirm them:
 //
-//  1. The store starts the log as if it ended before these records. Their bytes stay in the files.
+//  1. The store sets the log's write position to the first of these records. Their bytes stay in the files.
 //  2. Copier.appendAgain reads the records and appends them, which writes the same bytes to the same offsets.
 //  3. The log treats them like any new records, and hides them until the followers confirm them.
 package store

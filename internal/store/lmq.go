@@ -75,9 +75,9 @@ func splitLMQs(names []byte) []string {
 // Call CheckLMQs before appending a message. The store itself accepts a message with an invalid list, but adds it to no
 // LMQ.
 //
-// An invalid list does more harm on a Java broker, which accepts, for example, an ordinary name followed by an LMQ
-// name. The Java broker retries the dispatch of such a message forever. No later message reaches any queue of that
-// broker.
+// An invalid list does more harm on a Java broker. An example is "orders,%LMQ%a", whose first name lacks the prefix.
+// The Java broker accepts the message, fails to add it to its queues, and retries forever. No later message reaches any
+// queue of that broker.
 func CheckLMQs(topic string, list []byte) error {
 	if !usesLMQs(list, topic) {
 		return nil
@@ -288,10 +288,10 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 // store normally sets. But while LMQs are disabled, a sender can set it to any value, such as one billion. If LMQs are
 // enabled later, recovery would have to write a billion placeholders into the queue to reach that offset.
 func (q *queue) canBeLMQ(physicalOffset, offset int64) bool {
-	// Always accept an offset below the start of the queue, because recovery can meet older records after newer ones:
+	// An offset below the start of the queue is always valid, because recovery can meet older records after newer ones:
 	//  1. Recovery reads the newest part of the log, and rebuilds a lost queue from offset 100 on.
 	//  2. The queue lacks its earlier entries, so recovery reads the older part of the log.
-	//  3. There it finds the record with offset 3.
+	//  3. There it finds the record with offset 3. A result of false would leave this message out of the queue.
 	//
 	// An offset beyond the end of the queue is either made up, or follows messages that were lost. canLack checks
 	// whether such a loss is possible.

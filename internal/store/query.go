@@ -32,8 +32,8 @@ type QueryResult struct {
 	// AllFrom is a physical offset. The result contains every match at or above that offset. Older matches may be
 	// missing, because the key index may have been turned off when they were stored.
 	//
-	// If the query cannot promise this for any part of the log, AllFrom is math.MaxInt64. That happens, for example,
-	// when the query stops at its limit on count, size or time.
+	// AllFrom is math.MaxInt64 if the query promises nothing about missing matches. That happens, for example, when the
+	// query stops at its limit on count, size or time.
 	AllFrom int64
 	Topics  int  // is the number of topics that were searched
 	More    bool // is true if matches may be missing, because the query hit a limit or an unreadable record
@@ -100,8 +100,12 @@ func (k *keySearch) QueryTags(
 // damaged, or if the index is rebuilt during the search.
 const maxQueryAttempts = 8
 
-// query searches the given topics. A search can miss messages if the key index is damaged or is being rebuilt. So this
-// method rebuilds a damaged index, and repeats the search after any rebuild. It fails after maxQueryAttempts searches.
+// query is a method that searches the given topics, in up to maxQueryAttempts attempts. It tries again in two cases, in
+// which an attempt may have missed messages:
+//   - The attempt has found the key index damaged. The method first rebuilds the index.
+//   - Another goroutine has rebuilt the index during the attempt.
+//
+// If no attempt succeeds, the method returns an error.
 func (k *keySearch) query(ctx context.Context, topics []string, q search) (QueryResult, error) {
 	if k.index == nil {
 		return QueryResult{AllFrom: math.MaxInt64}, nil
@@ -124,8 +128,8 @@ func (k *keySearch) query(ctx context.Context, topics []string, q search) (Query
 }
 
 // completeIndex adds missing records to the key index before a search. Two kinds of records can be missing:
-//   - The newest readable records. The query has to wait while they are indexed. So if they take more than 64 MiB of
-//     log (maxQueryWait), the search runs without them.
+//   - The newest readable records. If their total size exceeds 64 MiB (maxQueryWait), the search runs without them,
+//     because indexing them would delay the query too long.
 //   - Records that the indexer has skipped because they were damaged. completeIndex tries to replace them in the log
 //     with copies from other brokers, so that the search can find them.
 func (k *keySearch) completeIndex(ctx context.Context) error {
@@ -222,8 +226,8 @@ type search struct {
 	scratch []byte
 }
 
-// topic is the step of a query that searches one topic. It adds the matching messages to q.found. It returns true if it
-// has found every match that the key index has.
+// topic is a method that searches one of the query's topics, and adds the matching messages to q.found. It returns true
+// if it has found every match that the key index has.
 func (q *search) topic(topic string) (all bool, err error) {
 	k := q.keys
 	var r message.Record

@@ -312,10 +312,10 @@ func (x *reading) full(u consumequeue.Unit, count, bytes int) bool {
 // u is the unit (queue entry) that points to the record, and n is the index of u in its queue. The argument "units"
 // holds u and the following units, in encoded form. They allow one disk read to fetch the following records too.
 //
-// readRecord returns true if u must be read again from the queue. That can happen when u points to a wrong or
-// unreadable record. The damage may be in u itself, so readRecord checks u first:
-//   - If u was damaged and is now repaired, the result is true. The caller must read u again now.
-//   - If checking or repairing u returns an error, the result is true and x.fault is set. A later read must start at u.
+// The result is true if the caller must not advance past u. When u points to a wrong or unreadable record, the damage
+// may be in u itself. So readRecord checks u first:
+//   - If u was damaged and is now repaired, the result is true. The caller must load the repaired u from the queue.
+//   - If the check or the repair fails, the result is true and x.fault is set. The next request must start at u.
 //   - If no damage is found in u, the result is false.
 //
 // In the last case, readRecord tries to repair an unreadable record in the log. It skips a permanently lost record.

@@ -194,9 +194,9 @@ func (s *Store) open(ctx context.Context) error {
 	}
 	// Discard the checksums of the queue files and key index files if another program may have used the store last. A
 	// Java broker, for example, changes these files without updating the checksums, so intact data would look damaged.
-	// There are two signs of such a program:
-	//   - The checkpoint lacks the flag KeepsChecksums, which this store always writes.
-	//   - A crash has left an abort file that lacks the final newline, which this store always writes.
+	// Either of these signs is enough:
+	//   - The checkpoint lacks the flag KeepsChecksums. This store always sets that flag.
+	//   - A crash has left an abort file without a final newline. This store always ends that file with a newline.
 	keepSums := checkpoint.mark.KeepsChecksums && last != otherCrashed
 	if s.queueSums, err = blocksum.Open(s.deps.FS, cfg.queueChecksumDir(), keepSums, s.deps.Logger); err != nil {
 		return err

@@ -153,8 +153,9 @@ func (l *Log) writeFailed(g *group, err error) {
 	l.mu.Unlock()
 	// Erase the bytes that the failed write may have left in the file.
 	//
-	// Do not erase a batch that ends at or before l.kept, because that would lose stored messages. Its records were
-	// already in the file before the last restart. The store was only writing them again, at the same offsets.
+	// There is one exception. After a restart, a replicated store appends its newest records again, to hide them until
+	// the followers confirm them. These records overwrite themselves, and end at l.kept. Do not erase a batch that has
+	// only such records, because that would lose stored messages.
 	nothingWritten := errors.As(err, new(prepareError))
 	if !nothingWritten && g.end > l.kept {
 		l.rest = g.end

@@ -90,8 +90,8 @@
 // system marks a preallocated disk block as "not written yet". The first sync of the block must also clear that mark,
 // and so takes twice as long as later syncs. With the zeros, one slow sync clears the marks of the whole 256 KiB.
 //
-// The zeros are left out if a recent batch was large. Only a few large batches fit into 256 KiB, so only a few syncs
-// would become faster. Writing the zeros would cost more time than that saves.
+// The log writes no zeros if a recent batch was large. Large batches fill the 256 KiB after a few syncs, so only these
+// few syncs would become faster. Writing the zeros would cost more time than it saves.
 //
 // With replication, Log.writeLoop pauses between writes, to collect more records for each write. Fewer writes save
 // work, because each write is sent to every slave, which must store and confirm it.

@@ -151,8 +151,9 @@ func (l *Log) ConfirmWith(current func() int64) {
 	l.release()
 }
 
-// waitingRequests returns the number of send requests whose messages wait to be written or wait for followers. Requests
-// whose messages are being written or synced right now do not count as waiting.
+// waitingRequests returns the number of send requests in the log's two waiting lists: the list for the next write, and
+// the list for the followers' confirmation. A request is in neither list while its messages are being written or
+// synced.
 func (l *Log) waitingRequests() int { return l.pendingRequests() + int(l.releaser.requests.Load()) }
 
 // pendingRequests returns the number of requests whose messages wait to be written.
@@ -437,8 +438,9 @@ func (l *Log) zeroFrom(off, end int64) error {
 func (r *releaser) cut(off int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	// Forget that the followers have confirmed the removed records. Otherwise the next records, which reuse their
-	// offsets, would count as confirmed at once. This does not lower Log.Confirmed, the end of what readers can see.
+	// Forget that the followers have confirmed the removed records. New records will reuse these offsets, and must not
+	// count as confirmed. Readers are not affected, because Log.Cut refuses to remove records that are already
+	// readable.
 	r.confirmed = min(r.confirmed, off)
 	for i, g := range slices.Backward(r.groups) {
 		if g.end <= off {

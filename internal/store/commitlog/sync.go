@@ -124,8 +124,8 @@ const largeGroup = 256
 //
 //   - Usually the calling goroutine runs Log.settled, so the next sync must wait until that work is done. This short
 //     wait is useful: more records arrive meanwhile, and share the next sync.
-//   - If the batch is large and other records wait for a sync, the goroutine deliverLoop runs Log.settled. Otherwise
-//     the disk would be idle while the many senders are notified.
+//   - If the batch is large and other records wait for a sync, the goroutine deliverLoop runs Log.settled. The next
+//     sync can then run while the many senders are notified.
 //   - While deliverLoop is busy, it gets all later batches too, so that they cannot overtake the large batch.
 //
 // The caller holds Log.writing, which keeps the batches in log order.
@@ -211,9 +211,9 @@ var errNotWritten = errors.New("the disk is too slow: the message was not writte
 //     consumers will receive it.
 //   - If the record is not written yet, the sender gets an error, because the write may still fail.
 //
-// A Waiter that embeds the type Patient does not get this error, and keeps waiting until the write ends. Patient is for
-// code inside the broker that retries after any error. Without Patient, both the slow write and the retry could
-// succeed, and the message would be stored twice.
+// Some code inside the broker retries after any error. After this error, both the slow write and the retry could
+// succeed, which would store the message twice. Such code therefore embeds the type [Patient] in its Waiter. That
+// Waiter does not get the error, and waits until the write ends.
 func (l *Log) expire() {
 	select {
 	case <-l.done:

@@ -14,11 +14,12 @@
 // Checkpoint syncs the entries first, and then the slots that refer to them. So even after a power cut, a slot on disk
 // never refers to a missing entry.
 //
-// After a crash, the index goes back to its last completed checkpoint. A slot on disk can be newer than that, for
-// example if the crash has interrupted the next checkpoint. Such a slot must be reset. Suppose that the completed
-// checkpoint covers the entries up to 100, and a slot refers to entry 120:
+// After a crash, the index goes back to its last completed checkpoint, and overwrites all later entries. A slot on disk
+// may refer to one of these entries, for example if the crash has interrupted the next checkpoint. That slot could lose
+// the link to its older entries, so the index corrects the slot first. Suppose that the completed checkpoint covers the
+// entries up to 100, and a slot refers to entry 120:
 //  1. The index reads entry 120, which is still in the file.
-//  2. Entry 120 names entry 90 as the previous entry, so the index resets the slot to 90.
+//  2. Entry 120 names entry 90 as the previous entry, so the index sets the slot to 90.
 //  3. The index adds the newer keys again from the log. This overwrites the entries from 101 on.
 //
 // Entries and slots are verified with checksums when they are read. The index repairs damage by itself. The code for

@@ -75,10 +75,10 @@ type Options struct {
 	MayRemoveEarly func(diskFull bool) int64
 	Tier           Tier // is nil if the store has no tiered storage
 	// Removed and Cleaned are optional callbacks that report the removal of messages:
-	//   - The callback Removed runs after each removal, for example after each log file. So it can run many times in
-	//     one round of cleaning.
-	//   - The callback Cleaned runs once, at the end of a round that has removed messages. It never runs if the field
-	//     Removed is nil.
+	//   - Options.Removed is called after each removal, for example after each log file. One round of cleaning can call
+	//     it many times.
+	//   - Options.Cleaned is called once, at the end of a round that has removed messages. It is called only if both
+	//     callbacks are set.
 	Removed func(r []Removal, why Cause)
 	Cleaned func()
 }
@@ -157,8 +157,8 @@ type round struct {
 	// earlyEnd is the physical offset up to which log files may be removed before they expire. It caches the result of
 	// Options.MayRemoveEarly, and is nil until this round has called that function.
 	earlyEnd *int64
-	// earlyCause records why space was short when earlyEnd was set: CauseSize or CauseDisk. If the reason changes, the
-	// round must call Options.MayRemoveEarly again, because the result depends on the reason.
+	// earlyCause is the reason for the last call of Options.MayRemoveEarly: a store that is too large (CauseSize), or a
+	// full disk (CauseDisk). The cached result in the field above is valid only for that reason.
 	earlyCause Cause
 }
 
@@ -202,9 +202,9 @@ func (c *Cleaner) Now() time.Time {
 	c.clockMu.Unlock()
 	switch event {
 	case clockJumped:
-		// The machine's clock seems to have jumped forward. Warn only if the jump is large enough to make all messages
-		// expire. Smaller jumps are normal, because downtime looks the same. For example, a broker that stops at 10:00
-		// and starts at 10:05 sees a jump of five minutes.
+		// Warn only if the jump is large enough to make all messages expire. Smaller jumps are normal after a restart,
+		// because the cleaner compares the machine's clock with a time that it saved earlier. For example, a broker
+		// that stops at 10:00 and starts at 10:05 sees a jump of five minutes.
 		level := slog.LevelInfo
 		if ahead >= c.o.Config().Reserved {
 			level = slog.LevelWarn
@@ -282,9 +282,9 @@ func (r *round) removeLogFiles(ctx context.Context) {
 //   - The disk is filling up.
 //   - An operator has requested a cleaning (CleanSoon).
 //
-// In the last case, mayExpire also sets r.now from the machine's clock. So a forward jump of that clock can make
-// messages expire at once, although retention normally ignores a jump for some time. The operator is assumed to know
-// that the clock is right.
+// The ages of messages normally come from Cleaner.Now, which ignores a forward jump of the machine's clock for some
+// time. After an operator's request, mayExpire makes the round use the machine's clock directly. A jump can then make
+// messages expire at once. The operator is assumed to know that the clock is right.
 func (r *round) mayExpire() bool {
 	c := r.c
 	day, _ := c.o.Clock()
@@ -358,9 +358,9 @@ func (r *round) tooLarge() bool {
 // the physical offset at which that file ends. The argument "why" is the reason for the removal: CauseSize or
 // CauseDisk.
 //
-// The result equals "why" if the file may be removed. It is empty if Options.MayRemoveEarly protects the file. For
-// example, a slave's file is protected while the master still has its messages. If the master fails, the slave must
-// serve these messages.
+// The method returns that reason if the file may be removed, and "" if Options.MayRemoveEarly protects the file. For
+// example, a slave keeps a file while any message in the file is still in the master's log. The slave must serve these
+// messages if the master fails.
 func (r *round) early(next int64, why Cause) Cause {
 	c := r.c
 	if c.o.MayRemoveEarly == nil {
@@ -401,8 +401,8 @@ func (c *Cleaner) mayLog(message string) bool {
 	return true
 }
 
-// queueStart remembers the lowest readable offset of a queue before messages are removed. Comparing it with the offset
-// afterwards shows which messages the queue has lost.
+// queueStart holds the lowest readable offset that a queue had before a removal. For example, if that offset was 10 and
+// is now 25, the messages [10, 25) were removed.
 type queueStart struct {
 	q     Queue
 	start int64

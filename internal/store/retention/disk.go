@@ -82,8 +82,9 @@ func (c *Cleaner) MeasureDisks() {
 	c.o.Refuse(c.withKept(d.full))
 }
 
-// roomMargin is the safety margin of Cleaner.RoomFor, in percent of the disk. For example, with a limit of 85 %,
-// RoomFor allows data only up to 83 %. The margin covers data that was written since the disk was last measured.
+// roomMargin is the safety margin of Cleaner.RoomFor, in percent of the disk. Suppose that the store removes unexpired
+// messages when the disk is over 85 % full. RoomFor then lets the log grow only until the disk is 83 % full. The margin
+// covers data that was written since the disk was last measured.
 const roomMargin = 2
 
 // RoomFor returns an error if adding the given number of bytes to the log would fill its disk beyond a limit. The limit
@@ -92,7 +93,8 @@ const roomMargin = 2
 //   - diskSpaceCleanForciblyRatio, above which the store removes unexpired messages. This setting counts only if
 //     Config.CleanForcibly is true.
 //
-// The check also protects other stores on the same disk, which would refuse or remove messages too.
+// The check also protects the other brokers on the same disk. If this log filled the disk, they would refuse or remove
+// their own messages.
 func (c *Cleaner) RoomFor(bytes int64) error {
 	u := c.disks.log.Load()
 	cfg := c.o.Config()

@@ -20,10 +20,10 @@
 //
 // # Decisions
 //
-// All queues of a topic share one physical offset, below which the topic's messages have expired. So the work of
-// finding the expired messages does not grow with the number of queues. Topics with the same retention time also share
-// that work. For example, one search of the log serves all topics that keep messages for an hour. The code is in
-// topics.go.
+// To find a topic's expired messages, the cleaner searches the log for the position at which the unexpired messages
+// begin. That position is valid for all queues of the topic, so more queues cause no more work. It is also valid for
+// other topics with the same retention time. For example, one search serves all topics that keep messages for an hour.
+// The code is in topics.go.
 //
 // A log file is as old as its newest message. Instead of searching for that message, retention uses the store time of
 // the first record of the next file, which was written right afterwards. The file's modification time is not used,

@@ -27,8 +27,8 @@ type callTable struct {
 	// single is a counter that detects a client that sends one request at a time. When a call ends, the counter grows
 	// by one if no other call is pending. Otherwise it goes back to zero.
 	//
-	// From callsBeforePause on, callers may read their own responses, so that the reader goroutine need not wake up.
-	// See readTurn.
+	// Once the counter has reached callsBeforePause (8), the reader goroutine may pause. Each caller then reads its own
+	// response, which saves the cost of waking that goroutine. See readTurn.
 	//
 	// This counter is written under mu, and read without the lock.
 	single atomic.Int64
@@ -112,9 +112,9 @@ func (c *Conn) waitBelowLimit(ctx context.Context, deadline time.Time) error {
 // Go sends a request without waiting for the response. It calls the given callback exactly once. The callback gets
 // either the response, which it may keep, or an error that wraps ErrTimeout, ErrClosed, ErrTooLarge or ErrPeerSlow.
 //
-// The callback must not block. It usually runs on the goroutine that reads the socket, so blocking would delay all
-// other responses. It could also block an unrelated goroutine inside Conn.Call. That method sometimes reads the socket
-// itself to save CPU time, and then runs the callbacks too.
+// The callback must not block. It usually runs on the goroutine that reads the socket, so a blocked callback delays all
+// other responses. That goroutine can even be an unrelated caller of Conn.Call, which sometimes reads the socket itself
+// to save CPU time.
 //
 // If the request cannot be sent, the callback may run before Go returns.
 func (c *Conn) Go(req *Command, timeout time.Duration, done func(*Command, error)) {

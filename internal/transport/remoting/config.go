@@ -25,8 +25,8 @@ type Config struct {
 	// StallTimeout is how long a peer may read nothing while bytes are waiting to be sent to it. After that time, the
 	// connection is closed.
 	StallTimeout time.Duration
-	// OutgoingLimit limits the bytes that wait to be written to a slow peer. At the limit, the connection stops reading
-	// the peer's requests. It still buffers the responses to requests that it has already read.
+	// OutgoingLimit is the number of unsent bytes at which a connection stops reading a slow peer's requests. The
+	// unsent bytes can exceed this number, because requests that were already read still get their responses.
 	OutgoingLimit int
 	// Memory limits the total memory that a server uses for the requests and responses of its accepted connections. If
 	// Memory is nil, each server creates a budget of its own.
@@ -97,10 +97,13 @@ type Config struct {
 	Silent      func(*Conn)
 	SilentAfter time.Duration
 
-	// FullHold is how long a stopping server delays its responses before it closes a connection. The goal is that no
-	// request is in transit when the connection closes. The delay achieves this because a client thread sends nothing
-	// while it waits for a response. FullHold applies to clients that do not support the response code GO_AWAY, and
-	// have sent a request in the last 5 s.
+	// FullHold is how long a stopping server delays its responses before it closes a connection. The server waits for
+	// the full time, even if the client is silent. FullHold applies to a client if both conditions hold:
+	//   - The client does not support the response code GO_AWAY.
+	//   - The client has sent a request in the last 5 s.
+	//
+	// A client thread sends nothing while it waits for a response. The server uses this so that no request is in
+	// transit when the connection closes.
 	//
 	// If FullHold is zero, the server ends the delay once the responses are ready and no request has arrived for 30 ms.
 	// That is enough for client threads that send in a tight loop. After 30 ms, each of them is waiting for a response.
@@ -110,13 +113,13 @@ type Config struct {
 	//   - With a FullHold of 1 s, the thread sends while the connection is still open, and gets its response.
 	FullHold time.Duration
 
-	// callGap is the threshold for an optimization in clients that send one request at a time. If responses arrive at
-	// most callGap apart, each calling goroutine reads its own response from the socket. This saves the cost of waking
-	// the connection's reader goroutine. See readTurn.
+	// callGap is the longest time between responses at which a client counts as busy. If a busy client sends one
+	// request at a time, each caller reads its own response. This saves the cost of waking the reader goroutine. Nobody
+	// reads the socket between these calls, so after a longer gap the reader goroutine reads again. See readTurn.
 	callGap time.Duration
-	// holdLimit is a setting for tests. If it is not zero, it replaces the constant holdLimit (200 ms). That constant
-	// limits how long a stopping server delays its responses to make a client stop sending. Neither value affects
-	// FullHold.
+	// holdLimit is the longest time that a stopping server delays its responses to make a client stop sending. Zero
+	// means 200 ms, and only tests set another value. If FullHold is set and applies to the client, the server uses
+	// FullHold instead.
 	holdLimit time.Duration
 }
 

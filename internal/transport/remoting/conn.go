@@ -88,10 +88,11 @@ type Conn struct {
 type remoteAddr struct {
 	text string
 	port netip.AddrPort
-	// origin describes a client that has connected to a listener, which is one port that serves all brokers. Suppose
-	// that the client connects to the listener of server A, and A forwards its requests to a broker on server B:
-	//   - A sets origin on the connection from the client.
-	//   - B sets origin on the connection from A, so that the broker sees the real client.
+	// origin describes a client that reaches all brokers through one port (see package listener). Suppose that the
+	// client connects to that port on server A, and needs a broker on server B:
+	//  1. A sets origin on the connection from the client.
+	//  2. A opens a connection to B for this client alone, and forwards the client's requests.
+	//  3. B sets origin on the connection from A, so that the broker sees the real client.
 	//
 	// On all other connections, origin is nil.
 	origin *Origin
@@ -325,9 +326,9 @@ func (c *Conn) notePeer(cmd *Command) {
 }
 
 // responseSerializer returns the header format for a response. The argument s is the format of the request.
-//   - A peer that has sent only binary headers gets binary headers, which are smaller.
-//   - A peer that has ever sent a JSON header gets JSON. This matches RocketMQ's servers, which by default answer every
-//     request in JSON.
+//
+// RocketMQ's servers by default answer every request in JSON. This method does the same once the peer has sent any JSON
+// header. Unlike in RocketMQ, a peer that has sent only binary headers gets binary headers, which are smaller.
 func (c *Conn) responseSerializer(s Serializer) Serializer {
 	if c.speaksJSON.Load() {
 		return JSON

@@ -297,10 +297,10 @@ func (c *Conn) drain() error {
 // readUntilQuiet handles requests until the client has stopped sending. That is the case when all requests are answered
 // and the connection has been silent for some time. The argument "quiet" is the length of that silence.
 //
-// A busy client may never be silent for that long. So after the duration "limit", readUntilQuiet stops waiting for
-// silence. What it does then depends on "holds", which is true if the caller is delaying all responses:
-//   - If "holds" is true, it returns even if requests are unanswered or arriving. The client needs its responses soon.
-//   - Otherwise it continues until all requests are answered and the socket is empty, even for an instant. That can
+// A busy client may never be silent for that long. So a weaker condition applies once the time in the argument "limit"
+// has passed. The last argument says whether the caller is delaying all responses:
+//   - If so, the method returns even if requests are unanswered or arriving. The client needs its responses soon.
+//   - If not, the method returns as soon as all requests are answered and one read finds the socket empty. That can
 //     take any length of time, unless the connection is closed.
 func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holds bool) error {
 	began := time.Now()
@@ -310,8 +310,9 @@ func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holds bool) error {
 		}
 		answered := c.Unanswered() <= 0
 		late := time.Since(began) > limit
-		// Wait for the next request for the duration "quiet", or for the rest of "limit" if that is shorter. But wait
-		// at least quietTime, because a client needs a moment after a response to send its next request.
+		// Wait for the next request until the silence is long enough, or until the time limit is reached. But wait at
+		// least 30 ms (quietTime), even if that exceeds the limit. A client needs a moment after a response to send its
+		// next request.
 		wait := max(min(quiet, limit-time.Since(began)), quietTime)
 		if late && answered && !holds {
 			wait = 0
