@@ -364,14 +364,15 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 // startRole brings the broker's tables (topics, offsets and so on) up to date, by replaying the changes that are
 // recorded in the log. It then starts the broker in its initial replication role, such as master or slave.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// Call TopicCreated for each topic that b.state.Open creates while it replays the log. The normal hooks are not set
-	// yet, so this needs a temporary hook.
+	// Notify the offset table of each topic that b.state.Open creates while it replays the log. The topic table has no
+	// hook for new topics yet, so set a temporary one.
 	//
-	// The offset table remembers the consumer groups of a deleted topic. TopicCreated resets these groups to the first
-	// message of the new topic, and then forgets them. Without the hook, the reset would come too late:
+	// The offset table remembers the consumer groups of a deleted topic. If the topic is created again,
+	// b.offsets.TopicCreated resets these groups to its first message, and then forgets them. Every start also does
+	// this in openTables, but that step runs before the replay. So without the hook, the reset would come too late:
 	//  1. The replay deletes a topic and creates it again. The offset table still remembers the groups.
 	//  2. The groups read the new topic.
-	//  3. The broker's next start resets the remembered groups, so they receive the messages twice.
+	//  3. At the next start, openTables resets the groups, so they receive the messages twice.
 	b.topics.SetHooks(topic.Hooks{
 		Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) },
 	})

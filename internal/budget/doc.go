@@ -22,8 +22,8 @@
 // The reserve is a small amount of memory beyond the capacity. It keeps essential traffic working when the capacity is
 // used up:
 //   - Heartbeats, acknowledgements and similar requests may use the whole reserve, through Account.TryControl.
-//   - A connection may use the reserve without waiting, as long as it holds at most SmallBytes (64 KiB) at a time. This
-//     stops when all connections within that limit together hold half the size of the reserve.
+//   - A small connection may use the reserve without waiting. A connection is small while it holds at most SmallBytes
+//     (64 KiB). All small connections together can get at most half the size of the reserve in this way.
 //
 // While memory is short, the budget frees memory by closing stalled connections, beginning with the one that holds the
 // most. A connection is stalled if it holds memory, but its peer has sent or received almost nothing for StallTime.
@@ -31,9 +31,9 @@
 // A caller should hold no memory while it waits for more. Otherwise several callers could each hold a part of what they
 // need, and wait for each other forever. Two types help callers that cannot follow this rule:
 //   - An [Overdraft] lets one caller at a time exceed the budget, so that this caller can finish.
-//   - The type [Turns] is for jobs such as the console's exports. These jobs hold memory while they wait for a broker's
-//     response. Together they get at most half of the capacity, so a broker in the same process still has memory to
-//     respond.
+//   - The type [Turns] is for jobs that hold memory while they wait for a broker, such as the console's exports. A
+//     broker in the same process needs memory from the same Budget to respond. So the running jobs together get at most
+//     half of the capacity, and further jobs wait.
 //
 // A nil *Budget, *Account or *Reservation has no limit and counts nothing. One mutex guards a budget and its accounts.
 // No callback runs while that mutex is locked, so all methods may be called with other locks held.

@@ -59,8 +59,8 @@ type Layer struct {
 	// Only is a pointer to the single Config struct to which this layer applies. If the pointer is nil, the layer
 	// applies to all Config structs.
 	//
-	// If the pointer is set, the struct gets even the keys that are listed in its Target.Except. For example, this is
-	// how a name server in a broker's process gets its own listenPort.
+	// Load normally skips the keys that a struct's Target.Except lists. A layer for a single struct can set these keys
+	// too. For example, this is how a name server in a broker's process gets its own listenPort.
 	Only any
 	// Warnings describe problems in the file or other source from which the settings were read, such as a key that
 	// occurs twice.
@@ -167,7 +167,7 @@ func (l *Loaded) Lay(layers ...Layer) error {
 	return errors.Join(faults...)
 }
 
-// protects is a method that reports whether the setting protects data or access in RocketMQ, but not in Goddard. An
+// protects is a method that reports whether s controls a safety or security feature of RocketMQ that Goddard lacks. An
 // example is the setting that turns on DLedger. The result depends only on the key, and not on the value.
 //
 // The method also updates the map Loaded.unsupported. If the value asks for the feature, s is added to the map.

@@ -82,8 +82,9 @@
 //     change the set without the master's knowledge.
 //   - If a master asks to remove all its followers, those that still run stay in the set (registry.proposeSet). The
 //     response tells the master which brokers are in the set. Reason: new messages should get a second copy.
-//   - Such a request succeeds even if all followers stay. Reason: a success increases the set's version, so every
-//     duplicate is refused. After a refusal, a duplicate could still succeed when the followers have stopped.
+//   - Such a request succeeds even if all followers stay. Reason: the success increases the set's version, so a delayed
+//     duplicate is outdated and has no effect. If the controllers refused the request instead, the version would stay
+//     the same. A duplicate could then remove the followers later, when they have stopped.
 //
 // These decisions concern the election of masters:
 //
@@ -116,10 +117,11 @@
 //     store addresses. If all servers get new addresses at once, they must find each other before they can elect a
 //     leader.
 //   - In a cluster of two servers, only one controller votes in raft. In a cluster of three, all three vote (see the
-//     function "voters"). Reason: with two voters, a majority would need both servers, so the failure of either would
-//     stop the controllers.
-//   - When the leader's port refuses connections, the other controllers start an election at once, the lowest id first
-//     (exitWatcher.ended). Reason: waiting for raft's timeout would take a second.
+//     function "voters"). Reason: with one voter, the controllers depend on only one server. With two voters, they
+//     would depend on both.
+//   - If the leader's port refuses connections, the other controllers assume that the leader's process has ended. They
+//     start an election at once, the lowest id first (exitWatcher.ended). Reason: waiting for raft's timeout would take
+//     a second.
 //
 // These decisions concern a server that may have lost its controller's files:
 //

@@ -136,8 +136,8 @@ type Replica struct {
 	//
 	// The field is set to the group's present epoch in two cases:
 	//   - The broker is added to the group. It could be a former member that has lost its disk.
-	//   - The field Suspect is cleared because the broker is outside the in-sync set (clearSuspects). Until then, a
-	//     suspect broker needs no limit, because it acts neither as master nor as follower.
+	//   - clearSuspects clears the field Suspect of a broker outside the in-sync set. Suspect has kept the broker from
+	//     acting as master or follower. The broker may now work again, but it may still lack the lost messages.
 	Since int32 `json:"since"`
 }
 
@@ -361,9 +361,9 @@ type Register struct {
 	// Instance is a random string that the broker's process generated at its start. It is "" for a Java broker. A Java
 	// broker's Replica.Instance comes from its earlier request for an id, and not from this event.
 	Instance string
-	// Previous is a list of the Instance strings from the broker's earlier starts, without the present start. The
-	// broker keeps the list in its store. The first entry is from the last start that completed its registration. The
-	// other entries are from later starts that did not complete it.
+	// Previous is a list of Instance strings that the broker keeps in its store. It begins with the string of the last
+	// completed registration. If the broker has started since then without completing a registration, the strings of
+	// those starts follow. The string of the present start is not included.
 	//
 	// The controllers use the list to detect a broker that was restored from an old backup:
 	//  1. A broker registers with the Instance "A". An operator makes a backup of its store.
@@ -429,12 +429,11 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	case r.Instance == e.Instance: // This process is already registered, and has only repeated its request.
 		return g, r, nil
 	case r.Registration > 0 && !slices.Contains(e.Previous, r.Instance):
-		// r.Instance is the random string of this broker's last registered start. It should be in e.Previous, the
-		// sender's list of its earlier starts, but is missing. Refuse the registration and change nothing. There are
-		// two possible causes:
-		//   - The broker runs on a copy or an old backup of its store. e.Previous is read from that store, so it lacks
-		//     the later starts. After the refusal, the broker registers again with Suspect set ("may have lost
-		//     messages").
+		// The request lacks r.Instance, the random string of the broker's last registered start. Refuse the
+		// registration and change nothing. There are two possible causes:
+		//   - The broker runs on a copy or an old backup of its store, and has read e.Previous from there. The response
+		//     tells the broker the missing string. The broker adds it to Previous, sets Suspect ("may have lost
+		//     messages"), and registers again.
 		//   - An earlier process of the broker sent the request, and the network delayed it. Accepting the request
 		//     would overwrite the registration of the process that runs now.
 		return g, r, protocol.Errorf(protocol.ControllerBrokerIDInvalid, "broker %d has an old copy of its data", r.ID)
@@ -449,12 +448,10 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	r.Suspect = cmp.Or(r.Suspect, e.Suspect)
 	for _, old := range g.Replicas {
 		if old.Addr == r.Addr {
-			// Brokers with the same address run on the same server, so give them the same server id. This matters after
-			// a server's disk is replaced:
-			//  1. The server gets a new id, and its broker registers as a new broker at the old address.
-			//  2. The group still lists the old broker, with the old server id.
-			//  3. An operator later removes the server. The removal finds the server's brokers by the new id, and must
-			//     find the old broker too.
+			// Brokers with the same address run on the same server, so give them the same server id. For example:
+			//  1. Broker 1 runs on a server with the id X.
+			//  2. The disk is replaced. The server gets the id Y, and registers broker 4 at the same address.
+			//  3. An operator removes server Y. This must also remove broker 1, which the group still lists.
 			old.Server = r.Server
 		}
 	}

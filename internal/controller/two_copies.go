@@ -178,9 +178,9 @@ func (reg *registry) proposeSet(e *Alter, requested time.Time, done func(Result)
 		// still seem to run. They may have crashed a moment ago, before the controller could notice. So delay the
 		// answer and check again.
 		//
-		// The first pause is only 1 ms, because producers are waiting. The controller notices a crash within
-		// milliseconds, and the next check then lets the master remove the followers. Later pauses grow up to one raft
-		// tick.
+		// The first pause is only 1 ms, because producers are waiting. If a follower has crashed, the controller
+		// notices that within milliseconds. The next check then lets the master remove the follower. Later pauses grow
+		// up to one raft tick (50 ms).
 		pause := min(max(now.Sub(requested), time.Millisecond), tick)
 		time.AfterFunc(pause, func() { reg.consensus.call(func() { reg.proposeSet(e, requested, done) }) })
 		return

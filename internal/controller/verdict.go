@@ -26,9 +26,9 @@ const (
 	reportLifetime = 3 * time.Second
 	// verdictLifetime is how long the result of a health check stays valid. An older result is not sent to brokers.
 	//
-	// The method Judge normally runs the check several times a second. If the last check is more than a second old,
-	// this controller was blocked, probably by its disk. Another controller may be the leader by now, and the old
-	// result could contradict the new leader's result.
+	// Liveness.Judge normally checks the servers' health several times a second. A result older than a second means
+	// that this controller was blocked, probably by its disk. The other controllers may have elected a new leader while
+	// this one did not respond. The old result could contradict the new leader's result.
 	verdictLifetime = time.Second
 )
 
@@ -109,9 +109,9 @@ func (l *Liveness) healthier(now time.Time, g *Group, to, from *Replica) bool {
 	if next != old || next == disabled {
 		return next < old
 	}
-	// Both brokers have the same rating, so compare their disk usage. The rating alone can hide a nearly full disk,
-	// because health.Judge never rates more than a minority of the servers as impaired. For example, if two of three
-	// servers lack space, at most one is rated impaired.
+	// Both brokers have the same rating, so compare their disk usage. A server with a nearly full disk can still be
+	// rated healthy, because health.Judge always rates fewer than half of the servers as impaired. For example, if two
+	// of three servers lack space, at most one is rated impaired.
 	return health.LacksRoom(&l.contactOf(now, g, from).Health) && health.HasRoom(&l.contactOf(now, g, to).Health)
 }
 
@@ -167,11 +167,11 @@ func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 	return t.relief
 }
 
-// startingSet returns the in-sync set with which a new master begins. It takes the brokers in the argument "live", and
-// leaves out those that would slow the new master down:
+// startingSet returns the in-sync set with which a new master begins. The set consists of the brokers in the argument
+// "live", except those that would slow the new master down:
 //   - A broker whose server is slow.
-//   - The old master, if it is unhealthy. A replaced master must reopen its store before it can copy messages, and the
-//     new master would wait for that. This wait is acceptable only if the old master is healthy.
+//   - The old master, if it is unhealthy. A replaced master must reopen its store before it can copy messages. The new
+//     master should not have to wait while an unhealthy server does that.
 //
 // The set needs at least two members, and at least as many as the new master requires (MinCopies). If leaving brokers
 // out would make the set too small, startingSet returns all brokers in "live".
@@ -237,9 +237,9 @@ func (l *Liveness) compareCandidates(now time.Time, g *Group, a, b *Replica) int
 	} else if l.preferable(now, g, b, a) {
 		byHealth = 1
 	}
-	// With allAckInSyncStateSet=false (which r.Lease shows), the longer log wins, and health decides only between equal
-	// logs. With that setting, a master may acknowledge a message before all in-sync replicas have it. So the candidate
-	// with the shorter log may lack acknowledged messages.
+	// r.Lease is true for a broker with allAckInSyncStateSet=false. Such a master may acknowledge a message before all
+	// in-sync replicas have it, so a shorter log may lack acknowledged messages. In that case, prefer the candidate
+	// with the longer log. Health then decides only between equal logs.
 	if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Lease }) {
 		return cmp.Or(byLog, byHealth)
 	}

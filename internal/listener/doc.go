@@ -42,9 +42,10 @@
 //   - If a port leads to several broker groups and a request names no broker, the request code decides what happens.
 //     Some requests go to all groups, such as heartbeats and changes of topics (all_groups.go). For a few others, the
 //     listener finds the group itself, for example in the request's body. The rest are refused.
-//   - In responses, the listener's address replaces the broker's address in messages and offset ids (store_host.go). An
-//     offset id is the message id that the broker assigns. RocketMQ's tools connect to the address in it, and must not
-//     bypass the listener. The new address has the broker group's group port, if there is one, or else the main port.
-//     The message on disk is not changed.
+//   - In responses, the listener replaces the broker's address in messages and offset ids with its own (store_host.go).
+//     An offset id is the message id that the broker assigns. RocketMQ's tools connect to the address in it, and must
+//     not bypass the listener. The message on disk is not changed.
+//   - The address that the listener inserts has the group port that leads to the broker. If there is no such port, the
+//     address has the main port.
 //   - The listener holds no lock while it calls a method of a peer or of a network connection.
 package listener

@@ -153,9 +153,9 @@ type comparison struct {
 	// noLeader is true if this process's controller has no contact with the raft leader of the controllers. The
 	// controller may then have missed the election of a new master.
 	noLeader bool
-	// noMaster names a broker group whose route is wrong or incomplete, or is "" if there is none. The route table
-	// knows this group, but the group's elected master has not registered as master, or has not registered its topics
-	// yet.
+	// noMaster is the name of a broker group whose route is wrong or incomplete. The route table knows this group, but
+	// the elected master has not yet registered as master, or has not registered its topics. The field is "" if no
+	// group has this problem.
 	noMaster string
 	// absent counts the broker groups that have no broker registered at this name server. An absent group might never
 	// register here, because it may use other name servers, or may no longer exist. So queries wait for an absent group
@@ -163,9 +163,9 @@ type comparison struct {
 	absent int
 }
 
-// ownTopics is the number of topics in a new master's first registration. One topic is named after the cluster, and one
-// after the broker group. The master registers all other topics later, and these always include system topics. So if a
-// group has no more than ownTopics topics, the name server knows that the group's routes are still incomplete.
+// ownTopics is the number of topics in a new master's first registration. One topic has the cluster's name, and the
+// other has the broker group's name. A full registration always has more topics, because every master has system
+// topics. So if a group has at most ownTopics topics, its routes are still incomplete.
 const ownTopics = 2
 
 // compare returns the difference between the route table and the elected masters. The argument "masters" maps the name
@@ -197,8 +197,9 @@ func (m *masterCheck) query(
 ) router.Route {
 	try := func(x *remoting.Exchange) (*remoting.Command, error) {
 		wait, outdated := m.compare()
-		// This server is stopping, so its brokers have unregistered and its routes are incomplete. Return an error
-		// instead of a route: clients then keep their routes, or ask another name server.
+		// If wait is true, a broker is missing from the routes. That happens while this server stops, because its own
+		// brokers unregister. Return an error instead of an incomplete route: clients then keep their routes, or ask
+		// another name server.
 		if wait && m.stopping.Load() {
 			return nil, &protocol.Error{Code: protocol.SystemError, Remark: "the name server stops"}
 		}

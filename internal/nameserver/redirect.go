@@ -107,7 +107,7 @@ func (r *redirector) use(to protocol.Redirect) {
 // set is the method that saves and applies a new redirect. A redirect names the mirror cluster to which this name
 // server forwards clients' queries. The method returns an error instead in these cases:
 //   - Clients are already redirected to a different mirror.
-//   - The request is late: a newer run of 'goddard mirror promote' has already set its redirect.
+//   - The argument comes from an earlier run of 'goddard mirror promote' than the redirect that is in effect.
 func (r *redirector) set(to protocol.Redirect) error {
 	r.writing.Lock()
 	defer r.writing.Unlock()

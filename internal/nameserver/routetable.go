@@ -283,9 +283,10 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 // may have been delayed for long, for example because this process was paused. Someone may have created the topic again
 // since then, and the late request must not delete the new topic's route.
 //
-// For an abandoned request, deleteTopic therefore skips the broker groups that list all their topics in every
-// registration. Skipping is safe: if such a group no longer has the topic, its next registration removes the topic from
-// the route table.
+// So the effect of an abandoned request depends on the broker group:
+//   - If the group's registrations count as complete lists of its topics, as an elected master's do, its queues stay.
+//     If the topic is really gone, the group's next registration removes them.
+//   - The queues of any other group are removed, as for a normal request.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()

@@ -54,12 +54,13 @@
 //   - If the server is stopped while broker.New recovers a message store, the recovery is canceled. Nothing is lost,
 //     because the next start repeats it. Reason: recovery can take minutes, and an orchestrator would kill the process
 //     before the recovery ends.
-//   - A planned stop first waits for clients to move to other servers (drain.go). Reason: a load balancer needs time to
-//     notice the stop, and remoting clients find a new master only at their next route refresh.
-//   - By default, a server waits only if it is behind a load balancer, or runs a master with remoting clients.
-//     Reason: waiting helps only if clients can move. The clients of a single server have no other server to move to.
-//   - The server then waits up to 700 ms for requests in progress. Reason: a single server should end within a second,
-//     and acknowledged messages are on disk anyway.
+//   - A planned stop begins with a drain: the server keeps serving while clients move to other servers (drain.go).
+//     Reason: a load balancer needs time to notice the stop, and remoting clients find a new master only at their next
+//     route refresh.
+//   - By default, a server drains only if it is behind a load balancer, or hands over a master with remoting clients.
+//     Reason: a drain helps only if clients can move. The clients of a single server have no other server to move to.
+//   - With or without a drain, requests in progress get up to 700 ms to finish. Reason: a single server should end
+//     within a second, and acknowledged messages are on disk anyway.
 //   - Requests that the server relays to brokers as a proxy (gRPC, or package listener) get up to 2 s more. This
 //     applies only if clients can move to another server. Reason: these requests may have to wait for an election.
 //   - A second SIGINT or SIGTERM ends the process immediately.

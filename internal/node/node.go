@@ -72,7 +72,8 @@ const furtherRetry = 5 * time.Second
 // Addresses holds the HOST:PORT on which each part of a node listens. The address of a part that does not run is "".
 type Addresses struct {
 	NameServer string
-	// Controller is "" if no controller runs, or if the controller shares the port of the name server.
+	// Controller is the address of the controller's own port. It is "" if no controller runs, or if the controller
+	// shares the port of the name server.
 	Controller string
 	Broker     string
 	// Fast is the broker's second port (VIP channel), whose number is that of the main port minus 2. Old clients send
@@ -157,8 +158,8 @@ type node struct {
 	member bool // the server already belonged to a cluster when it started
 	// joinedEarlier is true if the server had joined a cluster before this start. It differs from the field "member" if
 	// the controller's files are damaged:
-	//   - joinedEarlier stays true. Use it to decide whether the cluster has a copy of this server's metadata.
-	//   - member is false. Use it to decide whether the controller could start without joining again.
+	//   - joinedEarlier is true, because the cluster still has a copy of this server's metadata.
+	//   - member is false, because the controller has to join the cluster again.
 	joinedEarlier bool
 	// unjoined is a rate limiter for the log lines that say that another server could not join this one.
 	unjoined faultlog.Fault
@@ -174,11 +175,12 @@ type node struct {
 	// group is configured by cfg.Broker. Each other broker has its own configuration, with its own name, ports and
 	// store.
 	brokers []*brokerPart
-	// entrances holds the parts that pass clients' requests on to the brokers. They are the gRPC endpoint and package
-	// listener, through which a client reaches all brokers at one port. They are stopped together.
+	// entrances holds the parts that pass clients' requests on to the brokers: the gRPC endpoint and the listeners. A
+	// listener lets a client reach all brokers at one port. These parts are stopped together.
 	entrances []*part
-	// restored is the name of the broker group that was restored from a backup into the directory storePathRootDir, or
-	// "". That directory holds only one group. The server's other groups have directories of their own.
+	// restored is the name of the broker group whose store was restored from a backup into storePathRootDir. It is ""
+	// if that directory holds no restored store. The field says nothing about the server's other groups, which have
+	// directories of their own.
 	restored     string
 	brokerPort   int32          // the configured main port of the first broker
 	slavesPort   int32          // the configured replication port of the first broker

@@ -75,8 +75,9 @@ func (n *node) serverReport(group string) protocol.ServerReport {
 	return protocol.ServerReport{Group: group, Rack: n.cfg.Rack, Stores: strings.Join(admitted, ",")}
 }
 
-// assigned reports whether the controllers decide which brokers this server runs. They decide if the server has a
-// controller and a broker, and its brokerName is the cluster's default. On any other server, the settings decide.
+// assigned reports whether the controllers choose the brokers that this server runs. The result is true for a server
+// that has a controller, a broker, and the cluster's default brokerName. Any other server runs the brokers that its
+// settings name.
 func (n *node) assigned() bool {
 	return n.controller != nil && n.cfg.Broker != nil && n.inServerGroup()
 }
@@ -177,11 +178,12 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 	// Check again which stores may be deleted, because a broker may have rejoined its group since the first check.
 	//
 	// A broker generates an id at each start, and saves it in its store. A store may be deleted if one of its ids is in
-	// a.Released. So the answer can change:
-	//  1. A broker restarts. Its store now holds the old id A and the new id B.
-	//  2. a.Released contains A, so the first check selects the store.
-	//  3. The broker registers with B before the loop above stops it. It removes A from its store.
-	//  4. The broker is a member of its group again, so the store must be kept.
+	// a.Released. The ids in a store can change between the two calls of released:
+	//  1. A broker restarts. Its store now holds the old id X and the new id Y.
+	//  2. a.Released contains X, so the first call selects the store.
+	//  3. Before the loop above stops the broker, the controllers accept its registration with Y.
+	//  4. The broker is now a member of its group again, and removes X from its store.
+	//  5. The second call does not select the store, so the store is kept.
 	for _, group := range released() {
 		// Load the broker's settings to find its store. The first argument of ownSettings only selects the broker's
 		// ports, which do not matter here, so pass 0.

@@ -13,10 +13,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// A mirror is a cluster that copies another cluster. Each of its brokers copies one broker group of that cluster,
-// called its source. The copying ends when the mirror is promoted, which means that it takes over from the other
-// cluster. Only then does the broker register with the mirror's own controllers. From then on, the broker takes part in
-// elections like any other broker. The file failover.go describes these elections.
+// A mirror is a cluster that copies another cluster, the source cluster. Each broker of the mirror copies one broker
+// group of the source cluster. The copying ends when the mirror is promoted, which means that it takes over from the
+// source cluster. Only then does the broker register with the mirror's own controllers. From then on, the broker takes
+// part in elections like any other broker. The file failover.go describes these elections.
 //
 // An epoch is the part of a log that one elected master has written. After an election, brokers compare the epochs of
 // their logs to find the part that the logs have in common. So the messages that a mirror has copied from its source
@@ -99,12 +99,12 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// Clear the Remark, so that router.Signer signs the request with this mirror's credentials. The source cluster
-		// requires that signature. ForwardedMark labels a request as coming from a client, and the signer skips such
-		// requests. Otherwise any client would get the mirror's rights.
+		// Let router.Signer sign the request with this mirror's credentials, because the source cluster requires that
+		// signature. The signer skips a request whose Remark is ForwardedMark, so clear the Remark.
 		//
-		// Signing is safe here. The sender of the request has the cluster key, the secret that this cluster's servers
-		// share. So the sender is a server, such as the gRPC endpoint, and has already checked its client's rights.
+		// HasKey shows that x came from a caller with the cluster key, the secret that this cluster's servers share.
+		// That caller is a server, such as the gRPC endpoint, and has already checked its client's rights. Requests of
+		// all other callers keep the mark, because those callers must not get the mirror's rights.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

@@ -129,9 +129,9 @@ type member struct {
 	stopMastering context.CancelFunc
 	// forwarded is the number of client requests that this broker is forwarding to its master at the moment.
 	forwarded atomic.Int64
-	// dismissing is a set of client connections (*remoting.Conn) that may have reached this broker instead of the
-	// master, because DNS was outdated. Role.dismissLater closes them after a delay, so that the clients look up the
-	// master's name again.
+	// dismissing is a set of client connections (*remoting.Conn) that Role.dismissLater will close after a delay. If
+	// the master's address is a host name, an outdated DNS entry can lead a client to this broker instead. Closing the
+	// connection makes the client look up the host name again.
 	dismissing sync.Map
 
 	slave    slave
@@ -405,8 +405,11 @@ func (r *Role) HandOver() bool {
 func (r *Role) HandedOver() bool { return r.handedOver.Load() }
 
 // Leave announces to the controllers that the broker is about to stop. A master also stops accepting messages, and
-// tries to pass its role to another broker. If that fails, the master keeps refusing messages, whereas after a failed
-// HandOver it accepts them again. Without controllers, Leave does nothing.
+// tries to pass its role to another broker. Without controllers, Leave does nothing.
+//
+// The method Role.HandOver passes the role too. The two methods differ if no other broker takes over:
+//   - After Leave, the master keeps refusing messages.
+//   - After HandOver, the master accepts messages again.
 func (r *Role) Leave() { r.mode.leave() }
 
 // ReopenError is returned by Role.Run if the broker must be closed and opened again, for example to truncate its commit
@@ -414,10 +417,11 @@ func (r *Role) Leave() { r.mode.leave() }
 type ReopenError struct {
 	Reason string
 	// UseEdits is true if the broker must be opened again to load edited state files:
-	//  1. An operator edits a state file while the broker is stopped.
-	//  2. The change could also be damage, so the broker starts with its own second copy of the file.
-	//  3. The broker asks the other brokers of its group whether their file was changed too. Any change counts.
-	//  4. The broker accepts the edit if no broker says no, and a majority of the group, counting itself, says yes.
+	//  1. An operator stops the brokers of a group, and edits a state file on each of them.
+	//  2. A broker cannot tell the edit from damage, so it starts with its unchanged second copy of the file.
+	//  3. The broker asks the other brokers whether their file has changed too. The changes need not be the same.
+	//  4. If one of them reports an unchanged file, the broker rejects the edit.
+	//  5. Otherwise the broker reopens with UseEdits once a majority of the group, counting itself, has answered.
 	//
 	// See inventory.Options.UseEdits.
 	UseEdits bool
@@ -428,9 +432,9 @@ type ReopenError struct {
 	// old is true if this broker must replace its log only because the log is too far behind. The master has already
 	// removed the messages that this broker would have to copy next. The two logs do not conflict.
 	old bool
-	// suspect is a text that explains a possible loss of messages, such as "the commit log is damaged". It is "" if no
-	// loss is suspected. Only those messages count that the broker has confirmed to its master or to producers. The
-	// broker sends the text to the controllers when it registers again.
+	// suspect is a text that says why the broker may have lost confirmed messages, such as "the commit log is damaged".
+	// Confirmed messages are those that the broker has acknowledged to its master or to producers. The text is "" if no
+	// such loss is suspected. The broker sends the text to the controllers when it registers again.
 	suspect string
 }
 

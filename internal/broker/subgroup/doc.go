@@ -36,7 +36,8 @@
 // To delete a subgroup with its offsets, leases and retry topics, call Table.Remove:
 //   - If a crash or a failover interrupts the removal, the next master finishes it.
 //   - After a failover, a subgroup seems unused until its consumers have found the new master. Do not remove it during
-//     that time. For example, package broadcast restarts its timeout for unused subgroups.
+//     that time. For example, package broadcast removes a member that has been unused for a certain time. A new master
+//     counts that time from zero again.
 //   - Deleting a consumer group also removes its broadcast members.
 //
 // Do not assume that every subgroup has an entry in the table of consumer groups. A broadcast member has no settings of

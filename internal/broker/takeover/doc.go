@@ -5,8 +5,9 @@
 // planned switch makes the replica or mirror the new master. A mirror is a broker that copies a master in another
 // cluster.
 //
-// Before the switch, the broker runs the callback Compare of every registered state.Table. This package provides a
-// state.Table only so that its check runs with the others. That table has no data and no other callback.
+// Before the switch, the broker calls the function Compare of every registered state.Table. To be called at that
+// moment, this package provides a state.Table whose Compare checks the messages. That table has no data and no other
+// callback.
 //
 // The master may be a Java broker or run an earlier release of Goddard. The check sends only requests that these
 // brokers also serve.

@@ -37,13 +37,14 @@
 //     a separate list in memory until the message is due.
 //   - Reading or storing a due message can fail. The message is then added to a later slot, to be tried again.
 //
-// A message is late if it is undelivered, but the Scheduler already works on later due times. Suppose that the
-// Scheduler has reached 10:00:05. A message that was due at 10:00:00 is late in two cases:
+// A late message is an undelivered message whose due time the Scheduler has already passed. Suppose that the Scheduler
+// has reached 10:00:05. A message that was due at 10:00:00 is late in two cases:
 //   - The message reaches the Index only now.
 //   - Its delivery has failed, and will be tried again.
 //
-// Judged by its due time alone, a late message would look delivered, and could be lost. So the Index records which
-// slots hold late messages.
+// The progress "10:00:05" alone would wrongly say that this message is delivered, so the message could be lost. The
+// Index therefore records which slots hold late messages, and where these messages begin in the commit log. The result
+// of Scheduler.Progress covers only the log before the first late message.
 //
 // Slaves and the code that removes old log files (retention) need to know which messages are delivered. So the
 // Scheduler reports a time, and guarantees that all messages due before this time are delivered. If an overdue message

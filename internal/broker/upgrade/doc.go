@@ -16,16 +16,16 @@
 //   - A new cluster has no previous version to return to, so its upgrade is finished from the beginning. See package
 //     controller.
 //
-//   - A new broker group without controllers is also finished from the beginning. Such a group is new if its master
-//     starts on an unused data directory. The directory changes to a newer format only when the first record needs it.
-//     Until then, Java slaves can still copy the log.
+//   - The upgrade of a new broker group without controllers is also finished from the beginning. Such a group is new if
+//     its master starts on an unused data directory. The directory keeps its format until the master writes a record
+//     that needs a newer one. Until then, Java slaves can still copy the log.
 //
 //   - Copied data keeps its upgrade status (finished or unfinished). A slave gets the status from its master. A mirror
 //     gets it from the source cluster. A restored store gets it from the backup.
 //
 //   - An operator can turn an existing broker group into a cluster by adding controllers. That cluster has existing
-//     data, so it does not count as new. If the original group has finished its upgrade, the cluster finishes without
-//     waiting for Config.Delay. A finished group that joins later does not shorten the wait.
+//     data, so it does not count as new. If the original group's upgrade is finished, the cluster's upgrade finishes
+//     without waiting for Config.Delay. Only the original group has this effect, and not a group that joins later.
 //
 // In a cluster with controllers, the controllers finish the upgrade for all broker groups at once. Each master then
 // allows its group to write the data format of the new version.

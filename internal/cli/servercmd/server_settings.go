@@ -262,9 +262,9 @@ func (s *settings) completeBroker() {
 	}
 	source, _ := s.loaded.Source(config.Target{Config: b}, "mappedHost")
 	if source == config.FromRequest && slices.Contains(s.node.Pinned, "brokerIP1") {
-		// The setting mappedHost replaces brokerIP1 as the address that clients get. Here, an admin request has set
-		// mappedHost, but a flag (--advertise) or the environment has set brokerIP1. Flags and the environment override
-		// admin requests, so drop mappedHost.
+		// Ignore mappedHost, so that clients get the address in brokerIP1. A flag (--advertise) or the environment has
+		// set brokerIP1, and an admin request must not override such a value. The mappedHost from the request would do
+		// that: whenever mappedHost is set, clients get it instead of brokerIP1.
 		b.Identity.MappedHost = ""
 	}
 	s.node.MetadataDir = filepath.Join(s.data, "metadata")

@@ -10,10 +10,10 @@
 //     the agreed time.
 //   - The agreed time is the time that all parts of a server use. It advances with the monotonic clock, so it does not
 //     jump when someone sets the clock of the machine.
-//   - A correction moves the agreed time forward if most machines are ahead of it, or back if most are behind it. The
-//     correction goes only to the nearest time at which no majority is ahead or behind. With an odd number of machines
-//     that all answer, that time is the median. For example, if three machines show 10:00, 10:05 and 10:20, an agreed
-//     time of 10:00 becomes 10:05.
+//   - A correction moves the agreed time forward if most machines are ahead of it, or back if most are behind it. For
+//     example, if three machines show 10:00, 10:05 and 10:20, an agreed time of 10:00 becomes 10:05. It moves no
+//     further, because only a minority is ahead of 10:05. With an odd number of machines that all answer, the result is
+//     the median of their clocks.
 //   - The agreed time is settled once it has been confirmed, for example by a comparison with the other servers. Until
 //     then, it depends only on the machine time at the start of the process, which may have been wrong.
 //

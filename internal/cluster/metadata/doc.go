@@ -6,15 +6,15 @@
 // Each server keeps the metadata in a Store on its own disk. A Store works in one of two ways:
 //   - If the server's process runs a controller, the Store is a copy of the Table in the controllers' raft log. The
 //     server reads this copy without waiting for the controllers.
-//   - Otherwise the Store is independent, and the server changes it directly. It never copies from controllers in other
-//     processes.
+//   - Otherwise the Store holds only this server's own metadata, and the server changes it directly. Such a Store is
+//     not shared, even if controllers run in other processes.
 //
 // # Terms
 //
 //   - An entry is a JSON value that is identified by a kind, such as Topics, and a key, such as the name of a topic.
 //   - The revision of a table counts its changes. Each entry has the revision of its last change.
-//   - A recorded deletion is an entry without a value (a tombstone). A server that was offline may hold an entry that
-//     the cluster does not have. The tombstone shows that the cluster has deleted this entry.
+//   - A recorded deletion is an entry without a value (a tombstone). A server that was offline may still hold the
+//     deleted entry. The tombstone prevents that server from adding the entry to the cluster again by an import.
 //   - A source is an id that distinguishes one cluster's Table from all others. A Store saves this id with its copy. So
 //     the Store notices when the controllers have a different Table, for example after the cluster was rebuilt.
 //   - An import adds a server's own entries to the cluster's table, if that table lacks them. For example, a server

@@ -149,14 +149,15 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 		)
 	})
 	// Make the local server the first master if possible, because clients are already connected to it. In a planned
-	// move, clients get the mirror's routes before the promotion. These routes name the broker on the server whose
-	// controller is the leader, and this code runs on that server.
+	// move, clients get the mirror's routes before the promotion. These routes lead to the local server, because it
+	// runs the leader of the controllers.
 	//
-	// So if another server was chosen above, repeat the request FinishMirror at the local server. Without --force, the
-	// request succeeds only if the server has all messages, topics, consumer groups and offsets of the source.
+	// So if another server was chosen above, send FinishMirror to the local server again. Without --force, this request
+	// succeeds only if the server has all messages, topics, consumer groups and offsets of the source. If it succeeds,
+	// choose the local server instead.
 	//
-	// No message is then lost, even if another server has a longer log. The extra records in that log only describe
-	// changes of the broker's state, such as its topics and offsets.
+	// Another server may have a longer log, but its extra records are not messages. They only describe state such as
+	// topics and offsets, which the request has just checked.
 	if first.Server != self && !p.request.Force {
 		again, cancel := context.WithTimeout(ctx, lastServerWait)
 		defer cancel()

@@ -9,8 +9,8 @@
 //
 //   - Site: one of the two clusters, the source or its mirror.
 //   - Promotion: the mirror stops copying the source, and begins to serve clients.
-//   - Leftover flag, or kept flag: a --mirror flag on a promoted site that names the same source as at the server's
-//     previous start. The operator may simply have forgotten to remove the flag after the promotion.
+//   - Leftover flag, or kept flag: a --mirror flag that is still set on a promoted site. The flag names the same source
+//     as at the server's previous start. The operator may simply have forgotten to remove it.
 //   - Demotion: a site stops serving clients, renames its old files, and becomes a mirror (package oldsite).
 //   - Conflict: both sites accept messages for the same broker group. Only an operator can end a conflict, because two
 //     sites cannot form a majority that decides which site is right.
@@ -18,14 +18,17 @@
 // Suppose that site B was a mirror of site A, and has been promoted. If A then starts with a --mirror flag that names
 // B, A is normally demoted.
 //
-// There is one exception. A ignores the flag if it is a leftover flag, and A has kept serving clients since B's
-// promotion. For example:
+// There is one exception. Site A ignores the flag if both of these conditions hold:
+//   - The flag is a leftover flag.
+//   - Site A has kept serving clients since site B was promoted.
 //
-//  1. Site A starts with a --mirror flag that names site B.
-//  2. A is promoted, and serves the clients. Nobody removes the flag.
-//  3. B becomes a mirror of A.
-//  4. An operator promotes B, only to test disaster recovery. The clients stay at A.
-//  5. A restarts. Its flag now names its own promoted mirror, so it looks as if B had replaced A.
+// In this example, each site is the mirror once:
 //
-// A has the real data, so it must ignore the flag and must not become a mirror of B.
+//  1. Site A starts as a mirror, with a --mirror flag that names site B.
+//  2. Site A is promoted, and serves the clients. Nobody removes the flag.
+//  3. Site B becomes a mirror of site A.
+//  4. An operator promotes site B, only to test disaster recovery. The clients stay at site A.
+//  5. Site A restarts, still with the flag from step 1. This looks like a request to demote site A.
+//
+// Site A has the real data, so it must ignore the flag and must not become a mirror of site B.
 package siterole

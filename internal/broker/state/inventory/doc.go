@@ -5,10 +5,12 @@
 // files. Without this package, a broker would not notice damage that leaves the JSON valid, such as a changed digit in
 // an offset. It would also mistake a missing file for an empty table.
 //
-// Each state file, such as topics.json, has its checksum in a line of the file "inventory" in the store's directory. It
-// also has a second copy in the directory "duplicates". The checksum shows which of the two copies is intact, so either
-// copy can repair the other. The state files themselves keep RocketMQ's format. The code for the checksums is in
-// line.go, and that for the copies in duplicate.go.
+// The package keeps two things for each state file:
+//   - a checksum, in a line of the file "inventory" in the store's directory (line.go)
+//   - a second copy, in the directory "duplicates" (duplicate.go)
+//
+// The checksum shows which of the two copies is intact, so either copy can repair the other. The state files themselves
+// keep RocketMQ's format.
 //
 // The type Inventory wraps the file system, and the broker writes its state files through it. When the broker replaces
 // topics.json, for example, the wrapper also updates the duplicate and the checksum line of topics.json. This takes

@@ -47,9 +47,11 @@ const (
 	Timer   = "timer"   // the delivery progress of timed messages
 	// Mark is the record type that a slave may skip if it does not understand the content. It has two uses.
 	//
-	// First, a Mark record can wrap a record of a new type, when a release adds a table. A slave that knows the new
-	// type unwraps the record and applies it. A slave of an earlier release skips it, but would fail on an unwrapped
-	// record. That slave misses the change, so wrap records only if a broker can work without the added table.
+	// First, a Mark record can contain a record of a new type, when a release adds a table. A slave of an earlier
+	// release would fail if it read the new type directly. Inside a Mark record, the new type is safe:
+	//   - A slave that knows the new type applies the inner record.
+	//   - A slave of an earlier release skips the record, and misses the change. So use Mark in this way only if a
+	//     broker can work without the added table.
 	//
 	// Second, an empty Mark record lets the master find out when everything now in its log is committed, including
 	// messages. Recorder.Barrier appends such a record, and runs a callback once the record is committed.
