@@ -25,9 +25,10 @@ var ErrExists = errors.New("it already exists")
 // values.
 type Attributes map[string]string
 
-// changes is a method that converts the attributes to the form that brokers expect. The key "+name" sets an attribute,
-// and "-name" removes it. The argument holds the current attributes of the topic or group. The result asks to remove an
-// attribute only if it currently exists.
+// changes is a method that returns an update in the form that brokers expect. The receiver holds the wanted values, and
+// the argument holds the values that the topic or group has now.
+//
+// In the result, the key "+name" sets an attribute, and "-name" removes it. Only existing attributes are removed.
 func (attributes Attributes) changes(old map[string]string) map[string]string {
 	changes := map[string]string{}
 	for name, value := range attributes {

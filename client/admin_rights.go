@@ -63,9 +63,9 @@ func (a *Admin) Grant(ctx context.Context, user string, rights ...Right) error {
 	return err
 }
 
-// Revoke takes the given rights away from a user. Each given right must match one of the user's rights in at least one
-// action. For example, revoking ActionPub and ActionSub on a topic succeeds if the user was granted only ActionPub
-// there. If a right has no match, nothing changes, and the error has the code [CodeNotFound].
+// Revoke takes rights away from a user. For each right that you pass, the user must have at least one of its actions.
+// Otherwise nothing changes, and the error has the code [CodeNotFound]. For example, revoking ActionPub and ActionSub
+// on a topic succeeds even if the user has only ActionPub there.
 //
 // Only the listed actions are removed, and only from rights with exactly the same [Right.Resource]. The client
 // addresses in [Right.Sources] are not compared. For example, revoking [ActionPub] on "Topic:orders" does not change a

@@ -122,8 +122,9 @@ type asyncSend struct {
 	//   - asyncSend.write or writeMerged has finished copying the message to the connection's write buffer.
 	//   - The response or an error has arrived.
 	//
-	// The send completes at 0, and the application may then overwrite the message body. Waiting only for the second
-	// event would be unsafe, because a timeout can arrive while the body is still being copied.
+	// The send completes when both events have happened, in either order. The application may then overwrite the
+	// message body. An error alone must not complete the send, because a timeout can arrive while the body is still
+	// being copied.
 	users atomic.Int32
 	// onAnswer caches a method value (asyncSend.answered). Creating a method value allocates memory, so the value is
 	// created once and reused for each message.
@@ -132,9 +133,10 @@ type asyncSend struct {
 
 var asyncSends sync.Pool
 
-// sendUnbatched immediately starts to send m, and does not block. Unlike a send with the option Linger, it does not
-// wait for other messages to fill a batch. If it returns nil, the result of the send is passed to Producer.complete
-// later.
+// sendUnbatched immediately starts to send m, and does not block. It does not wait for other messages to fill a batch.
+//
+// If sendUnbatched returns an error, the caller must report that error. Otherwise the send will report its own result,
+// by calling Producer.complete.
 func (p *Producer) sendUnbatched(c *asyncCall, m *Message) *Error {
 	a, _ := asyncSends.Get().(*asyncSend)
 	if a == nil {

@@ -179,9 +179,11 @@ func (p *Producer) sendPart(ctx context.Context, deadline time.Time, part batchP
 	return notDurable
 }
 
-// sendRequests sends batch[i] for each index i in part.messages, and stores the result in results[i]. All these
-// messages have the same destination. It uses one request, or several in turn if the messages together exceed
-// MaxMessageBytes. It stops at the first error other than ErrNotDurable.
+// sendRequests sends batch[i] for each index i in part.messages, and stores the result in results[i]. The messages all
+// have the same topic. If part.queue is set, they all go to that queue.
+//
+// The messages share one request, or several consecutive requests if together they exceed MaxMessageBytes. Sending
+// stops at the first error other than ErrNotDurable.
 func (p *Producer) sendRequests(ctx context.Context, deadline time.Time, part batchPart, batch []*Message, results []SendResult) *Error {
 	var notDurable *Error
 	for left := part.messages; len(left) > 0; {

@@ -37,8 +37,8 @@ func (q *callbackQueue) add(c *asyncCall) {
 // unlock releases q.mu. If callbacks are waiting, it also starts a goroutine for them, because the existing goroutines
 // may be blocked in other callbacks.
 //
-// It starts no goroutine while the previous one is still waiting to be scheduled (q.spare). That goroutine will call
-// this method before it runs a callback, and so will start the next goroutine if needed.
+// q.spare is true while a goroutine has been started but has not taken a callback yet. That goroutine is still free, so
+// no other is started. If more are needed, it starts the next one before it runs its callback.
 func (q *callbackQueue) unlock() {
 	start := q.first != nil && !q.spare
 	q.spare = q.spare || start

@@ -100,17 +100,18 @@ func (p *Producer) sendDeduplicated(ctx context.Context, deadline time.Time, o *
 		}
 		attempts++
 		maybeStored = maybeStored || err.MaybeStored
-		// Remember the most recent error, but do not replace an earlier error with a timeout of an unsent request. Such
-		// a timeout only means that no time was left to connect. The earlier error shows the real cause.
+		// Choose the error to return if all attempts fail. Normally that is the newest error. But keep the previous
+		// error if this attempt timed out before its request was sent (CodeTimeout without MaybeStored). Such a timeout
+		// only means that no time was left to connect. The previous error shows the real cause.
 		if last == nil || err.Code != CodeTimeout || err.MaybeStored {
 			last = err
 		}
 		if !err.retryable() || retries == 0 || !waitForMaster(ctx, deadline) {
 			break
 		}
-		// An attempt at an unreachable or unavailable broker does not use up a retry. The master may have failed, and a
-		// failover can take longer than all retries. The send must wait for the new master, because another broker
-		// group could not recognize a duplicate.
+		// While the broker is unreachable or unavailable, keep trying until the deadline, and do not count the
+		// attempts. The master may have failed, and a few retries could be used up before the failover ends. The send
+		// must wait for the new master, because another broker group could not recognize a duplicate.
 		if !err.isNetwork() && !err.unreachable() && int32(err.Code) != protocol.ServiceNotAvailable {
 			retries--
 		}
@@ -150,19 +151,20 @@ func (p *Producer) splitByHome(r *route.Route, part batchPart, batch []*Message)
 
 // setPlace updates r with the queue and the offset that the broker has reported in p.
 //
-// A duplicate is not stored, so it has no queue or offset of its own. For a duplicate, p describes the original message
-// instead. If the original message has an id, that id replaces r.ID.
+// A duplicate is not stored, so p describes the original message instead. r.ID then becomes the id of the original
+// message, if the broker has reported that id.
 func (r *SendResult) setPlace(p protocol.SentPlace) {
 	r.ID, r.Queue.ID, r.Offset, r.Duplicate = cmp.Or(p.FirstID, r.ID), int(p.QueueID), p.QueueOffset, p.Duplicate
 }
 
 // setPlaces corrects the results of a batch in which the broker has found duplicates.
 //
-// The messages of a batch normally have consecutive offsets, so the broker reports only the first offset. The last
-// argument is then empty, and setPlaces does nothing. But a duplicate has the queue and the offset of its original
-// message. So if a batch has duplicates, the broker reports the position of every message.
+// A duplicate has the queue and the offset of its original message. So for such a batch, the broker reports the queue
+// and the offset of every message. For message i of the request, setPlaces copies them from places[i] to
+// results[indexes[i]].
 //
-// For message i of the request, the position is places[i], and the result to correct is results[indexes[i]].
+// Without duplicates, the offsets are consecutive, and the broker reports only the first one. The slice "places" is
+// then empty, and setPlaces does nothing.
 func setPlaces(results []SendResult, indexes []int, places []protocol.SentPlace) {
 	if len(places) != len(indexes) {
 		return

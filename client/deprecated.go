@@ -18,7 +18,7 @@ import (
 
 // SendStatus describes how safely a message is stored.
 //
-// Deprecated: a send returns an error that wraps [ErrNotDurable] if the status is not Stored.
+// Deprecated: check whether the send's error wraps [ErrNotDurable]. It does for every status except [Stored].
 type SendStatus int
 
 // Values of SendStatus.

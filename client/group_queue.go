@@ -163,11 +163,11 @@ func (q *groupQueue) abandon() bool {
 func (q *groupQueue) dropAt(offset int64) bool {
 	q.committing.Lock()
 	q.waiting = false
-	// Force the next commit to send the new offset, even if that offset equals q.stored. The broker may have another
-	// offset, because pull requests also store offsets and do not update q.stored. Without this line:
-	//  1. q.stored is 10, and a pull stores the offset 20 at the broker.
-	//  2. The broker answers that pull with a reset to 10.
-	//  3. The commit of 10 is skipped as unchanged, so the broker keeps 20.
+	// Force the next commit to send the new offset, even if that offset equals q.stored. A pull request can also commit
+	// an offset, so q.stored may be outdated. Without this line:
+	//  1. q.stored is 10. A pull request commits the offset 20.
+	//  2. The response tells the consumer to continue at 10. The offset stored at the broker is still 20.
+	//  3. The consumer skips the commit of 10, because 10 equals q.stored.
 	q.stored = -1
 	q.mu.Lock()
 	q.finalizeLocked()
@@ -188,9 +188,9 @@ func (q *groupQueue) finalizeLocked() {
 // finalize freezes the consumer offset, so that handlers that finish later do not advance it. In an orderly consumer,
 // it also cancels the queue's handlers.
 //
-// The result matters only for a consumer that locks its queues at the broker. Other consumers always get true.
-//   - True: the consumer still holds the lock.
-//   - False: the lock is lost. The caller must not unlock the queue, because another member may hold the lock now.
+// finalize returns false if the consumer has lost its lock on the queue at the broker. The caller must then not unlock
+// the queue, because another member may hold the lock now. For a consumer that uses no locks, the result is always
+// true.
 func (q *groupQueue) finalize() (locked bool) {
 	q.cancelHandlers()
 	q.mu.Lock()
@@ -338,12 +338,10 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	return true
 }
 
-// skipTo moves the consumer offset forward to the given value, which is the offset of the broker's oldest remaining
-// message. A new consumer group needs this if it starts at offset 0, but the first messages of the queue have been
-// deleted.
+// skipTo sets q.next to the offset of the broker's oldest remaining message, and reports whether it did. A new consumer
+// group needs this if it starts at offset 0, but the first messages of the queue have been deleted.
 //
-// skipTo returns true if it has moved the offset. If the consumer group already has an offset in the queue, skipTo
-// changes nothing and returns false.
+// skipTo changes nothing if the group had a stored offset in the queue, or if this consumer is already past offset 0.
 func (q *groupQueue) skipTo(oldest int64) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -363,12 +361,13 @@ func (q *groupQueue) pullFailed(err *Error) {
 	case protocol.SubscriptionNotExist, protocol.SubscriptionNotLatest:
 		// The broker has restarted and lost the subscription. A heartbeat registers the subscription again.
 		q.c.s.requestHeartbeat()
-		// Also refresh this topic's route, because pulls and heartbeats may be going to different addresses:
-		//   - A pull uses the broker's address from the route of its own topic.
-		//   - A heartbeat uses the broker's address from the newest route, which may belong to another topic.
+		// Also refresh this topic's route, because heartbeats may not reach the broker that gets the pulls. Pulls use
+		// the address in their own topic's route. Heartbeats use the most recently fetched route. For example:
+		//  1. The client fetches this topic's route, in which the broker has the address A.
+		//  2. The address changes to B, and the client fetches the route of another topic.
+		//  3. Heartbeats now go to B, but pulls still go to A.
 		//
-		// The two differ if the address has changed between the fetches of these routes. After the refresh, this
-		// topic's route is the newest, so pulls and heartbeats reach the same broker.
+		// After the refresh, pulls and heartbeats use the same route.
 		q.c.s.refreshSoon(q.queue.Topic)
 	}
 	if err.Code == Code(protocol.FlowControl) {
@@ -505,11 +504,8 @@ func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	lost := q.lost
 	q.mu.Unlock()
 	p := q.progress()
-	// The last commit stores even an unchanged offset. It is the last chance to restore an offset that the broker has
-	// lost in a crash.
-	//
-	// This protection covers only queues in which the group had an offset before this member got them (q.found). In
-	// other queues, an unchanged offset is not stored again, even though the broker could have lost it too.
+	// The last commit stores even an unchanged offset, in case the broker has lost it in a crash. This happens only if
+	// the group already had a stored offset when this member got the queue (q.found).
 	storeAgain := last && q.found
 	if lost || q.waiting || (p == q.stored && !storeAgain) {
 		return nil

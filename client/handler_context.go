@@ -34,9 +34,8 @@ func (c *handlerContext) end() {
 	}
 }
 
-// current returns the standard context to which Err and Value pass their calls. Before the first call of Done, that is
-// c.parent. Afterwards it is c.timed, a child of c.parent that ends at the deadline. The second result reports whether
-// the handler has returned.
+// current is a method that returns the underlying context, which Err and Value use. That is c.parent until Done is
+// first called, and c.timed afterwards. The second result reports whether the handler has returned.
 func (c *handlerContext) current() (ctx context.Context, ended bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,13 +77,11 @@ func (c *handlerContext) Err() error {
 
 // Value returns the parent's value for key.
 //
-// After Done has created c.timed with context.WithDeadline, the lookup goes through c.timed. This makes it cheaper for
-// a handler to derive a context, for example with context.WithCancel(c):
+// The lookup goes through c.timed, if that exists. This saves a goroutine when a handler derives a context, for example
+// with context.WithCancel(c):
 //  1. WithCancel calls c.Done, which creates c.timed.
 //  2. WithCancel calls c.Value with a private key, to look for a context of the standard library. It gets c.timed.
-//  3. WithCancel registers the new context with c.timed, which will cancel it directly.
-//
-// If step 2 did not find c.timed, WithCancel would start a goroutine to wait for c.Done.
+//  3. WithCancel registers the new context with c.timed. So it needs no goroutine that waits for c.Done.
 func (c *handlerContext) Value(key any) any {
 	ctx, _ := c.current()
 	return ctx.Value(key)

@@ -95,9 +95,10 @@ func (m *Received) unpacked(limit int) (*Received, error) {
 // readInnerBatch returns the messages of an inner batch: several messages that are stored as the single record r. The
 // first message has the offset of the record, and the others have the following offsets.
 //
-// If the record is damaged, the result ends with one Received without a body, which stands for the unreadable rest. For
-// example, if a record has the offsets 10 to 14 and 12 is damaged, the result has the offsets 10, 11 and 12. The damage
-// is reported later, when Received.unpacked returns ErrUnreadable for offset 12.
+// If the record is damaged, one placeholder replaces the damaged message and all messages after it. For example, a
+// record has the offsets 10 to 14, and 12 is damaged. The result has the messages 10 and 11, and a placeholder at
+// offset 12. Messages 13 and 14 are not returned. The placeholder has no body, and Received.unpacked returns
+// ErrUnreadable for it.
 func readInnerBatch(r *message.Record, topic, broker string, limit int) []*Received {
 	var messages []*Received
 	body, err := message.Decompress(r.Body, r.SysFlag, limit)

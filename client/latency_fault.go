@@ -56,8 +56,8 @@ var penalties = []struct{ took, out time.Duration }{
 	{550 * time.Millisecond, 2 * time.Second},
 }
 
-// failureLatency is used to look up a failed send in the table above. The send counts as if its response had taken at
-// least this long. So a quick failure gets the penalty in the row for responses of 5 seconds or more.
+// failureLatency is the minimum response time that is assumed for a failed send. In the table above, 10 seconds lies
+// between the rows for 5 and 15 seconds, so the row for 5 seconds applies.
 const failureLatency = 10 * time.Second
 
 func newFaults() *faults {

@@ -36,8 +36,9 @@ type merger struct {
 	outboxes map[string]*outbox // by topic
 	ready    []*outbox          // the outboxes that have sends
 	running  bool               // whether a goroutine executes merger.run
-	// written is a channel that wakes the callers of awaitWritten. It is nil until awaitWritten creates it. merger.run
-	// takes the channel together with all waiting messages, writes these messages, and then closes the channel.
+	// written is a channel that wakes the callers of awaitWritten. It is nil until awaitWritten creates it. When
+	// merger.run collects the waiting messages, it remembers the channel and sets this field to nil. It closes the
+	// channel after writing those messages.
 	written chan struct{}
 }
 
@@ -61,8 +62,9 @@ type outbox struct {
 // maxOutboxes limits the number of topics that have an outbox (a list of messages that wait to be merged). Without a
 // limit, a producer that keeps sending to new topics would use more and more memory.
 //
-// When a new topic would exceed the limit, the producer deletes all outboxes. It skips the deletion while merger.run is
-// running, because the outboxes may then hold messages. So the limit can be exceeded until a later new topic.
+// The producer checks the limit each time it adds an outbox. If the limit is reached, it first deletes all outboxes.
+// But it deletes nothing while merger.run is running, because the outboxes may then hold messages. So the number of
+// outboxes can exceed the limit.
 const maxOutboxes = 4096
 
 // noteOffer remembers that a broker accepts merged requests, if resp has the header field multisend.FieldOffer. resp is
@@ -83,8 +85,8 @@ func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *rem
 	box := m.outboxes[topic]
 	if box == nil {
 		if len(m.outboxes) >= maxOutboxes && !m.running {
-			// merger.run is not running, so all outboxes are empty, and deleting them loses no message. A topic that is
-			// still in use gets a new outbox here, with the response to its next send.
+			// merger.run is not running, so all outboxes are empty, and deleting them loses no message. If a topic is
+			// still in use, noteOffer creates its outbox again after the topic's next send.
 			clear(m.outboxes)
 		}
 		box = &outbox{offers: map[string]uint64{}}
@@ -93,9 +95,9 @@ func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *rem
 	box.offers[q.Broker] = conn.ID()
 }
 
-// withdrawOffer stops combining the sends of one topic to one broker group. It is called when that group has declined a
-// merged request, which carries several sends. Each send then gets its own request, until the group announces in a
-// response that it accepts merged requests again.
+// withdrawOffer is called when a broker group has declined a merged request. From then on, each message that this
+// outbox sends to that group gets its own request. Merging resumes when the group announces again that it accepts
+// merged requests.
 func (m *merger) withdrawOffer(box *outbox, broker string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -188,8 +190,8 @@ func (m *merger) run() {
 // given slice, and moves those messages to outbox.writing. If no message is waiting, it sets m.running to false, and
 // merger.run must return.
 //
-// The second result is the channel on which calls of awaitWritten are blocked, or nil if there are none. The caller
-// must close that channel after writing the messages.
+// The second result is nil if no goroutine is blocked in awaitWritten. Otherwise it is the channel on which those
+// goroutines wait, and the caller must close it after writing the messages.
 func (m *merger) takeReady(boxes []*outbox) (ready []*outbox, written chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

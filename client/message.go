@@ -27,8 +27,9 @@ type Message struct {
 	// ShardingKey is an optional key that selects the queue. Messages with the same key go to the same queue and keep
 	// their order there, as long as the number of queues does not change.
 	//
-	// If a broker disappears from the route, its queues keep their keys for one [RouteRefresh] interval, 30 seconds by
-	// default. After that time, these keys move to other queues.
+	// If a broker disappears from the route, each key still selects the same queue for one [RouteRefresh] interval, 30
+	// seconds by default. A send to an unreachable broker fails, at the latest after [SendTimeout]. After the interval,
+	// the keys select among the remaining queues.
 	ShardingKey string
 	// Properties are the application's own key-value pairs. Names that RocketMQ reserves are refused. Names and
 	// values must not be empty, and must not contain the bytes 0x01 or 0x02.

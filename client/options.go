@@ -193,12 +193,12 @@ func CallTimeout(d time.Duration) Option {
 // A [SimpleConsumer] accepts only Beginning and Latest, and its default is Latest. With Latest, the broker chooses
 // where to start in a queue in which the group has no progress:
 //   - Normally the group gets the newest stored message and all later messages.
-//   - If the message at offset 0 still exists and is near the end of the commit log, the group gets all messages.
-//     Setting initPopOffsetByCheckMsgInMem to false at the broker turns this rule off.
+//   - If the queue's first message (queue offset 0) still exists and is recent, the group gets all messages. Setting
+//     initPopOffsetByCheckMsgInMem to false at the broker turns this rule off.
 //
-// "Near" means within 40% of the memory size of the broker's machine or container. For example, with 10 GiB of memory,
-// the message must be in the last 4 GiB of the commit log. The broker setting accessMessageInMemoryMaxRatio changes the
-// percentage.
+// A message is recent if the broker has stored little data after it, in all topics together. The limit is 40% of the
+// memory of the broker's machine or container, for example 4 GiB of 10 GiB. The broker setting
+// accessMessageInMemoryMaxRatio changes the percentage.
 func StartAt(s Start) PullOption {
 	return pullOption(func(c *pullConfig) { c.start = s })
 }

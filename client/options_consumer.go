@@ -138,8 +138,9 @@ func CachedSpan(n int) ConsumerOption {
 // is reached. Each limit must be at least 1 MiB. The defaults are 100 MiB and 512 MiB. RocketMQ's closest settings are
 // pullThresholdSizeForQueue and pullThresholdSizeForTopic.
 //
-// A queue that has no messages in the consumer's memory is pulled even above the total limit, so other queues cannot
-// block it. Each of these extra pulls fetches at most 256 KiB, or a single message if that is larger.
+// When the consumer has reached the total limit, it still pulls from queues that have no messages in its memory. So
+// other queues cannot block such a queue. Each of these extra pulls fetches at most 256 KiB, or a single message if
+// that is larger.
 func CachedBytes(perQueue, total int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.cachedBytes, c.cachedTotal = perQueue, total })
 }

@@ -32,9 +32,9 @@ func SendTimeout(d time.Duration) ProducerOption {
 // A broker may store the message even though the attempt has timed out. The retry then creates a second copy with the
 // same ID.
 //
-// The rule differs if the topic has a deduplication window, a period in which brokers drop repeated messages. Each
-// attempt except the last then gets its own TryTimeout, even with a single broker. All attempts go to the same broker
-// group, which stores the message only once.
+// A topic can have a deduplication window, a period in which brokers drop repeated messages. All attempts then go to
+// the same broker group, which stores the message only once. These retries need no other broker, so TryTimeout applies
+// whenever a retry remains. The last attempt may use the rest of the SendTimeout.
 func TryTimeout(d time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.tryTimeout = d })
 }
@@ -59,9 +59,10 @@ func RetryNotDurable() ProducerOption {
 }
 
 // SelectQueue sets a function that selects the queue for each message, from the writable queues of the message's topic.
-// RocketMQ calls such a function a MessageQueueSelector. A failed send is never retried at another queue: the rules of
-// [Producer.SendTo] apply. If f returns the zero Queue, the producer selects a queue by round robin. Without this
-// option, [Message.ShardingKey] selects the queue.
+// RocketMQ calls such a function a MessageQueueSelector. Without this option, [Message.ShardingKey] selects the queue.
+//   - If f returns a queue, all attempts go to that queue, as with [Producer.SendTo].
+//   - If f returns the zero Queue, the producer selects a queue itself, normally by round robin. A retry may then go to
+//     another queue.
 func SelectQueue(f func(m *Message, queues []Queue) Queue) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.selectQueue = f })
 }

@@ -30,9 +30,11 @@ type outgoing struct {
 	// to a pool, so that later batches can reuse them.
 	memory *batchMemory
 	async  bool // whether SendAsync sends the message
-	// first is set when SendAsync hands an unsuccessful first attempt over to the code that Send uses. It holds the
-	// chosen queue, and the response or error if the request was sent. Producer.sendOnce turns that response or error
-	// into its own result, or sends the request if it was not sent. sendOnce also sets this field to nil.
+	// first is an attempt that SendAsync has begun, or nil. SendAsync sets the field in two cases:
+	//   - It could not send the request. Producer.sendOnce then sends the request to the queue that SendAsync chose.
+	//   - It sent the request, but without success. Producer.sendOnce then processes the saved response or error.
+	//
+	// In both cases, sendOnce sets the field back to nil.
 	first *firstAttempt
 	half  bool // whether this is a half message: the uncommitted message of a transaction
 	// events holds one trace event for each message. The events are completed and recorded after the send.
@@ -71,8 +73,8 @@ func (o *outgoing) request(q Queue) remoting.Command {
 
 // nextQueue returns the queue to pass to Producer.sendOnce. Normally the given function chooses the queue.
 //
-// After an unsuccessful first attempt by SendAsync (o.first), nextQueue returns the queue of that attempt. The next
-// call of sendOnce belongs to the same attempt: it evaluates the outcome, or sends the request if it was not sent.
+// If o.first is set, SendAsync has already chosen a queue and begun an attempt. sendOnce must finish that attempt, so
+// nextQueue returns the same queue.
 func (o *outgoing) nextQueue(choose func() Queue) Queue {
 	if o.first != nil {
 		return o.first.queue

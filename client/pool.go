@@ -19,9 +19,11 @@ import (
 //  2. If no worker is serving a queue, take that queue.
 //  3. Find the topic with the fewest workers. Among its queues, take the queue with the fewest workers.
 //
-// The pool keeps one worker free for each idle queue, but at most 1/4 of all workers. A part of this reserve is only
-// for idle topics, see pool.reserved. Without a reserve, one queue with slow handlers could occupy all workers.
-// Messages of other queues would then have to wait, because handlers cannot be interrupted.
+// A queue or topic is idle while no worker serves it. The pool keeps one worker free for each idle queue, but at most
+// 1/4 of all workers. The last free workers are only for idle topics: one for each, but at most 1/8 of all workers.
+//
+// Without this reserve, one queue with slow handlers could occupy all workers. Messages of other queues would then have
+// to wait, because handlers cannot be interrupted.
 //
 // Sleeping workers are woken one at a time: each worker that takes a task wakes the next. If the handlers are fast, a
 // few workers finish all pulled messages, and the other workers are never woken.
@@ -47,11 +49,10 @@ type pool struct {
 	// idleQueues and idleTopics count the queues and topics that no worker is serving now. The pool keeps free workers
 	// in reserve for them, so that their next message does not wait behind slow handlers. See pool.reserved.
 	//
-	// The counts include only the queues and topics that are expected to get messages:
-	//   - Queues that are open. A queue of a retry topic must also have had a message, because most groups never retry
-	//     a message.
-	//   - Topics that have at least one such queue.
-	//   - Queues and topics that are about to be added, see pool.expect.
+	// A queue counts only while the consumer reads it. A queue of a retry topic counts only after its first message,
+	// because most groups never retry a message. A topic counts only if it has a queue that meets these conditions.
+	//
+	// Queues and topics that are about to be added count too, see pool.expect.
 	idleQueues, idleTopics int
 }
 
@@ -227,8 +228,9 @@ func (p *pool) add(l *taskQueue, tasks ...*task) {
 	p.wakeLocked()
 }
 
-// wakeLocked wakes one sleeping worker if there is a task that it may take. It does nothing if a worker has already
-// been woken and has not looked for a task yet. Call it after each change that may let a worker take a task.
+// wakeLocked wakes one sleeping worker if a task is available for that worker. Call wakeLocked after each change that
+// may make a task available. The call does nothing if a worker has already been woken and has not looked for a task
+// yet.
 //
 // Waking one worker is enough, because that worker calls wakeLocked again after it has taken a task and before it runs
 // the handler. So even if the handler blocks, the next free worker wakes up and takes the next task.
@@ -375,8 +377,9 @@ func (p *pool) reserved(l *taskQueue) int {
 		// No worker serves this queue's topic, so the queue may take even the last free worker.
 		return 0
 	case 1:
-		// Workers already serve other queues of this topic. So leave one free worker for each idle topic. This reserve
-		// is at most 1/8 of the pool. For example, with a reserve of 2, l gets a worker only while at least 3 are free.
+		// This topic already has a worker, so topics without one have priority. Leave one free worker for each of those
+		// topics, up to 1/8 of the pool. For example, with a reserve of 2, l gets a worker only while at least 3 are
+		// free.
 		return min(p.size/8, p.idleTopics)
 	}
 	// The queue l already has a worker. Leave one worker for each queue that has no worker, up to 1/4 of the pool.

@@ -122,8 +122,8 @@ func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visib
 		// A retried message comes from the retry topic. The broker normally changes such a message: it restores the
 		// original topic, and adds the receipt handle as a property.
 		//
-		// The broker leaves the message unchanged if the handle does not fit, because properties are limited to 32,767
-		// bytes. The message then still names the retry topic, and the consumer builds the handle here.
+		// The broker makes neither change if the message's properties would then exceed their limit of 32,767 bytes.
+		// Such a message arrives with the name of the retry topic, and the consumer builds the handle here.
 		unchanged := m.Topic != c.topic && mark != protocol.NotRetried
 		if unchanged {
 			lists.StartOffsetInfo, lists.OrderCountInfo, stored = "", "", ""

@@ -24,9 +24,9 @@ type popSources struct {
 	// await is a function that blocks until a broker may have messages, and then returns true. It returns false if the
 	// broker does not respond.
 	//
-	// The last argument is "", or the attempt id of a failed POP request in ordered mode (see popTurn.attempt). That
-	// request may have locked queues. The broker reports the messages of a locked queue only to the lock's owner. The
-	// id shows that this consumer is the owner.
+	// The last argument is "", or the attempt id of a failed POP request in ordered mode (see popTurn.attempt). The
+	// broker may have executed that request and locked queues, although no response arrived. A NOTIFICATION request
+	// finds the messages in those queues only if it carries the same id.
 	await    func(ctx context.Context, broker, attempt string) bool
 	filtered bool // the subscription does not match all messages
 	watchers sync.WaitGroup

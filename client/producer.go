@@ -391,9 +391,9 @@ func (p *Producer) sendWithRetries(
 		}
 		tried = append(tried, q.Broker)
 		maybeStored = maybeStored || err.MaybeStored
-		// Choose the error to return if all attempts fail. Each error replaces the previous one, except for a timeout
-		// before the request was sent (CodeTimeout without MaybeStored). Such a timeout only means that no time was
-		// left to connect. The previous error shows the real cause.
+		// Choose the error to return if all attempts fail. Normally that is the newest error. But keep the previous
+		// error if this attempt timed out before its request was sent (CodeTimeout without MaybeStored). Such a timeout
+		// only means that no time was left to connect. The previous error shows the real cause.
 		if last == nil || err.Code != CodeTimeout || err.MaybeStored {
 			last = err
 		}

@@ -38,12 +38,13 @@ func (p *Producer) SendAsync(ctx context.Context, m *Message, done func(SendResu
 	}
 }
 
-// beginAsync begins to send m for the SendAsync call c. If it returns nil, the result of the send is passed to
-// Producer.complete later.
+// beginAsync begins to send m. c holds the context and the callback that were passed to SendAsync. If beginAsync
+// returns an error, the caller must report that error. Otherwise the send will report its own result, by calling
+// Producer.complete.
 //
-// If Close has already begun, beginAsync refuses the message. Otherwise Close waits for the send on two WaitGroups:
-//  1. p.sends counts the send from the call of p.register until beginAsync returns.
-//  2. c.generation.calls counts the send until the application's callback returns. Flush uses only this WaitGroup.
+// If Close has already begun, beginAsync refuses the message. Otherwise Close waits for the send in two steps:
+//  1. It waits until beginAsync has returned, with the WaitGroup p.sends.
+//  2. It waits until the callback has returned, with the WaitGroup in c.generation. Flush waits only for this.
 func (p *Producer) beginAsync(c *asyncCall, m *Message) *Error {
 	if !p.register() {
 		return p.closedError(m)
@@ -108,8 +109,8 @@ func (f *inFlight) begin(ctx context.Context) error {
 
 func (f *inFlight) end() { <-f.slots }
 
-// add records a new call of SendAsync, so that later calls of Flush and Close wait for it. It returns the current
-// generation, which counts the calls since the last Flush. When the call has ended, the caller must call Done on that
+// add records a new asynchronous send, so that a later Flush or Close waits for it. It returns the current generation,
+// which counts the sends since the last Flush. After the send's callback has returned, Done must be called on that
 // generation's WaitGroup.
 func (f *inFlight) add() *generation {
 	f.mu.Lock()

@@ -24,7 +24,7 @@ type progressStore interface {
 	// load returns the stored consumer offset for q. The result "found" is false if no offset is stored.
 	load(ctx context.Context, q Queue) (offset int64, found bool, err error)
 	store(ctx context.Context, q Queue, offset int64) error
-	// flush saves the offsets that are so far only in memory. A call of progressStore.store may leave an offset there.
+	// flush saves all unsaved offsets. Until then, an offset passed to progressStore.store may be only in memory.
 	flush() error
 	close() error
 }

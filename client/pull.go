@@ -104,8 +104,8 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	// A pull that asks for more than the usual batch size expects a big response. Read that response into a reused
 	// buffer, to save allocations.
 	//
-	// Small pulls are faster without pullInto. The connection can then write several requests with one system call,
-	// while pullInto makes one system call for each request.
+	// Small pulls are faster without pullInto, because pullInto makes one system call for each request. Without it,
+	// several requests can share one system call.
 	if r.large > cfg.batch {
 		var buffer *pullBuffer
 		t, buffer = s.pullInto(ctx, deadline, addr, req)

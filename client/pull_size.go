@@ -21,9 +21,9 @@ func (r *pullRequest) grow(a *pullResult) {
 //   - how many of them there are;
 //   - how far apart their offsets are.
 //
-// pullRoom limits only pulls that ask for more than the usual batch size. For example, if the batch size is 32 and
-// pullRoom returns 10, the pull still asks for 32 messages. To enforce the limits, the consumer stops pulling while
-// groupQueue.full returns true.
+// The result never makes a pull smaller than the usual batch size. For example, if the batch size is 32 and pullRoom
+// returns 10, the pull still asks for 32 messages. So a pull can exceed the two limits. The consumer then stops pulling
+// until there is room again, see groupQueue.full.
 func (q *groupQueue) pullRoom() int {
 	cfg := &q.c.cfg
 	if cfg.pullInterval > 0 { // the application limits its rate by the number of pulls

@@ -51,7 +51,8 @@ func (s *queueShares) gather(sends []*asyncSend) {
 // has collected for one request.
 //
 // Round robin has already assigned a queue to each message. The target is one of these queues, because their brokers
-// are known to be connected and usable. To keep the load even, moveRun picks the one with the highest value in s.owed.
+// are known to be connected and usable. To keep the load even, moveRun picks the queue that is furthest behind its
+// equal share of the messages (s.owed).
 func (s *queueShares) moveRun() {
 	defer func() { s.run = emptied(s.run) }()
 	if len(s.run) < 2 {

@@ -260,11 +260,12 @@ func (r *Reader) addLocked(placed []*readQueue) {
 // followRoute starts to read the queues that appear in the topic's route after reading has begun. It runs until the
 // reader is closed.
 //
-// Such a queue may be new, or it may be an old queue whose broker was down. The reader cannot tell which, so it uses
-// the same start position in both cases, see Start.ofLaterQueues.
-//
-// For example, a reader starts at Latest() at 10:00. It reads such a queue from 9:00 on, because the broker's clock may
-// be behind. It then misses no new message, but may return up to an hour of old messages.
+// Such a queue may be new, or it may be an old queue whose broker was down. The reader cannot tell which. Where it
+// starts in the queue depends only on StartAt:
+//   - With Latest(), it starts one hour before the time when reading began, because the broker's clock may be behind.
+//     It then misses no new message, but may return up to an hour of old messages.
+//   - With AtOffset(n), it starts at the first message.
+//   - Any other position applies unchanged.
 func (r *Reader) followRoute() {
 	start := r.cfg.pull.start.ofLaterQueues(time.Now())
 	for {

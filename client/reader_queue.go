@@ -60,10 +60,10 @@ func (q *readQueue) restartLocked(offset int64) {
 // accept is called when Poll receives d from the goroutine that pulls from this queue. It returns false if Seek, Pause
 // or Assign has stopped that goroutine in the meantime, and Poll must then discard d.
 //
-// If d is still valid, the method records whether the queue has reached its end. The read position changes as follows:
-//   - If d has no messages, the position advances here. For example, a pull may have skipped messages that do not match
-//     the filter.
-//   - If d has messages, moveTo advances the position later, when the application gets them.
+// Otherwise the method records whether the reader has reached the offset at which the option UntilEnd stops it.
+//
+// A pull can return no messages, for example because none matched the filter. The read position then moves to d.next
+// here, past the skipped messages. If d has messages, moveTo moves the position later, when the application gets them.
 func (q *readQueue) accept(d delivery) bool {
 	q.r.mu.Lock()
 	defer q.r.mu.Unlock()
@@ -183,9 +183,9 @@ func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	limit, bytes := q.r.cfg.pull.maxBody, 0
 	pulled, most := d.msgs, q.r.cfg.pull.batch
 	if q.r.cfg.pull.fixedBatch {
-		// With the option PullBatch(n), do not limit how many of the pulled messages one call of Poll gets. The pull
-		// has asked for only n messages. The response has more than n only if the broker has stored a producer's batch
-		// as one record. Such a batch is delivered as a whole.
+		// The option PullBatch(n) has already limited the pull to n messages, so do not split the response by count.
+		// The response has more than n messages only if the broker has stored a producer's batch as one record. Such a
+		// batch is delivered as a whole.
 		most = len(pulled)
 	}
 	part := delivery{q: d.q, epoch: d.epoch}
@@ -240,8 +240,7 @@ func upToEnd(msgs []*Received, end int64) []*Received {
 // the previous pull has failed too. It returns false if ctx is canceled.
 func (q *readQueue) retryLater(ctx context.Context, epoch int, err *Error, failures int) bool {
 	// Do not treat the response code INVALID_PARAMETER as a permanent error. A broker also returns this code for a
-	// queue that was just removed, which the name server still lists. That difference lasts only until the route is
-	// updated.
+	// queue that was just removed, but is still in the route. In that case, the errors end when the route is updated.
 	removed := err.Code == Code(protocol.InvalidParameter)
 	if err.isPermanent() && !removed || failures > 1 {
 		if !q.deliver(ctx, delivery{q: q, epoch: epoch, next: -1, err: err}) {

@@ -358,15 +358,14 @@ func (c *Consumer) addQueue(ctx context.Context, q Queue, subscription *protocol
 // groupStart returns the offset at which the group starts in a queue. found reports whether it is
 // the group's stored progress. Otherwise the offset is set by StartAt.
 //
-// Without stored progress, two kinds of queue are exceptions to StartAt. A queue of the retry topic is always read from
-// its first message. A queue that has appeared since the consumer started is read as follows, so that no new message is
-// skipped:
-//   - With AtOffset(n), it is read from its first message.
-//   - With Latest(), it is read from one hour before the consumer's start. The hour is a safety margin, because the
-//     broker's clock may be behind (see maxClockSkew).
+// Without stored progress, there are three exceptions to StartAt:
+//   - A queue of the retry topic is always read from its first message.
+//   - With AtOffset(n), a queue that appeared after the consumer's start is read from its first message.
+//   - With Latest(), such a queue is read by time. If the consumer started at 10:00, it gets the messages since 9:00.
+//     The extra hour allows for a broker whose clock is behind (see maxClockSkew).
 //
-// With Latest(), starting at the first message could deliver many old messages that the application wanted to skip. The
-// reason is that an old queue also appears late if its broker was down when the consumer started.
+// The last two rules ensure that no new message is skipped. Latest() still skips older messages, because the queue may
+// not be new: its broker may have been down when the consumer started.
 func (c *Consumer) groupStart(ctx context.Context, q Queue) (offset int64, found bool, err error) {
 	offset, found, err = c.progress.load(ctx, q)
 	if err != nil || found {

@@ -21,9 +21,9 @@ func newRoundRobin() *roundRobin { return &roundRobin{counts: map[string]uint32{
 
 // next chooses one of the given queues by round robin. The list must not be empty.
 //
-// Each function in "tests" is a filter that returns true for the brokers that it accepts. The first filter that accepts
-// the broker of some queue is used. If it rejects the queue whose turn it is, an accepted queue is chosen instead,
-// again by round robin. If no filter accepts a broker, any queue can be the result.
+// The functions in "tests" are filters for brokers, in order of preference. Only the first filter that accepts at least
+// one of the queues' brokers is used. The result is a queue of an accepted broker, still chosen by round robin. If
+// every filter rejects all brokers, the filters are ignored.
 func (r *roundRobin) next(topic string, queues []protocol.MessageQueue, tests ...func(broker string) bool) protocol.MessageQueue {
 	n := r.count(topic)
 	q := queues[n%uint32(len(queues))]

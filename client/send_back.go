@@ -19,8 +19,8 @@ import (
 const (
 	sendBackTimeout = 5 * time.Second
 	// firstRetryLevel is the delay level of a message's first retry. Each further retry uses the next level. Normally
-	// the broker chooses the level. The constant is needed only when Consumer.resend copies a failed message to the
-	// retry topic in place of the broker.
+	// the broker copies a failed message to the retry topic, and chooses the level. The constant is needed only when
+	// the consumer must make that copy itself, in Consumer.resend.
 	firstRetryLevel = 3
 )
 
@@ -65,8 +65,8 @@ func (c *Consumer) sendBack(m *Received, cause error) error {
 // onlyLacksSlave reports whether a send-back request has failed only because the RocketMQ broker has no connected
 // slave. The broker has still stored the message, so the consumer must treat this error as success.
 //
-// Otherwise the consumer would send a second copy. Both copies could fail in the handler and be stored twice again,
-// giving 4 copies, then 8, and so on.
+// Otherwise the consumer would send a second copy. Each failure in the handler would then turn one copy into two,
+// giving 2 copies, then 4, then 8.
 func onlyLacksSlave(err error) bool {
 	return wrap("", "", err).Remark == protocol.ResponseName(protocol.SlaveNotAvailable)
 }

@@ -242,10 +242,11 @@ type trip struct {
 	err      error
 }
 
-// finishTrip implements roundTrip, and can also continue after a first attempt that the caller has made:
-//  1. If t.conn is nil, it sends the request. Otherwise t already holds the response or the error.
-//  2. If the request could not be sent, or the response is GO_AWAY, it repeats the request once.
-//  3. It retires a connection that seems broken, and triggers a route refresh if the broker has forwarded the request.
+// finishTrip implements roundTrip. The caller may already have made the first attempt: t.conn is then set, and t holds
+// the response or the error. Otherwise finishTrip gets a connection and sends the request. Then:
+//   - If the request could not be sent, or the response is GO_AWAY, the request is repeated once.
+//   - If the connection seems broken, it is not used for new requests.
+//   - If the broker has forwarded the request, a route refresh is triggered.
 func (s *session) finishTrip(ctx context.Context, deadline time.Time, t trip, req *remoting.Command) (*remoting.Command, error) {
 	for again := true; ; again, t.conn = false, nil {
 		if t.conn == nil {
@@ -454,10 +455,11 @@ func (s *session) closeUnlessMaster(addr string, conn *remoting.Conn, received u
 	if hasMaster(s.routes.Brokers(), addr) {
 		return
 	}
-	// The broker is not a master now, but it may be healthy. Give it a moment to respond. Closing the connection at
-	// once could store a message twice:
-	//  1. A producer sends the message on a connection that was idle.
-	//  2. The connection has received nothing for a long time, so the broker immediately looks unresponsive.
+	// The broker is not a master now, but it may be healthy. Give it a moment to respond. Without this wait, the
+	// producer could send a message twice:
+	//  1. The producer sends the message to a healthy broker, on a connection that was idle.
+	//  2. The connection has received nothing for a long time, so the producer wrongly considers the broker
+	//     unresponsive.
 	//  3. The broker forwards the message to the new master, which stores it.
 	//  4. The producer closes the connection, misses the response, and sends the message again.
 	sleep.For(s.ctx, suspectAfter-time.Since(noticed))

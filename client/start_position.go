@@ -60,12 +60,11 @@ const maxClockSkew = time.Hour
 // ofLaterQueues returns where to start reading a queue that appears in the route while the client is running. s is the
 // client's configured start position, and startedAt is the time when the client started.
 //
-// The queue may be new, and then all its messages must be read. Or it may be an old queue whose broker was down when
-// the client started. The result is the same in both cases:
-//   - If s is Latest(), reading starts one hour before startedAt, and older messages are skipped. The hour
-//     (maxClockSkew) keeps the client from skipping new messages if the broker's clock is behind.
-//   - If s is AtOffset(n), reading starts at the first message. In a new queue, a higher offset would skip new
-//     messages.
+// The client must not skip messages that the queue has received since startedAt. The queue may also hold much older
+// messages, if its broker was down when the client started. The result depends on s:
+//   - For Latest(), reading starts one hour before startedAt. The extra hour (maxClockSkew) allows for a broker whose
+//     clock is behind.
+//   - For AtOffset(n), reading starts at the first message. In a new queue, starting at n would skip n new messages.
 //   - Other positions are returned unchanged.
 func (s Start) ofLaterQueues(startedAt time.Time) Start {
 	switch s.kind {

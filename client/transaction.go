@@ -19,10 +19,12 @@ import (
 // the transaction was committed. See [Producer.SendInTransaction].
 var ErrUndecided = errors.New("outcome unknown")
 
-// SendInTransaction sends a message that consumers receive only if a local transaction, for example in a database, is
-// committed. It first stores the message at a broker, hidden from consumers, and then calls the given callback, which
-// runs the local transaction. If the callback returns nil, the message is delivered. If the callback returns an error,
-// the message is never delivered, and SendInTransaction returns that error. m must not be a delayed message.
+// SendInTransaction sends a message together with a local transaction, for example in a database. Consumers receive the
+// message only if that transaction is committed. m must not be a delayed message. The steps are:
+//  1. A broker stores the message, hidden from consumers.
+//  2. SendInTransaction calls the given callback, which runs the local transaction.
+//  3. If the callback returns nil, the message is delivered. If it returns an error, the message is never delivered,
+//     and SendInTransaction returns that error.
 //
 // If the callback cannot find out whether its transaction was committed, it must return [ErrUndecided].
 //
@@ -120,11 +122,10 @@ const endPause = 100 * time.Millisecond
 // endTransaction repeats the request only if the broker has certainly not executed it. The reason is that a RocketMQ
 // broker that gets two commits for a message delivers the message twice.
 //
-// In the following cases, endTransaction logs a warning and returns nil. A broker that has not stored the outcome asks
-// for it later, with a transaction check.
+// A broker that has not stored the outcome asks for it later, with a transaction check. So endTransaction only logs a
+// warning, and returns nil, in these cases:
 //   - The broker is unavailable or does not respond.
-//   - The message sets its own delay before the first transaction check, and that delay is over. The broker may then
-//     respond with IllegalOperation, and accept the outcome only as the answer to a check.
+//   - The broker responds with IllegalOperation, because the outcome came too late.
 func (p *Producer) endTransaction(ctx context.Context, o *outgoing, res *SendResult, outcome int32) *Error {
 	op := "commit message " + res.ID + " to topic " + o.topic
 	if outcome == message.TransactionRollback {
@@ -157,8 +158,9 @@ func (p *Producer) endTransaction(ctx context.Context, o *outgoing, res *SendRes
 		// Stop trying to send the outcome. If the broker has not stored it, the broker will ask with a transaction
 		// check.
 		//
-		// IllegalOperation means that the outcome came too late. If a message sets the time of its first check, that
-		// also sets a deadline, as in RocketMQ. After the deadline, the broker accepts only the answer to a check.
+		// IllegalOperation means that the outcome came too late. A message can specify how long the broker waits until
+		// the first check. Once both that time and the transaction timeout have passed, the broker accepts the outcome
+		// only as the answer to a check. RocketMQ does the same.
 		case failed.isNetwork(), failed.unavailable(), int32(failed.Code) == protocol.IllegalOperation:
 			p.s.cfg.logger.Warn("outcome of a transaction not confirmed by the broker, the transaction check will decide",
 				"topic", o.topic, "group", p.cfg.group, "id", res.ID, "err", failed)

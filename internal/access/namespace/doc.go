@@ -21,13 +21,15 @@
 //
 // # Rules
 //
-//   - A table in requests.go says which parts of each request and response contain names. A request about topics,
-//     groups or messages must be in the table. Otherwise the server refuses that request from clients with a namespace.
-//     So a request code that was forgotten in the table cannot reach the data of another namespace.
-//   - Every name gets the namespace, even the name of a system topic. The real system topics hold the messages of all
-//     namespaces, so no namespace may reach them. The only exception is TBW102, the template for auto-created topics.
-//   - The translation never overwrites the bytes of the original request. Several brokers can share one port (see
-//     package listener), and may then all receive the same request.
+// A table in requests.go says which parts of each request and response contain names. A request about topics, groups or
+// messages must be in the table. Otherwise the server refuses that request from clients with a namespace. So a request
+// code that was forgotten in the table cannot reach the data of another namespace.
+//
+// Every name gets the namespace, even the name of a system topic. The real system topics hold the messages of all
+// namespaces, so no namespace may reach them. The only exception is TBW102, the template for auto-created topics.
+//
+// The translation never overwrites the bytes of the original request, because other brokers may need them too. Package
+// listener serves several brokers on one port, and passes some requests, such as heartbeats, to all of them.
 //
 // The table covers only the remoting protocol. The gRPC endpoint adds and removes namespaces itself, with the functions
 // in names.go. RocketMQ's Java servers have no such translation: they ignore the header field "ns".

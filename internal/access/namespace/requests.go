@@ -12,8 +12,8 @@ import (
 // to the names in the request, and removed from the names in the response.
 type entry struct {
 	fields map[string]fieldKind // the header fields of the request that hold names, by key
-	// request adds the namespace to the names in the request's body, and to any other names that the map above does not
-	// cover. It may be nil.
+	// request is a function that adds the namespace to the names that entry.fields does not cover, such as names in the
+	// body. It may be nil.
 	request func(*translation, *remoting.Exchange) error
 	// response is a function that removes the namespace from the names in the body of a successful response. It is nil
 	// if the body has no names to change, or if the body consists of messages (see the next field).

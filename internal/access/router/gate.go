@@ -23,9 +23,9 @@ type Caller auth.Caller
 // ClusterKey is the secret that the servers of a cluster share, to authenticate each other. *clusterkey.Key
 // implements it.
 type ClusterKey interface {
-	// In is a method that reports whether the owner of these TLS certificates knows the cluster key. The owner may be
-	// another server or a command. Both derive their TLS key pair from the cluster key, so the method looks for that
-	// pair's public key.
+	// In is a method that reports whether these TLS certificates prove that the peer knows the cluster key. The peer
+	// may be another server or the command-line tool. Both derive their TLS key pair from the cluster key. The method
+	// looks for that pair's public key in the certificates.
 	In(certs []*x509.Certificate) bool
 	// Retired reports whether the certificates belong to a cluster key that has been replaced since the TLS
 	// handshake.
@@ -71,9 +71,8 @@ type Gate struct {
 // Check returns an error if an already authenticated caller lacks the given permission. The last argument is the name
 // of the request, for the error text.
 //
-// Check does not see the request, so it does not know which topic or group the request names. A request about one topic
-// therefore needs the permission for all topics. Likewise, a request about one group needs the permission for all
-// groups.
+// Check gets no name of a topic or group. So it accepts only a permission that covers all topics, or all groups. Rights
+// on single topics and groups are checked when a Router passes the whole request to the Gate.
 //
 // Check does not block. It allocates memory only if it refuses the request.
 func (g Gate) Check(c Caller, a Access, what string) error {
@@ -180,9 +179,11 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	// Tell the Guard to watch the connection of a request that runs for a long time, such as a long-polling pull. If
 	// the user loses a needed right in that time, the Guard ends the request by closing the connection.
 	//
-	// A request that a replica has forwarded to the master need not be watched. The master limits long polling to one
-	// second for forwarded requests, so the request ends soon anyway. Either of the variables "carried" and "forwarded"
-	// marks such a request.
+	// A request that a replica has forwarded need not be watched, because the master limits its long polling to one
+	// second. A request counts as forwarded in two cases:
+	//   - A server with the cluster key has named the original client in the header ("carried").
+	//   - The request has ForwardedMark ("forwarded"), and is of a kind that replicas forward. They do not forward the
+	//     kinds that any server can serve.
 	if r.Rights.Lasts && !carried && !(forwarded && r.Access.ServedBy != AnyServer) {
 		k.Lasts(x.Conn)
 	}

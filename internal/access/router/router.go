@@ -236,9 +236,9 @@ func (r *Router) Close(d time.Duration) {
 
 // RefusalOf returns the response that refuses a request with err.
 //
-// In JSON, the response contains an empty object "extFields", for compatibility with RocketMQ. RocketMQ adds that
-// object only if a successful response to the request would have header fields. RefusalOf does not see the request, so
-// it adds the object to every refusal.
+// In JSON, every refusal contains an empty object "extFields", for compatibility with RocketMQ. RocketMQ adds that
+// object only for the request codes that have a response header. RefusalOf cannot make this distinction, because it
+// does not see the request.
 func RefusalOf(err error) *remoting.Command {
 	if e, ok := errors.AsType[*protocol.Error](err); ok {
 		return &remoting.Command{Code: e.Code, Remark: e.Remark, EmptyFields: true}

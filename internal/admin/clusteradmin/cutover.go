@@ -53,9 +53,9 @@ type CutoverOptions struct {
 	// Stopped is a list of server addresses for which the operator confirms that the server has stopped. The cut-over
 	// does not check these servers.
 	//
-	// The cut-over waits until no server can elect a new master at a Java source. So the Java controllers must stop, or
-	// in a DLedger group all members but the master. A refused connection proves that a server has stopped. But a
-	// machine that is switched off does not answer at all, so the operator must list it here.
+	// The cut-over waits until no server can elect a new master at a Java source. So the Java controllers must stop. In
+	// a DLedger group, all members except the master must stop. A refused connection proves that a server has stopped.
+	// But a machine that is switched off does not answer at all, so the operator must list it here.
 	Stopped []string
 	// Accepted holds the values of --accept-loss. Each value names a difference between mirror and source that would
 	// normally stop the cut-over. Only two differences can be accepted (protocol.AcceptableLacks):
@@ -125,9 +125,9 @@ func (c *Cutover) Run(ctx context.Context) error {
 	}
 	var steps []func(context.Context) error
 	if !c.redirect.Settled {
-		// Save the redirect unchanged, to find out whether this command has permission to write it. The redirect is the
-		// record that makes the name servers send clients to the mirror. A later step must change it. Without the
-		// permission, the cut-over must fail now, before the mirror starts to accept clients.
+		// Test the permission to write the redirect, by saving it without a change. This moves no client. A later step
+		// changes that record, so that the name servers send clients to the mirror. Without the permission, the
+		// cut-over must fail now, before the mirror starts to accept clients.
 		if err := c.save(ctx, func(*protocol.Redirect) {}); admin.IsCode(err, protocol.NoPermission) {
 			return fmt.Errorf("%w (--source-context gives the keys of the source)", err)
 		} else if err != nil {
@@ -333,9 +333,9 @@ func (c *Cutover) Undo(ctx context.Context) error {
 		return fmt.Errorf("the mirror leads %s already, and may have messages that the source lacks: "+
 			"finish the cut-over", c.Mirror.Groups[i].Name)
 	}
-	// Record the undo at the mirror's controllers before changing the source. From then on, the controllers refuse to
-	// promote the mirror. Otherwise a cut-over command that is still running could promote the mirror during the undo,
-	// and both clusters would store messages.
+	// Record the undo at the mirror's controllers before changing the source. The controllers then refuse to promote
+	// the mirror, except for a cut-over command that starts after the undo has finished. Without this record, a command
+	// that is still running could promote the mirror during the undo. Both clusters would then store messages.
 	//
 	// If a cut-over command has already promoted the mirror when this request arrives, the mirror's controllers refuse
 	// the undo.
