@@ -33,6 +33,9 @@ import (
 // soakEnviron is the environment variable with the duration of the load, for example 150s.
 const soakEnviron = "E2E_SOAK"
 
+// soakHeapTolerance is the number of bytes by which the heap may grow. The small caches of the queues need some of it.
+const soakHeapTolerance = 3 << 20
+
 const (
 	soakTopic   = "soak"       // each queue has one producer, which sends in order
 	soakDelayed = "soak_later" // gets delayed messages
@@ -56,6 +59,9 @@ func TestSoak(t *testing.T) {
 		}
 	}
 	s := newSoak(t)
+	if length > 10*time.Second {
+		s.fillChecksumCache()
+	}
 	s.round(min(length/2, 10*time.Second))
 	before := s.settled(usage{})
 	s.round(length)
@@ -132,6 +138,22 @@ func newSoak(t *testing.T) *soak {
 	}
 	w.close()
 	return s
+}
+
+// fillChecksumCache writes 96 MiB to the log. The cache of package checksums grows by 4 MiB during the first 88 MiB of
+// the log. In a long round, that growth would look like a leak.
+func (s *soak) fillChecksumCache() {
+	s.Helper()
+	const topic = "soak_filler"
+	w := dial(s.T, s.server.broker)
+	defer w.close()
+	w.createTopic(topic, 1)
+	body := make([]byte, 32<<10)
+	for range (96 << 20) / len(body) {
+		if _, err := w.trySend(outgoing{topic: topic, body: body}); err != nil {
+			s.Fatalf("fill the log: %v", err)
+		}
+	}
 }
 
 // round puts load on the server for the given time. It returns when all messages are consumed and all clients have
@@ -416,7 +438,7 @@ func (u usage) more(baseline usage) string {
 	if u.goroutines > baseline.goroutines+8 {
 		out = append(out, fmt.Sprintf("goroutines: %d, before %d", u.goroutines, baseline.goroutines))
 	}
-	if u.heap > baseline.heap+baseline.heap/4+2<<20 {
+	if u.heap > baseline.heap+soakHeapTolerance {
 		out = append(out, fmt.Sprintf("heap: %d kB, before %d kB", u.heap>>10, baseline.heap>>10))
 	}
 	if added := slices.DeleteFunc(slices.Clone(u.directories), func(f string) bool { return slices.Contains(baseline.directories, f) }); len(added) > 0 {
