@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -52,6 +53,7 @@ func tryDial(t testing.TB, addr string, f form) (*wire, error) {
 	w := &wire{t: t, notifications: make(chan *remoting.Command, 1024)}
 	cfg := remoting.DefaultConfig()
 	cfg.Serializer, cfg.Language = f, remoting.LanguageGo
+	cfg.IdleTimeout = time.Hour // A wire does not reconnect, and may be idle for minutes on a busy machine.
 	client := remoting.NewClient(w, testport.Dialer(t), cfg)
 	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 	defer cancel()
