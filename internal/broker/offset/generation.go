@@ -14,8 +14,9 @@ import (
 // A slave keeps the offsets that consumers commit there, and passes them on when there is a master. That can be much later. Meanwhile the
 // topic may have been created again, the offsets reset, or the group deleted.
 //
-// Each of these events begins a new generation of the progress of a group in a topic. Its number is the end of the log at that time, so
-// later generations have higher numbers. A slave passes on the generation that its own tables had, and CommitKept ignores older ones.
+// Each of these events begins a new generation of the progress of a group in a topic. Its number is at least the end
+// of the log at that time, and later generations have higher numbers. A slave passes on the generation that its own
+// tables had, and CommitKept ignores older ones.
 
 // maxGenerations is the number of resets and deleted groups that are remembered. The oldest ones are forgotten.
 const maxGenerations = 5_000
