@@ -166,7 +166,7 @@ func (q *groupQueue) dropAt(offset int64) bool {
 	// Force the next commit to send the new offset, even if that offset equals q.stored. A pull request can also commit
 	// an offset, so q.stored may be outdated. Without this line:
 	//  1. q.stored is 10. A pull request commits the offset 20.
-	//  2. The response tells the consumer to continue at 10. The offset stored at the broker is still 20.
+	//  2. The broker's response resets the consumer to offset 10. The offset stored at the broker is still 20.
 	//  3. The consumer skips the commit of 10, because 10 equals q.stored.
 	q.stored = -1
 	q.mu.Lock()
@@ -338,8 +338,8 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	return true
 }
 
-// skipTo sets q.next to the offset of the broker's oldest remaining message, and reports whether it did. A new consumer
-// group needs this if it starts at offset 0, but the first messages of the queue have been deleted.
+// skipTo skips the messages that the broker has already deleted, if a new consumer group starts at offset 0. It sets
+// q.next to oldest, the offset of the first remaining message, and reports whether it did.
 //
 // skipTo changes nothing if the group had a stored offset in the queue, or if this consumer is already past offset 0.
 func (q *groupQueue) skipTo(oldest int64) bool {
@@ -493,10 +493,10 @@ func (q *groupQueue) progress() int64 {
 	return q.next
 }
 
-// commit stores the progress (the consumer offset) if it has changed.
+// commit stores the progress (the consumer offset) if it has changed. It stores nothing if the queue's lock at the
+// broker is lost, or while this member waits for the queue's previous owner.
 //
-// The argument "last" is true when the consumer is giving up the queue. Even an unchanged offset is then stored,
-// because the broker may have crashed and lost it.
+// The argument "last" is true when the consumer is giving up the queue.
 func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	q.committing.Lock()
 	defer q.committing.Unlock()
@@ -504,8 +504,8 @@ func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	lost := q.lost
 	q.mu.Unlock()
 	p := q.progress()
-	// The last commit stores even an unchanged offset, in case the broker has lost it in a crash. This happens only if
-	// the group already had a stored offset when this member got the queue (q.found).
+	// If the group already had a stored offset when this member got the queue, the last commit stores even an unchanged
+	// offset. The broker may have lost that offset in a crash.
 	storeAgain := last && q.found
 	if lost || q.waiting || (p == q.stored && !storeAgain) {
 		return nil

@@ -14,16 +14,16 @@ import (
 // roundRobin distributes sends over the queues of a topic. It starts at a random queue.
 type roundRobin struct {
 	mu     sync.Mutex
-	counts map[string]uint32 // number of calls of next by topic, from a random number on
+	counts map[string]uint32 // one counter per topic; it starts at a random value, and next adds 1 to it
 }
 
 func newRoundRobin() *roundRobin { return &roundRobin{counts: map[string]uint32{}} }
 
 // next chooses one of the given queues by round robin. The list must not be empty.
 //
-// The functions in "tests" are filters for brokers, in order of preference. Only the first filter that accepts at least
-// one of the queues' brokers is used. The result is a queue of an accepted broker, still chosen by round robin. If
-// every filter rejects all brokers, the filters are ignored.
+// The functions in "tests" restrict the choice to preferred brokers. next finds the first test that accepts the broker
+// of at least one queue, and chooses among the queues of the brokers that this test accepts. If there is no such test,
+// next chooses among all queues.
 func (r *roundRobin) next(topic string, queues []protocol.MessageQueue, tests ...func(broker string) bool) protocol.MessageQueue {
 	n := r.count(topic)
 	q := queues[n%uint32(len(queues))]

@@ -367,12 +367,12 @@ func (b *Broker) startRole(context.Context, *Deps) error {
 	// Notify the offset table of each topic that b.state.Open creates while it replays the log. The topic table has no
 	// hook for new topics yet, so set a temporary one.
 	//
-	// The offset table remembers the consumer groups of a deleted topic. If the topic is created again,
-	// b.offsets.TopicCreated resets these groups to its first message, and then forgets them. Every start also does
-	// this in openTables, but that step runs before the replay. So without the hook, the reset would come too late:
-	//  1. The replay deletes a topic and creates it again. The offset table still remembers the groups.
+	// When a deleted topic is created again, b.offsets.TopicCreated resets the old topic's consumer groups to the new
+	// topic's first message. Without the hook, that reset would come one start too late:
+	//  1. The replay deletes a topic and creates it again. The offset table still lists the topic as deleted.
 	//  2. The groups read the new topic.
-	//  3. At the next start, openTables resets the groups, so they receive the messages twice.
+	//  3. At the next start, openTables finds that the deleted topic exists again, and resets the groups.
+	//  4. The groups receive the messages a second time.
 	b.topics.SetHooks(topic.Hooks{
 		Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) },
 	})

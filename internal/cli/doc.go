@@ -25,9 +25,8 @@
 // Two packages serve all commands. Package "command" has the shared flags, the connection to a cluster and the errors.
 // Package "render" formats the output.
 //
-// The tests of this package run whole command lines against real servers. Go links one test program for each package,
-// and a program that contains the server takes seconds to link. So these tests stay in one package, instead of next to
-// their commands.
+// The tests that run whole command lines against real servers are in this package, not next to their commands. This
+// saves time: Go links one test program for each package, and a program that contains the server takes seconds to link.
 //
 // The commands of the goddard program replace RocketMQ's programs mqnamesrv, mqbroker and mqadmin.
 package cli

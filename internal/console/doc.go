@@ -3,12 +3,11 @@
 
 // Package console implements the web console, which consists of HTML pages and of the JSON API under /api/v1.
 //
-// An operation is one request of the API. It is implemented as a function that takes a struct of parameters and returns
-// a struct with the result.
+// An operation is an endpoint of the API, such as GET /api/v1/topics. It is implemented as a function that takes a
+// struct of parameters and returns a struct with the result.
 //
-// The table in operations.go lists all operations (requests) of the API. The console derives these things from the
-// table: the HTTP routes, the decoding of parameters, the check of the user's role, the audit log, the OpenAPI
-// document, and the HTML pages.
+// The table in operations.go lists all operations. From this table, the console derives the HTTP routes, the decoding
+// of parameters, the check of the user's role, the audit log, the OpenAPI document, and the HTML pages.
 //
 // Each HTML page shows the result of a GET request of the JSON API, formatted with a template from the directory web/.
 // For example, the page /topics shows the result of GET /api/v1/topics. HTML forms send the same requests as other

@@ -5,9 +5,10 @@
 // rocketmq-client-go v2. The Java programs are in the directory "java", and need a JDK and Maven. Tests with several
 // clients in one group also use Goddard's own client.
 //
-// It is a separate module, so that programs that import Goddard's client do not depend on the other clients. With
-// INTEROP_SERVER=oracle the same tests run against the Java server. This shows that the tests expect only what RocketMQ
-// does.
+// This package is a separate module, so that programs that import Goddard's client do not depend on RocketMQ's clients.
+//
+// With INTEROP_SERVER=oracle, the same tests run against RocketMQ's Java server instead of Goddard. Such a run checks
+// that the tests expect only what RocketMQ does.
 //
 // Many JVMs that start at once slow the machine down. A client can then fail, because a request exceeds its timeout of
 // 3 s. The tests take these precautions:

@@ -32,8 +32,9 @@
 //  3. The broker notices that the old connection is dead. The old member now counts as departed.
 //  4. The client adopts the old member. The broker removes the second member.
 //
-// The broker can mistake another process on the same host for a restart of the old client. An adoption may then repeat
-// messages, but it never skips any. For example:
+// An adoption may repeat messages, but it never skips any, even if the broker has mistaken another process on the same
+// host for a restart. To ensure this, the broker moves the member's offsets back to the time of the new client's first
+// request. It goes back no further than the group's MemberExpiry. For example:
 //  1. The new client first asks for messages at 10:00.
 //  2. The old client receives a message that was stored at 10:01, and then stops.
 //  3. The new client adopts the member. The broker moves the member's offsets back to 10:00.
@@ -53,9 +54,9 @@
 // For each topic, progress.go sets the group's offsets to those of the slowest member that reads the topic. Departed
 // members are left out, so that they cannot keep the group's offsets from advancing.
 //
-// A group may have unread messages in a topic when an operator sets deliver.to=all. The group's offsets stay unchanged
-// as long as no member reads that topic. The first member that reads the topic starts at these offsets, and only this
-// member gets the unread messages. So the broker needs no extra state to remember the messages.
+// If a group has unread messages in a topic when an operator sets deliver.to=all, only the first member that reads the
+// topic gets them. That member starts at the group's offsets, which stay unchanged until then. So the broker needs no
+// extra state to remember these messages.
 //
 // # Failover
 //

@@ -241,8 +241,8 @@ func (f *serverFlags) fromEnvironment(flags *pflag.FlagSet, environ []string) (n
 	return names, err
 }
 
-// named is a method that returns the settings that have a flag of their own. For example, it converts the flag
-// --advertise into the setting brokerIP1. The general flag --set is handled by ParseSetFlags.
+// named converts flags into the settings that they stand for, such as --advertise into brokerIP1. It leaves --listen to
+// listenLayer, and --set to ParseSetFlags.
 //
 // A flag can be set on the command line or by an environment variable, and one call handles only one of these two
 // sources. If byEnv is true, the result covers the flags that environment variables have set. If it is false, the
@@ -268,7 +268,7 @@ func (f *serverFlags) named(flags *pflag.FlagSet, r roles, byEnv bool) (config.L
 		listen, addr = "nameserver-listen", f.nameServerListen
 	}
 	if r.controller {
-		// Return no settings for the command "controller". The flags below apply only to brokers and name servers.
+		// The command "controller" needs none of the settings below, which are for brokers and name servers.
 		return layer, nil
 	}
 	if where, ok := given(listen); ok {
@@ -354,8 +354,8 @@ func (f *serverFlags) defaultHost() string {
 	return "127.0.0.1"
 }
 
-// listenSettings adds the settings bindAddress and listenPort for the address HOST:PORT to a layer. The parameter
-// "where" is used in error messages. It names the flag or variable that the address came from.
+// listenSettings splits addr, a HOST:PORT, into the settings bindAddress and listenPort, and adds them to the layer. An
+// empty host adds no bindAddress. The argument "where" names the flag or variable that addr came from.
 func listenSettings(layer *config.Layer, where, addr string) error {
 	host, port, err := splitListen(where, addr)
 	if err != nil {

@@ -110,9 +110,8 @@ func (t *Table) accepts(e *Entry) bool {
 	return sameSource && old.Origin.Revision < e.Origin.Revision
 }
 
-// SetOrigin records in each entry where it came from. Origin.Source gets the first argument, the id of a cluster.
-// Origin.Revision gets the entry's present revision. If keep is true, entries that already have an Origin stay
-// unchanged.
+// SetOrigin marks the entries as coming from the cluster whose id is source. It sets each entry's Origin to that id and
+// the entry's present revision. If keep is true, entries that already have an Origin stay unchanged.
 //
 // The Origin is needed when a lost cluster is rebuilt. For example:
 //  1. The cluster is rebuilt from server A's copy of the table. A topic in that copy gets the Origin.Revision 7.

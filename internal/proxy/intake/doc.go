@@ -8,9 +8,9 @@
 // can refuse it. Decoding can turn two bytes of protobuf into a struct of hundreds of bytes. So clients could make the
 // server use far more memory than its limit allows.
 //
-// A Reader enforces the memory budget in two steps. Before it reads a request, it reserves the request's size in the
-// budget. Before it decodes the request, it counts the request's values and nested messages, and estimates from these
-// counts how much memory decoding will need.
+// A Reader reserves memory in the budget in two steps. Before it reads a request, it reserves the request's size.
+// Before it decodes the request, it reserves the memory that decoding will need. It estimates that amount by counting
+// the request's values and nested messages.
 //
 // The Reader makes no such estimate for a small SendMessage request with one message. That request goes to the decoder
 // in send.go, which needs little memory because it accepts at most 24 keys and 24 user properties.

@@ -97,13 +97,13 @@ type Config struct {
 	Silent      func(*Conn)
 	SilentAfter time.Duration
 
-	// FullHold is how long a stopping server delays its responses before it closes a connection. The server waits for
-	// the full time, even if the client is silent. FullHold applies to a client if both conditions hold:
+	// FullHold is a fixed time for which a stopping server delays its responses, to make a client stop sending. A
+	// client thread sends nothing while it waits for a response. So once all threads are waiting, the server can
+	// respond and close the connection with no request in transit.
+	//
+	// The server waits for the full time, even if the client is silent. FullHold applies if both conditions hold:
 	//   - The client does not support the response code GO_AWAY.
 	//   - The client has sent a request in the last 5 s.
-	//
-	// A client thread sends nothing while it waits for a response. The server uses this so that no request is in
-	// transit when the connection closes.
 	//
 	// If FullHold is zero, the server ends the delay once the responses are ready and no request has arrived for 30 ms.
 	// That is enough for client threads that send in a tight loop. After 30 ms, each of them is waiting for a response.
@@ -113,9 +113,9 @@ type Config struct {
 	//   - With a FullHold of 1 s, the thread sends while the connection is still open, and gets its response.
 	FullHold time.Duration
 
-	// callGap is the longest time between responses at which a client counts as busy. If a busy client sends one
-	// request at a time, each caller reads its own response. This saves the cost of waking the reader goroutine. Nobody
-	// reads the socket between these calls, so after a longer gap the reader goroutine reads again. See readTurn.
+	// callGap decides when a client's callers read their own responses, which saves waking the reader goroutine. They
+	// do so if the client sends one request at a time, and the responses arrive at most callGap apart. After a longer
+	// gap, the reader goroutine takes over again, so that the socket does not stay unread. See readTurn.
 	callGap time.Duration
 	// holdLimit is the longest time that a stopping server delays its responses to make a client stop sending. Zero
 	// means 200 ms, and only tests set another value. If FullHold is set and applies to the client, the server uses
