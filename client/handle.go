@@ -147,8 +147,7 @@ func (c *Consumer) canceled(result error) bool {
 // logFailed logs the error of a handler. For each topic, at most one failure a second is logged as a warning. The
 // others are logged at the debug level.
 //
-// A handler can return RetryAfter(d, nil) or DeadLetter(nil), with nil as the cause. Such a failure is always logged at
-// the debug level.
+// A failure without a cause, such as RetryAfter(d, nil) or DeadLetter(nil), is always logged at the debug level.
 func (c *Consumer) logFailed(t *task) {
 	// Do not log a failure twice:
 	//   - Panics and unreadable messages are logged where they occur.
@@ -263,8 +262,8 @@ func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, exact bool) {
 // isLastAttempt reports whether the message of the failed task t will certainly become a dead letter. That is the case
 // if the handler has returned a DeadLetter error, or if the message has used up MaxAttempts.
 //
-// The message can become a dead letter even if the result is false. For a concurrent consumer without MaxAttempts, the
-// broker applies the retry limit of the consumer group. The client does not know that limit.
+// The message can become a dead letter even if isLastAttempt returns false. If the consumer is not orderly and
+// MaxAttempts is not set, the broker applies the retry limit of the consumer group, which the client does not know.
 func (c *Consumer) isLastAttempt(t *task) bool {
 	return retryLevel(t.result) < 0 || (c.cfg.maxAttempts > 0 && t.m.Attempt >= c.cfg.maxAttempts)
 }

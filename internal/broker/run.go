@@ -51,8 +51,8 @@ const (
 	leaveQuiet    = time.Second           // Leave stops waiting when no message has arrived for this long
 )
 
-// Leave prepares the broker for Shutdown. If the broker group has a controller, Leave first makes another broker the
-// master.
+// Leave prepares the broker for Shutdown. If the broker group has controllers, Leave first notifies them. A master of
+// such a group also stops accepting messages, and tries to pass its role to another broker.
 //
 // If enableShutdownGracefully is set, Leave then moves the clients to other brokers. It unregisters the broker from the
 // name servers, and responds with GO_AWAY to clients that support this code.

@@ -8,8 +8,7 @@
 //  1. Goroutine A holds the mutex and waits for time to pass, for example on a timer or a simulated disk or network.
 //  2. Goroutine B waits for the mutex, which stops the clock. So A never wakes up.
 //
-// Use a lock from this package in code that waits for a timer, a disk or the network while it holds the lock. With a
-// sync.Mutex, such code could make a test in simulated time hang.
+// So use a lock from this package in code that waits for a timer, a disk or the network while it holds the lock.
 //
 // Outside tests, Mutex and RWMutex work like the locks of package sync. Their only extra cost is to check a boolean
 // that says whether virtual time is in use.
@@ -24,5 +23,5 @@
 //  2. Test A unlocks, which wakes that goroutine.
 //  3. Package testing/synctest stops the program. It forbids one test to wake another through a sync.Cond.
 //
-// There is no such rule for a sync.Mutex.
+// Package testing/synctest does allow one test to wake another by unlocking a sync.Mutex.
 package vsync

@@ -18,7 +18,8 @@ type LaneConfig struct {
 	Name string
 	// Workers is the maximum number of requests that run at the same time.
 	Workers int
-	// Capacity is the maximum number of waiting requests. Further requests are refused with the remark [OVERLOAD].
+	// Capacity is the maximum number of waiting requests. If one more arrives, the lane refuses either the new request
+	// or a waiting one (see Lane.submit), with the remark [OVERLOAD].
 	Capacity int
 	// MaxBytes is the maximum total size of the waiting requests. The value 0 means 64 MiB.
 	MaxBytes int
@@ -102,8 +103,12 @@ func (l *Lane) Name() string {
 
 // submit runs the handler of the request x with a copy of that request, either now or when a worker is free.
 //
-// If the lane is full, submit finds the connection that has the most waiting requests, and refuses its newest request.
-// So a client that floods the lane does not lock out other clients. submit returns an error if it refuses x itself.
+// A client that floods the lane must not lock out other clients. So if the lane is full, submit tries to make space for
+// x by refusing the newest requests of the busiest connection. That is the connection with the most waiting requests,
+// or with the most waiting bytes if only MaxBytes is exceeded.
+//
+// submit refuses x instead, and returns an error, if the connection of x already has its fair share of the full lane
+// (see jobQueue.popLargest). It also returns an error if there is no memory for the copy.
 func (l *Lane) submit(r *Router, route *route, x *remoting.Exchange) error {
 	memory, ok := x.ReserveCopy()
 	if !ok {
@@ -175,10 +180,9 @@ func (l *Lane) work(j *job) {
 	}
 }
 
-// growStack makes the Go runtime enlarge the stack of a new goroutine at once, to a size that is enough for a
-// handler. The runtime enlarges a stack by copying it, which is cheap now, while the stack is almost empty. Without
-// this function, the stack was copied several times deep inside the handler, which took 7% of the CPU time of
-// pulls.
+// growStack saves CPU time by growing a new worker's stack in one step to the size that a handler needs. The Go runtime
+// grows a stack by copying it, which is cheap while the stack is almost empty. Without this function, the stack was
+// copied several times deep inside the handler, which took 7% of the CPU time of pulls.
 //
 //go:noinline
 func growStack(i int) byte {
@@ -186,8 +190,8 @@ func growStack(i int) byte {
 	return frame[i]
 }
 
-// next is the method with which a worker gets a job to run. It first refuses the jobs that have waited too long. It
-// returns false if no job is left, and the worker must then end.
+// next returns the job that a worker runs next. It first refuses the jobs that have waited too long. It returns false
+// if no job is left, and the worker must then end.
 func (l *Lane) next() (*job, bool) {
 	l.refuseLate()
 	l.mu.Lock()

@@ -52,9 +52,9 @@ type Options struct {
 
 	// ReadsLite reports whether a consumer group reads lite topics, which are small streams inside a parent topic.
 	//
-	// When a topic is deleted, the table normally remembers each group that has read it. The group's clients may still
-	// hold old offsets. But the clients of a group for which ReadsLite is true hold no offsets. So the table does not
-	// remember that group when a lite topic is deleted.
+	// The table does not remember such a group when a lite topic is deleted, because the group's clients hold no
+	// offsets. Other groups that have read a deleted topic are normally remembered, so that their clients do not
+	// continue at old offsets if the topic is created again.
 	//
 	// ReadsLite is called with locks held, and must not block. A nil function means false.
 	ReadsLite func(group string) bool
@@ -79,9 +79,9 @@ type Options struct {
 	// copy them. If so, the table collects its changes until the broker fetches them with TakeChanges. A nil function
 	// means false.
 	Recorded func() bool
-	// LogOffset is needed if changes of this table are also recorded in the commit log. It returns the physical offset
-	// up to which these records have been applied to the table. The table saves this position in the offset file. At
-	// its next start, the broker loads the file, and then replays the records from this position on.
+	// LogOffset returns the physical offset up to which the changes in the commit log (see Recorded) have been applied
+	// to the table. The table saves this position in the offset file. At its next start, the broker loads the file, and
+	// then replays the changes from this position on.
 	//
 	// If the log has no records for this table, LogOffset returns -1. A nil function means the same.
 	LogOffset func() int64
@@ -103,10 +103,10 @@ type Table struct {
 	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
 	byTopic, byGroup index
 	deleted          deletedTopics
-	// unsavedMarks holds the names of the topics whose entry in t.deleted has changed and is not saved yet.
+	// unsavedMarks holds the names of the topics whose mark (their entry in t.deleted) has an unsaved change.
 	//
-	// An entry in t.deleted is called a mark. It lists the consumer groups that have read a deleted topic. If the topic
-	// is created again, these groups must start at offset 0, and not at their old offsets.
+	// A mark lists the consumer groups that have read a deleted topic. If the topic is created again, these groups must
+	// start at offset 0, and not at their old offsets.
 	unsavedMarks map[string]struct{}
 	version      protocol.DataVersion
 
@@ -123,7 +123,7 @@ type Table struct {
 	commits                        atomic.Int64 // the number of commits since the table was opened
 	// pending is the number of offset resets that an operator has made, but no consumer has received yet.
 	pending atomic.Int64
-	rewinds rewinds     // recent resets that the owner of a queue may have missed
+	rewinds rewinds     // recent offset resets that the consumer of a queue may have missed
 	dirty   atomic.Bool // true if the table has a change that the file lacks
 
 	// writing guards the fields below, and is held while the offset file is written. That can take long, because the
@@ -176,8 +176,8 @@ func (t *Table) Publish(topic, group []byte, queue int32, offset int64) {
 const MaxStray = 64
 
 // CommitStray commits an offset for a queue id that does not exist in the topic. The argument "queues" is the number of
-// queues that the topic has. A group may have offsets for at most MaxStray such ids. If this commit would exceed that
-// limit, CommitStray changes nothing and returns false.
+// queues that the topic has. In each topic, a group may have offsets for at most MaxStray such ids. If this commit
+// would exceed that limit, CommitStray changes nothing and returns false.
 func (t *Table) CommitStray(topic, group []byte, queue, queues int32, offset int64) (kept bool) {
 	for {
 		e := t.entryForClient(topic, group)
@@ -308,8 +308,8 @@ func (t *Table) Offsets(topic, group string) map[int32]int64 {
 	return nil
 }
 
-// Clone copies the committed offsets in one topic from the consumer group named "from" to the group named "to". It
-// reports whether any offset of the target group has changed.
+// Clone replaces the committed offsets of the consumer group "to" in one topic with those of the group "from". It
+// reports whether that changed any offset. If "from" has no offsets in the topic, Clone does nothing.
 func (t *Table) Clone(topic, from, to string) (changed bool) {
 	offsets := t.Offsets(topic, from)
 	if offsets == nil {
@@ -436,8 +436,8 @@ func (t *Table) unindexLocked(e *entry) {
 	t.byGroup.remove(e)
 }
 
-// Version returns the data version of the table. It changes after every VersionStep commits, and with each reset or
-// removal.
+// Version returns the table's version number. It changes after every Options.VersionStep commits, and whenever offsets
+// are reset or removed.
 func (t *Table) Version() protocol.DataVersion {
 	t.mu.Lock()
 	defer t.mu.Unlock()

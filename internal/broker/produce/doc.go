@@ -7,10 +7,12 @@
 // The package does not depend on how a request has arrived: it takes decoded requests and returns Go structs. The
 // caller must already have checked the client's rights. Response codes and error texts are those of package protocol.
 //
-// A send is first checked. A delayed message, a timed message or the half message of a transaction is then redirected
-// to the system topic in which it waits. Finally the message is appended to the log. Sender.Start returns without
-// waiting for the write, and the store reports the result through a callback. Sender.Send does the same work, but
-// blocks until the result is known.
+// A message is first checked, and then appended to the log. If consumers must not see it yet, it is stored under a
+// system topic, where it waits. This applies to messages with a delay level or a delivery time, and to the half
+// messages of transactions.
+//
+// Sender.Start does these steps without waiting for the write, and the store reports the result through a callback.
+// Sender.Send does the same work, but blocks until the result is known.
 //
 // Not supported: static topics.
 //

@@ -11,8 +11,8 @@
 // Three rules prevent a purge from hiding the messages that are sent after it:
 //
 //   - A purge request identifies the last message to remove. It never says "all messages", so repeating it removes
-//     nothing more. The master refuses the request if its log has lost that message, for example in a crash. Otherwise
-//     the purge could hide newer messages that have since been written at the same position.
+//     nothing more. If the master's log has lost that message, for example in a crash, newer messages may now be stored
+//     at its position. So the master refuses such a request.
 //   - A purge position that lies beyond the end of the log is lowered to that end (see table.go). For example, a topic
 //     is purged up to physical offset 1000, and after a power cut the log ends at 900. New messages between 900 and
 //     1000 would be hidden, so the position becomes 900. A replica that has not caught up may lower a position too. It

@@ -4,9 +4,9 @@
 // Package redelivery appends copies of messages that are already in the log: delayed messages that are due, retries,
 // and dead letters.
 //
-// In the drawing, the first row is the path of a delayed message. The second row is the path of a retry or dead letter.
-// Follower, Deliverer, Position and Requests are types of this package, and Copy is a function. The steps in lower case
-// are actions. Here, a Follower is a reader of a queue, not a slave broker.
+// A delayed message takes the first path below, and a retry or dead letter takes the second. The capitalized names are
+// declared in this package. A Follower reads a queue (it is not a slave broker), and a Deliverer appends the messages
+// that are due. A Position records their progress. Requests detects duplicate requests, and Copy builds the copy.
 //
 //	queue of a system topic ──> Follower ──> Deliverer ──> append ──> wait until stored ──> move the Position
 //	request of a client ──────> Requests ──> Copy ───────> append ──> wait until stored ──> answer

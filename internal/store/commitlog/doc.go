@@ -8,8 +8,8 @@
 // The log writes records in batches. The code calls a batch a "group", which has nothing to do with consumer groups or
 // broker groups. The "pending" records are those that still wait to be written.
 //
-// The records wait in large memory buffers, called chunks. A write takes one pwrite system call for each chunk that has
-// pending records. Commit starts the write. Which goroutine does it depends on the settings:
+// The records wait in large memory buffers, called chunks, until a call of Log.Commit starts the write. A write takes
+// one pwrite system call for each chunk that has pending records. Which goroutine writes depends on the settings:
 //
 //   - With async flush, the caller of Commit writes the pending records. If another goroutine is already writing, that
 //     goroutine writes them next.
@@ -34,9 +34,9 @@
 //  5. Config.Dispatch makes the records readable.
 //  6. The log reports the result to each sender.
 //
-// If the log is replicated, records become readable only after the followers have confirmed them. The type Release
-// configures this wait. While some records wait, the log continues to write newer ones. A follower adds the records of
-// its master with AppendCopies, at the same offsets.
+// If the log is replicated, a batch becomes readable only after the followers (the slaves) have confirmed it. The type
+// Release holds the settings for this wait. While a batch waits, the log continues to write newer ones. A follower adds
+// the records of its master with AppendCopies, at the same offsets.
 //
 // The physical offset at which the readable records end is called the confirmed position, even in a log without
 // followers. Readers see nothing beyond this offset, and it never decreases.
@@ -94,13 +94,13 @@
 // few syncs would become faster. Writing the zeros would cost more time than it saves.
 //
 // With replication, Log.writeLoop pauses between writes, to collect more records for each write. Fewer writes save
-// work, because each write is sent to every slave, which must store and confirm it.
+// work, because each write is sent to every follower, which must store and confirm it.
 //
 // Package linger chooses the length of the pause. A short pause is enough, because new records tend to arrive together.
 // The senders of a batch all get their responses at the same time, and most immediately send their next message.
 //
-// On a slave, Log.evictCopies tells the kernel to drop the log from the page cache, except for the newest part. Usually
-// nobody reads a slave's log, and masters on the same machine need the memory.
+// On a follower, Log.evictCopies tells the kernel to drop the log from the page cache, except for the newest part.
+// Usually nobody reads a follower's log, and masters on the same machine need the memory.
 //
 // When Log.Truncate shortens the log, it fills the rest of the last file with zeros. Otherwise a later recovery could
 // find the removed records there, and take them for part of the log.

@@ -218,8 +218,8 @@ type RecordError struct {
 func (e *RecordError) Error() string { return fmt.Sprintf("record: %s at byte %d", e.Reason, e.Pos) }
 
 // DecodeRecord decodes the record at the start of b into r, and returns the size of the record. The slices of r point
-// into b. If checkCRC is true, DecodeRecord also verifies the checksum of the body, and checks that the end of the
-// record was not replaced by zeros.
+// into b. If checkCRC is true, DecodeRecord also verifies the checksum of the body, and rejects a record whose end was
+// replaced by zeros, as after an incomplete write (see Record.EndMissing).
 //
 // For a blank record, which fills the unused end of a log file, DecodeRecord returns the size and ErrBlank. All other
 // errors have the type *RecordError.
