@@ -32,9 +32,9 @@ func SendTimeout(d time.Duration) ProducerOption {
 // A broker may store the message even though the attempt has timed out. The retry then creates a second copy with the
 // same ID.
 //
-// A topic can have a deduplication window, a period in which brokers drop repeated messages. All attempts then go to
-// the same broker group, which stores the message only once. These retries need no other broker, so TryTimeout applies
-// whenever a retry remains. The last attempt may use the rest of the SendTimeout.
+// A topic with a deduplication window, a period in which brokers drop repeated messages, gets no second copy. All
+// attempts go to the same broker group, which stores the message only once. For such a topic, TryTimeout applies
+// whenever a retry remains, even if there is no other broker.
 func TryTimeout(d time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.tryTimeout = d })
 }

@@ -63,9 +63,9 @@ func (d *Decision) Request(req *remoting.Command) *remoting.Command {
 	return withScope(req, &protocol.Scope{Decided: d.Position})
 }
 
-// Decide asks the controllers to record a change, such as a new topic, in the cluster's shared metadata. The arguments
-// include the admin request for the change, and the brokers to be changed. If the argument "all" is true, the change
-// also applies to broker groups that the name servers do not list at the moment.
+// Decide asks the controllers to record a change, such as a new topic, in the cluster's shared metadata. req is the
+// admin request for the change, which applies to the groups of the given brokers. If the argument "all" is true, the
+// change also applies to broker groups that the name servers do not list at the moment.
 //
 // The request reaches the controllers through a broker. Decide tries one broker after another, until one reports that
 // the change is recorded.
@@ -78,9 +78,8 @@ func (d *Decision) Request(req *remoting.Command) *remoting.Command {
 //
 // If a broker refuses the change, Decide returns that error, whatever the value of "required".
 //
-// Before calling Decide, fetch the list of brokers through this Conn. The name server's response tells the Conn whether
-// the cluster has controllers that record changes. Without that information, Decide assumes that there are no such
-// controllers, and does nothing.
+// Decide does nothing unless Conn.Shared is true. So fetch the list of brokers through this Conn first: that is how the
+// Conn learns whether the cluster has shared metadata.
 func (a *Conn) Decide(
 	ctx context.Context, brokers []Broker, all, required bool, req *remoting.Command,
 ) (*Decision, error) {
@@ -145,8 +144,8 @@ func (a *Conn) Decide(
 	return d, nil
 }
 
-// isNoLongerMaster reports whether the name servers have stopped listing b as the master of its broker group. If so,
-// that is the likely reason why req has failed.
+// isNoLongerMaster reports whether the name servers have stopped listing b as the master of its broker group. Decide
+// calls it after req has failed at b, to see whether another broker is worth trying.
 //
 // The result is false if req changes broker settings. Such a request does not need a master, because slaves accept it
 // too.

@@ -14,6 +14,7 @@
 // every application that uses the SDK.
 //
 // A change is sent to every master that it concerns. If some masters fail, the error lists which masters have applied
-// the change and which have not. If no broker answers a query, the result is an error. An empty result would wrongly
-// suggest that there is nothing to list.
+// the change and which have not.
+//
+// A query that no broker answers returns an error. An empty result would wrongly suggest that there is nothing to list.
 package admin

@@ -135,8 +135,9 @@ func (b *Broker) isMemberID(group, client string) bool {
 	return found
 }
 
-// subscriptionOf returns the subscription to a topic that the consumer at the connection conn has sent in its
-// heartbeats. It returns nil if the consumer group has no such subscription here, or may not read the topic.
+// subscriptionOf returns a consumer's subscription to a topic, as sent in heartbeats. If the members of the consumer
+// group subscribe differently, the connection id conn selects the member. The result is nil if there is no such
+// subscription, or if the group may not read the topic.
 func (b *Broker) subscriptionOf(conn uint64, group, topic string) *protocol.SubscriptionData {
 	consumers := b.members.Consumers(group)
 	if consumers == nil || !b.groups.Readable([]byte(group), []byte(topic)) {

@@ -35,15 +35,17 @@ type names struct {
 	// ToTopic is true if the operation resends dead letters to their original topics.
 	ToTopic bool `json:"toTopic"`
 
-	everyTopic string // the name that means "all topics" in the ACL check: "", or the user's namespace prefix
+	// everyTopic is the topic name to check when the operation needs a right on all topics. It is "", or the prefix of
+	// the user's namespace if a right on all topics of that namespace is enough; see call.everyTopic.
+	everyTopic string
 	confinedTo string // the namespace to which the user is confined, or ""
 }
 
 // require adds the ACL rights that the operation needs to the access check k. The argument n names the operation's
 // topic and consumer group.
 //
-// If an operation can reach messages of any topic, the user needs the right on all topics. An empty topic name stands
-// for all topics.
+// Some operations are not limited to a named topic. For example, a lookup by offset message id finds the message
+// whatever its topic is, so it needs the right to read all topics. Below, an empty topic name stands for all topics.
 func (o *operation) require(k *auth.Check, n names) {
 	topic := func(actions auth.Actions, name string) {
 		isTrace := name == protocol.TopicTrace || name == namespace.Full(n.confinedTo, protocol.TopicTrace)
@@ -95,7 +97,7 @@ func (o *operation) require(k *auth.Check, n names) {
 		group(auth.Sub, n.Group)
 		topic(auth.Sub, protocol.DeadLetterTopic(n.Group))
 		topic(auth.Pub, "")
-	// These lists show message keys, so the user needs the permission auth.Get on the topic.
+	// These lists show message keys, so the user needs the right auth.Get on the topic.
 	case "GET /timers", "GET /transactions":
 		topic(auth.Get, n.Topic)
 	case "GET /transactions/{transaction}":

@@ -39,12 +39,12 @@ func MostPlacedGroups(replicas int) int { return controller.MostPlacedGroups(rep
 // begin when all brokers have moved away. The server stops when the removal is complete.
 const removalPoll = 500 * time.Millisecond
 
-// storedBrokers returns a map from each broker group on this server's disk to the instance ids in the group's store. An
-// instance id is a random text that a broker generates at each start. The first id in a list is from the last start at
-// which the broker completed its registration with the controllers. Any other ids are from later starts.
+// storedBrokers finds the stores on this server's disk, and returns the instance ids saved in each. The controllers
+// identify a store by these ids. The map key is the broker group, taken from the directory name: "store-broker-b" has
+// the key "broker-b". The server's first store, "store", has the key "".
 //
-// The group's name comes from the store's directory. For example, "store-broker-b" has the key "broker-b". The server's
-// first store, "store", has the key "".
+// An instance id is a random text that a broker generates at each start. The first id in a list is from the last start
+// at which the broker completed its registration with the controllers. Any other ids are from later starts.
 func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 	stores := map[string][]string{}
 	add := func(group, root string) {
@@ -62,8 +62,8 @@ func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 	return stores
 }
 
-// serverReport describes this server for the controllers: its setting brokerName, its rack, and the stores on its disk.
-// The server's own controller sends the report to the other controllers.
+// serverReport returns a report of this server's brokerName, rack and stores. The server's own controller sends the
+// report to the other controllers.
 //
 // The argument is the value of brokerName, or protocol.AnyGroup if brokerName is not set. AnyGroup tells the
 // controllers to choose the names of this server's brokers.
@@ -75,9 +75,9 @@ func (n *node) serverReport(group string) protocol.ServerReport {
 	return protocol.ServerReport{Group: group, Rack: n.cfg.Rack, Stores: strings.Join(admitted, ",")}
 }
 
-// assigned reports whether the controllers choose the brokers that this server runs. The result is true for a server
-// that has a controller, a broker, and the cluster's default brokerName. Any other server runs the brokers that its
-// settings name.
+// assigned reports whether the controllers choose the brokers that this server runs. They do if the server has both a
+// controller and a broker, and its brokerName is the name of the cluster's first broker group. Any other server runs
+// the brokers that its settings name.
 func (n *node) assigned() bool {
 	return n.controller != nil && n.cfg.Broker != nil && n.inServerGroup()
 }
@@ -247,7 +247,8 @@ func (n *node) readiness(b *brokerPart) func() []string {
 }
 
 // copying returns a function that reports whether the data of a broker group is being copied to this server. The
-// function also returns the speed limit of the copy in bytes per second, or 0 for no limit.
+// function also returns the speed limit of the copy in bytes per second, or 0 for no limit. If the server has no
+// controller, copying returns nil.
 func (n *node) copying(group string) func() (moving bool, rate int64) {
 	c := n.controller
 	if c == nil {

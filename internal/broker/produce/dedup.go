@@ -26,9 +26,9 @@ const duplicateWait = 2 * time.Second
 // the topic has already received.
 //
 // There are three possible results:
-//   - (nil, nil): w is notified of the outcome.
+//   - (nil, nil): the send is accepted, and its outcome is passed to w.Appended.
 //   - A Result: the broker refuses the send, and the caller passes this response to the client.
-//   - ErrWouldBlock: the caller must repeat the send without Inline.
+//   - ErrWouldBlock: the send has to wait, which s.req.Inline forbids. The caller must repeat it with Inline off.
 //
 // In the last two cases, this call has stored nothing, and w is never called.
 func (h *Sender) appendOnce(s *sending, p *Pending, w store.Waiter) (refused *Result, err error) {
@@ -80,8 +80,8 @@ type duplicates struct {
 	only   bool // true if all messages are duplicates, so that nothing is appended
 }
 
-// answer corrects the response r for a send that contains duplicates. For each duplicate, it puts the id and the offset
-// of the original message into r.
+// answer completes the response r to a send that contains duplicates. A duplicate is not stored, so r gives the id and
+// the offset of its original instead.
 func (d *duplicates) answer(p *Pending, a *store.Appended, r *Result) {
 	if a.Status == store.OK {
 		r.Code, r.Remark = p.sender.outcome(&store.Appended{Status: d.status})

@@ -98,17 +98,15 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 // repeats the request within this time, the broker does not store a second dead letter.
 const deadLetterExists = 10 * time.Minute
 
-// duplicateTime returns the time during which a repeated send-back request counts as a duplicate. The broker then
-// does not store a second copy of the message.
+// duplicateTime returns how long the broker ignores repeats of a send-back request, instead of storing another copy of
+// the message. For a dead letter, that is deadLetterExists.
 //
-// A consumer can receive the same record twice, for example after a rebalance, and fail both times. Both requests name
-// the same physical offset, so the second looks like a duplicate. There are two cases:
-//   - The first copy still waits for its delay. The broker can ignore the request, because a retry is still to come.
-//   - The first copy may have been delivered. The broker must store a new copy, or the second failure gets no retry.
+// For a retry, repeats are ignored only until the first copy is due, because a repeat may report a new failure. A
+// consumer can receive the same message twice, for example after a rebalance, and send it back both times. While the
+// first copy waits, it serves as the retry for both failures. Afterwards, the second failure needs a copy of its own.
 //
-// So a request may count as a duplicate only until the first copy is due. For a retry, duplicateTime returns the delay
-// minus 1 ms, because store times are rounded down to whole milliseconds. For example, a copy with a delay of 1000 ms
-// is stored at the time 0.9 ms. It is due at the time 1000 ms, only 999.1 ms later.
+// The result for a retry is the delay minus 1 ms. Store times are rounded down to whole milliseconds, so a copy can be
+// due up to 1 ms before its full delay has passed.
 func (h *Sender) duplicateTime(to redelivery.Target) time.Duration {
 	if to.Level == 0 {
 		return deadLetterExists

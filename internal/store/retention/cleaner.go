@@ -93,8 +93,8 @@ type Cleaner struct {
 	// manual is the number of remaining calls of Clean that may remove expired files outside the hours of the setting
 	// deleteWhen. CleanSoon sets the number when an operator requests a cleaning. Each call of Clean lowers it by one.
 	manual atomic.Int32
-	// kept is the reason why the last call of Clean could not remove a log file that was due for removal. While the
-	// disk is full, the store refuses new messages with an error. That error includes this reason.
+	// kept says why the last call of Clean could not remove a log file that was due for removal. It is added to the
+	// error with which the store refuses new messages while the disk is full.
 	kept atomic.Pointer[error]
 
 	clockMu vsync.Mutex // guards clock
@@ -102,11 +102,11 @@ type Cleaner struct {
 
 	// times maps the start offset of a log file to the store time of its first record, in milliseconds.
 	times map[int64]int64
-	// expiredEnds maps a retention time, such as one hour, to a log position. All messages below that position are
-	// older than the retention time.
+	// expiredEnds caches the results of round.expiredEnd. For each retention time, such as one hour, it holds the
+	// physical offset below which all messages are older than that.
 	expiredEnds map[time.Duration]timeOffset
-	// state is what the cleaner must remember across restarts, such as the log position at which each topic's readable
-	// messages begin. It equals the content of the file retention.json on disk.
+	// state is what the cleaner must remember across restarts, such as the physical offset at which each topic's
+	// readable messages begin. It equals the content of the file retention.json on disk.
 	state state
 	// savedAt is when retention.json was last written, by the monotonic clock. It is 0 until this process has written
 	// the file.
@@ -136,8 +136,8 @@ func New(o Options, log Log, queues Queues) *Cleaner {
 // rounds may remove expired files even outside the hours of the setting deleteWhen.
 const manualRounds = 20
 
-// CleanSoon allows the next calls of Cleaner.Clean to remove expired log files at any hour of the day. Normally they
-// are removed only in the hours of the setting deleteWhen, or when the disk is filling up.
+// CleanSoon lets the next manualRounds calls of Clean remove expired log files at any hour of the day. Normally,
+// expired files are removed only in the hours of the setting deleteWhen, or when the disk is filling up.
 func (c *Cleaner) CleanSoon() { c.manual.Store(manualRounds) }
 
 // round holds the state of one call of Cleaner.Clean.
@@ -157,8 +157,8 @@ type round struct {
 	// earlyEnd is the physical offset up to which log files may be removed before they expire. It caches the result of
 	// Options.MayRemoveEarly, and is nil until this round has called that function.
 	earlyEnd *int64
-	// earlyCause is the reason for the last call of Options.MayRemoveEarly: a store that is too large (CauseSize), or a
-	// full disk (CauseDisk). The cached result in the field above is valid only for that reason.
+	// earlyCause is the cause for which earlyEnd is valid: CauseSize or CauseDisk. If the cause changes, the round
+	// calls Options.MayRemoveEarly again.
 	earlyCause Cause
 }
 
@@ -282,9 +282,9 @@ func (r *round) removeLogFiles(ctx context.Context) {
 //   - The disk is filling up.
 //   - An operator has requested a cleaning (CleanSoon).
 //
-// The ages of messages normally come from Cleaner.Now, which ignores a forward jump of the machine's clock for some
-// time. After an operator's request, mayExpire makes the round use the machine's clock directly. A jump can then make
-// messages expire at once. The operator is assumed to know that the clock is right.
+// After an operator's request, mayExpire also sets r.now to the machine's time, because the operator is assumed to know
+// that the clock is right. A forward jump of the clock can then make messages expire at once. Other rounds use
+// Cleaner.Now, which ignores such a jump for some time.
 func (r *round) mayExpire() bool {
 	c := r.c
 	day, _ := c.o.Clock()
@@ -302,8 +302,8 @@ func (r *round) mayExpire() bool {
 var errUndelivered = errors.New("the first file has delayed, timed or transactional messages that are neither " +
 	"delivered nor moved")
 
-// cause returns the reason to remove the oldest log file, or "" if the file stays. The first argument is the physical
-// offset at which the file ends. The second is true if this round of cleaning may remove files because of their age.
+// cause returns the reason to remove the oldest log file, or "" if the file stays. The file ends at the physical offset
+// "next". It can be removed because of its age only if "expire" is true.
 func (r *round) cause(next int64, expire bool) Cause {
 	var why Cause
 	switch {
@@ -354,13 +354,9 @@ func (r *round) tooLarge() bool {
 	return r.cfg.ReservedBytes > 0 && c.log.Max()-c.log.Min()+c.queues.Bytes() > r.cfg.ReservedBytes
 }
 
-// early is a method that decides whether the oldest log file may be removed before it expires. The argument "next" is
-// the physical offset at which that file ends. The argument "why" is the reason for the removal: CauseSize or
-// CauseDisk.
-//
-// The method returns that reason if the file may be removed, and "" if Options.MayRemoveEarly protects the file. For
-// example, a slave keeps a file while any message in the file is still in the master's log. The slave must serve these
-// messages if the master fails.
+// early checks whether Options.MayRemoveEarly allows removing the oldest log file before it expires. The file ends at
+// the physical offset "next", and "why" is the cause of the removal: CauseSize or CauseDisk. The result is that cause
+// if the removal is allowed, and "" if the file must stay.
 func (r *round) early(next int64, why Cause) Cause {
 	c := r.c
 	if c.o.MayRemoveEarly == nil {
@@ -381,8 +377,8 @@ func (r *round) early(next int64, why Cause) Cause {
 	return ""
 }
 
-// delivered returns false if a message below the given physical offset still waits for the broker itself to deliver it.
-// An example is a delayed message that is not due yet.
+// delivered reports whether the broker has no message left to deliver below the given physical offset. Only messages
+// that the broker itself holds back count, such as delayed messages; see Options.Undelivered.
 func (r *round) delivered(next int64) bool {
 	return r.c.o.Undelivered == nil || r.c.o.Undelivered() >= next
 }

@@ -136,8 +136,8 @@ func UsedPercent(u *vfs.Usage) int {
 	return int(math.Ceil(u.Ratio()*100 - 1e-9))
 }
 
-// stillAbove measures the disks again, and reports whether the usage of any disk is still above the given level, in
-// percent.
+// stillAbove measures the disks again, and reports whether the usage of the log's disk or of the queues' disk is still
+// above the given level, in percent.
 //
 // If the usage of the queues' disk is above the level, stillAbove first tries to free space there. It removes the queue
 // files and key index files whose messages are no longer in the log. If that is enough, no further messages have to be
