@@ -45,7 +45,7 @@ func (c *handlerContext) current() (ctx context.Context, ended bool) {
 	return c.parent, c.ended
 }
 
-// Deadline returns the time set by HandlerTimeout.
+// Deadline returns the time at which the handler's call began, plus the duration set by the option HandlerTimeout.
 func (c *handlerContext) Deadline() (time.Time, bool) { return c.deadline, true }
 
 // Done returns a channel that is closed when the context ends.

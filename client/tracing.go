@@ -45,8 +45,8 @@ const (
 	traceGroup = "_INNER_TRACE_PRODUCER"
 	// traceBuffer is the maximum number of waiting events. Further events are dropped.
 	traceBuffer = 2048
-	// Several events are sent together in one message to the trace topic. The message is sent when it reaches one of
-	// the following four limits.
+	// Several events share one message to the trace topic. It is sent when one of four limits is reached:
+	// the number of events, the size of the body, the size of the keys, or the waiting time of the first event.
 	traceBatch    = 64
 	traceBytes    = 64 << 10
 	traceKeyBytes = 16 << 10 // total size of ids and keys
@@ -193,8 +193,8 @@ func (t *tracer) messageSent(o *outgoing, addr string, took time.Duration, resp 
 	}
 }
 
-// handlerStarted records the trace event for passing m to a handler. It returns that event, or nil if tracing is off.
-// The caller must pass the result to handlerFinished.
+// handlerStarted records the trace event for passing m to a handler. It returns that event, or nil if tracing is off
+// for the consumer or for m. The caller must pass the result to handlerFinished.
 func (t *tracer) handlerStarted(m *Received) *trace.Event {
 	if t == nil || m.Property(message.PropTraceOn) == "false" {
 		return nil

@@ -26,8 +26,10 @@ type TransactionCheck func(ctx context.Context, m *Received) (committed bool, er
 //
 // A broker may ask any producer of the same group. So f must look up the outcome in a place that all these producers
 // share, usually by searching the database of the local transaction for a key of the message. If the local transaction
-// may still be running, f must return [ErrUndecided]. Calls of f run concurrently, each for at most 30 seconds. f
-// corresponds to RocketMQ's method TransactionListener.checkLocalTransaction.
+// may still be running, f must return [ErrUndecided].
+//
+// Calls of f run concurrently, and the context of each call expires after 30 seconds. The function corresponds to
+// RocketMQ's method TransactionListener.checkLocalTransaction.
 func CheckTransaction(f TransactionCheck) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.check = f })
 }
@@ -53,8 +55,8 @@ type checks struct {
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// open is a set of message ids. For each of them, this process is running a local transaction or answering a
-	// transaction check.
+	// open holds the ids of the messages whose local transaction or transaction check is running in this process. A new
+	// check for such a message gets the answer "unknown".
 	open    map[string]bool
 	running int
 	idle    chan struct{} // closed once the method close was called and the last check has ended

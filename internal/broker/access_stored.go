@@ -3,8 +3,9 @@
 
 package broker
 
-// This file has the access control for requests that refer to a stored message by its physical offset. The caller needs
-// the right on the topic of the stored message, even if the request names another topic.
+// This file has the access control for requests that refer to a stored message by its physical offset. The caller's
+// rights are checked on the topic of that message, even if the request names another topic. storedAccesses lists the
+// right that each request needs.
 //
 // To find the topic of a stored message, the broker may have to read the message from disk. The normal access check
 // (router.Gate) must not read from disk. So the check in this file runs later, just before the handler.
@@ -148,11 +149,8 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	if inline && !c.store.RecordInMemory(offset) {
 		return router.ErrWouldBlock
 	}
-	// logBegin is the first offset of the local log. There are two cases:
-	//   - An offset from logBegin on is read from the local log, and could point into a message body. IsQueued detects
-	//     that, because a consume queue points only to the starts of real records.
-	//   - An offset below logBegin is read from the tiered store. IsQueued is not needed, because the tiered store
-	//     returns data only if a record starts at the offset.
+	// Only offsets in the local log, which starts at logBegin, need the IsQueued check below. A lower offset is read
+	// from the tiered store, which returns data only if a record starts at that offset.
 	logBegin, _ := c.store.LogRange()
 	encoded, err := c.store.View(offset)
 	var record message.Record
@@ -201,9 +199,9 @@ func (b *Broker) withRightToParent(handle router.HandlerFunc) router.HandlerFunc
 	}
 }
 
-// mayCheck reports whether the broker may send a transaction check for a topic to this producer. The producer needs the
-// right to send to the topic. The reason is that a transaction check contains the half message, and any user can join
-// any producer group. A user could otherwise join a group just to read the messages of other users.
+// mayCheck reports whether the broker may send a transaction check for a topic to this producer. A remote producer
+// needs auth.Pub, the right to send to the topic. Without this rule, a user could read the messages of other users:
+// anyone can join any producer group, and a transaction check contains the half message.
 func (b *Broker) mayCheck(producer group.Peer, topic string) bool {
 	p, remote := producer.(connPeer)
 	return !remote || b.gate.Guard.MayReceive(p.Conn, auth.Pub, topic)

@@ -51,9 +51,9 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		}
 	}
 	pause := func(before *group.Config) (*group.Config, error) {
-		// The broker that has received the request computes the new group settings for every affected broker. The
-		// argument "before" holds the old settings of one affected broker. It is nil if that broker lacks the consumer
-		// group. The receiving broker then starts from its own settings of the group.
+		// One request can pause or resume the member on several brokers. The argument "before" holds the settings of
+		// the consumer group on one of them. If that broker lacks the group, "before" is nil, so start from the local
+		// settings instead.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,

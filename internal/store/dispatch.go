@@ -13,8 +13,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// dispatched holds the progress of adding the log's records to their queues. It also lists the queues with units that
-// are not saved to their files yet. A unit is the entry of a message in a queue.
+// dispatched tracks how far the log's records have been added to their queues, and which queues have entries that are
+// not written to their files yet.
 type dispatched struct {
 	mu vsync.Mutex // is held while a group of records is dispatched
 
@@ -26,15 +26,15 @@ type dispatched struct {
 	scanStarts []int64
 	bits       []byte // is a reusable buffer for the result of Deps.FilterBits
 
-	unsaved []*queue // lists the queues with units (entries) that are not written to their files yet
+	unsaved []*queue // lists the queues with entries that are not written to their files yet
 	// large lists the queues that have collected at least saveBytes bytes of new entries in memory. These entries are
 	// now due to be written to the queues' files.
 	large     []*queue
 	saveBytes int
 }
 
-// These constants are the upper and the lower limit of dispatched.saveBytes. A queue buffers its new entries in memory.
-// When the buffer reaches that size, background work (checkpointer.go) writes it to the queue's file.
+// A queue buffers its new entries in memory. When they reach dispatched.saveBytes bytes, the checkpointer writes them
+// to the queue's file in the background. These constants are the upper and the lower limit of saveBytes.
 //
 // Between these limits, saveBytes shrinks as more queues buffer entries, to limit the total memory. saveBytes is 8 MiB
 // (maxUnsavedBytes) divided by the number of such queues, for example 4 KiB for 2,048 queues.
@@ -90,11 +90,11 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	}
 	begin := p.end
 	p.end = end
-	// Remember the position and the store time of the newest record. The checkpoint saves them as a pair, so change
-	// neither if the last entry has no store time.
+	// Remember the position and the store time of the batch's last entry. The checkpoint saves them as a pair, so
+	// change neither if that entry has no store time.
 	//
-	// Such an entry stands for a message that was lost in a damaged part of the master's log. A follower adds the entry
-	// so that it never assigns the lost message's queue offset again.
+	// An entry without a store time stands for a message that was lost in a damaged part of the master's log. A
+	// follower adds the entry so that it never assigns the lost message's queue offset again.
 	if n := len(entries); n > 0 && entries[n-1].StoreTimestamp > 0 {
 		p.lastRecord = entries[n-1].PhysicalOffset
 		p.lastTime = entries[n-1].StoreTimestamp
@@ -136,9 +136,8 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 // if the message entries[i] is superseded: a later message in the list has the same queue and tag. That later message
 // wakes the same consumers.
 //
-// The result may be false for some superseded messages, which only causes needless wake-ups. For example, each message
-// is compared only with the next one of its queue. With the tags A, B, A, the result is therefore false for the first
-// A.
+// The method may miss a superseded message, which only causes a needless wake-up. For example, if a queue gets the tags
+// A, B, A, the method misses the first A: it compares each message only with the next one of its queue.
 func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 	d.superseded = slices.Grow(d.superseded[:0], len(entries))[:len(entries)]
 	var following [32]*commitlog.Entry // holds the nearest later entry of each queue, indexed by queue ID % 32
@@ -161,6 +160,9 @@ func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 // On a follower, a queue may lack records that were damaged in the master's log. For example, if offset 7 was damaged,
 // offset 8 arrives right after offset 6. putLocked then adds a placeholder for 7, so that each record has the same
 // queue offset as at the master.
+//
+// If a gap is too large for lost records to explain (see canLack), putLocked logs an error and does not add the record.
+// A batch queue accepts a gap of any size.
 func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	result, pending := q.put(r)
 	if result == consumequeue.Gap && (q.Layout() == consumequeue.Batch || q.canLack(r.physicalOffset, r.queueOffset)) {
@@ -171,8 +173,8 @@ func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	case consumequeue.Appended:
 		d.dispatched.addUnsavedLocked(q, pending)
 	case consumequeue.Duplicate:
-		// Here, Duplicate means that the queue has been removed, so ignore the record. The record was appended before
-		// the removal, because the log accepts no records for a removed queue.
+		// A new record gets this result if its queue was removed between the append and this dispatch. Ignore the
+		// record.
 	default:
 		d.logger.Error("message does not follow the last one of its queue and cannot be read there; 'goddard verify "+
 			"--rebuild' of the stopped store adds it",
@@ -191,7 +193,7 @@ func (q *queue) logLost(logger *slog.Logger, offset, count int64) {
 		"queue", q.name().QueueID, "offset", offset, "count", count)
 }
 
-// addUnsavedLocked notes that a queue has units (entries) that are not written to its file yet. The second argument is
+// addUnsavedLocked notes that a queue has entries that are not written to its file yet. The second argument is
 // their size in bytes.
 func (d *dispatched) addUnsavedLocked(q *queue, pending int) {
 	if !q.unsaved {
@@ -210,7 +212,7 @@ func (d *dispatched) addUnsaved(q *queue, pending int) {
 	d.addUnsavedLocked(q, pending)
 }
 
-// takeLarge returns the queues that have collected enough units (entries) in memory to be written to their files, that
+// takeLarge returns the queues that have collected enough entries in memory to be written to their files, that
 // is, at least saveBytes bytes. It empties d.large, which is the list of these queues.
 func (d *dispatched) takeLarge() []*queue {
 	d.mu.Lock()
@@ -223,7 +225,7 @@ func (d *dispatched) takeLarge() []*queue {
 	return list
 }
 
-// takeUnsaved returns all queues with units (entries) that are not written to their files yet. It empties the two lists
+// takeUnsaved returns all queues with entries that are not written to their files yet. It empties the two lists
 // that track such queues, d.unsaved and d.large.
 func (d *dispatched) takeUnsaved() []*queue {
 	d.mu.Lock()

@@ -13,11 +13,12 @@
 //   - A record is a message as it is encoded in the log.
 //   - A physical offset is a byte position in the log.
 //   - A queue offset is the number of a message in its queue.
-//   - A unit is the entry of a message in a consume queue.
-//   - To dispatch a record means to add its unit to its queue.
+//   - A consume queue entry points to a record in the log. Names in the code call it a unit.
+//   - To dispatch a record means to add its entry to its queue.
 //   - The confirm offset is the end of the part of the log that readers can see. With SYNC_FLUSH, readers see only what
 //     has been synced.
 //   - The tail is the newest part of the log, which is also kept in memory.
+//   - Scrubbing is the background check of the stored files for damage.
 //
 // # Parts
 //
@@ -43,8 +44,6 @@
 //	recovery       recovery.go      makes queues and index match the log at the start
 //	checkpointer   checkpointer.go  saves queues and writes checkpoints
 //	indexer        indexer.go       adds keys to the key index
-//
-// Scrubbing is the background check of the stored files for damage.
 //
 // Package retention removes old messages. The file retention.go connects that package to the log and the queues.
 //
@@ -102,12 +101,12 @@
 // A queue offset is final only when Waiter.Appended reports success. If the write fails because the disk is full, the
 // message is not stored, and a later message gets its offset.
 //
-// The log tracks four positions: how far its records are written to the files, flushed (synced to disk), confirmed
-// (visible to readers) and delivered (their senders are notified). Store.ReadLog reads up to the written position. All
-// other reads stop at the confirmed position.
+// Reads stop at the confirm offset. Only Store.ReadLog reads further, to the end of what is written to the files.
+// Besides these two positions, the log tracks how far its records are flushed (synced to disk) and delivered (their
+// senders are notified).
 //
-// The newest part of the log is kept in chunks of memory, which the log reuses. A chunk cannot be reused while a
-// commitlog.Scanner is reading it. So call the Scanner's Reset or Close when you have finished reading.
+// Call Reset or Close on a commitlog.Scanner when you have finished reading. The log keeps its tail in chunks of
+// memory, and cannot reuse a chunk while a Scanner is reading it.
 //
 // Any data that must survive a crash must be in the log, not only in a queue. The store writes new consume queue
 // entries without a sync, so a crash can lose them. Recovery therefore discards all entries that are newer than the
@@ -147,7 +146,7 @@
 //
 // In the list below, "a > b" means that a goroutine may take lock b while it holds lock a, but never the other way
 // round. "a, b > c" is short for "a > c" and "b > c". The types Log, releaser and group are in package commitlog.
-// Copier.mu is the lock that a slave holds while it copies from its master.
+// Copier.mu is the lock that a follower holds while it copies from its master.
 //
 //	checkpointer.mu > Log.writing > indexer.adding > Log.syncing > Log.mu
 //	Log.writing > Log.syncing > Log.reserving > Log.mu
@@ -168,18 +167,16 @@
 //
 // # Decisions
 //
-// The store syncs the files of the queues and of the key index 256 KiB at a time, with vfs.File.DatasyncInParts. One
-// large sync would keep the disk busy, and would delay the next sync of the commit log.
+// The store syncs the files of the queues and of the key index in pieces of 256 KiB, with vfs.File.DatasyncInParts. One
+// large sync would keep the disk busy, and would delay the next sync of the commit log. For the same reason, the
+// background sync of the key index pauses between pieces.
 //
-// Each part of 256 KiB costs a system call, even if the part has not changed. So the frequent syncs of the key index
-// cover only the parts with new entries (keyindex.Index.SyncEntries). A checkpoint of the index syncs all parts,
-// because it also writes the slots of the hash table.
+// Each piece costs a system call, even if it has not changed. So the frequent syncs of the key index go through only
+// the pieces with new entries (keyindex.Index.SyncEntries). A checkpoint of the index also changes the hash table at
+// the start of the file, so its sync begins with the first piece.
 //
 // One goroutine adds keys to the key index, and another syncs the index to disk, so that indexing continues during a
 // sync. This matters because the store slows down senders when the index falls far behind the log.
-//
-// The key index is synced to disk 256 KiB at a time, with a pause after each part. The pauses leave the disk free for
-// the syncs of the commit log.
 //
 // Before the store writes a checkpoint, it must sync the queue files that have changed. If there are many,
 // checkpointer.syncFileSystems syncs their whole file system instead. That takes one system call instead of thousands.
@@ -191,8 +188,8 @@
 //  2. A Java broker updates the first 48 bytes, but not the copy.
 //  3. Recovery sees the difference, and ignores Goddard's outdated data. It starts its scan where a Java broker would.
 //
-// If recovery finds a damaged record in the middle of the log, it skips that record and reads on. It does not truncate
-// the log there, because one wrong bit would then remove all later messages.
+// Recovery skips a damaged record that is known to have been written completely (see Recovery above). It does not
+// truncate the log there, because one wrong bit would then remove all later messages.
 //
 // A background goroutine in indexer.go adds the keys of new records to the key index, so appends normally do not wait
 // for the index. That goroutine rarely reads from disk, because the newest part of the log is kept in memory.
@@ -200,9 +197,8 @@
 // A key index file is a hash table whose slots point to index entries. For the newest file, package keyindex keeps the
 // slots in memory, and writes them to disk only after the entries. So a slot on disk never points to a missing entry.
 //
-// The key index is built in the background, so it may lack the newest records. A query by key first calls
-// indexer.catchUp to index these records, so that a message can be found immediately after it was sent. If the index is
-// more than 64 MiB behind the log, the query skips this step.
+// A query by key finds a message immediately after it was sent, because the query first calls indexer.catchUp to index
+// the newest records. If the index is more than 64 MiB behind the log, the query skips this step, and may miss them.
 //
 // recovery.checkFiles keeps the broker from starting if log files are missing, or if the log is empty although queues
 // exist. The likely cause is a disk that is not mounted, and the broker would otherwise run without the messages on

@@ -16,8 +16,9 @@
 // log has grown. frame.go describes the format, which is the format of RocketMQ brokers without a controller.
 //
 // RocketMQ's replication format has no handshake, no authentication and no checksums, so both sides make their own
-// checks. Before a Follower copies anything, it checks that the last bytes of its log match the master's log. The log
-// checks each record that it receives. A Master closes the connection of a follower that reports an impossible offset.
+// checks. Before a follower copies anything, it checks that the last bytes of its log match the master's log. It then
+// checks each record that it receives. The master closes the connection of a follower that reports an impossible
+// offset.
 //
 // The package corresponds to RocketMQ's DefaultHAService, DefaultHAConnection, DefaultHAClient and
 // GroupTransferService.
@@ -35,15 +36,15 @@
 //     the follower might never have all acknowledged messages.
 //
 //   - If two epochs (terms of a master) begin at the same offset, the EpochFile keeps only the newer one. For example,
-//     A becomes the master at offset 100, and writes nothing. B replaces A, so B's epoch begins at 100 too. Reason: the
-//     older epoch has no records, so nothing is lost. No record in the log marks the start of an epoch.
+//     A becomes the master at offset 100, and gets no messages. Starting an epoch writes nothing to the log, so when B
+//     replaces A, B's epoch begins at 100 too. A's epoch has no records, so dropping it loses nothing.
 //
 //   - When a replica moves to another server, pace.go limits the speed of the copy. The limit controls how fast the
 //     replica's lag shrinks, not how many bytes it receives. For example, with a limit of 10 MB/s and producers that
 //     send 20 MB/s, the replica receives 30 MB/s. Reason: at 10 MB/s in total, it would never catch up.
 //
-//   - A master detects that it is cut off from the cluster (Replica.Isolated) by an unanswered request. That request
-//     asks the controllers to remove an unresponsive follower from the in-sync set. Reason: only the controllers'
-//     leader can answer this request. An answered heartbeat would prove nothing, because every controller answers
-//     heartbeats, even a controller that cannot reach the others.
+//   - To detect that it is cut off from the cluster (Replica.Isolated), a master checks whether the controllers answer
+//     its request to remove an unresponsive follower from the in-sync set. Reason: only the controllers' leader can
+//     answer this request. An answered heartbeat would prove nothing, because every controller answers heartbeats, even
+//     one that cannot reach the others.
 package replication

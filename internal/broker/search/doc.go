@@ -9,7 +9,7 @@
 // between steps, so a client cancels a search by sending no further step, and can continue at another replica after a
 // failover.
 //
-// Some offsets cannot be searched, for example because their messages are damaged or have been removed. A range of such
-// offsets is called a gap. Each search request stops at the first gap and reports it, so that the client knows exactly
-// which offsets were searched. The client is in package admin/messagesearch.
+// A gap is a range of offsets that cannot be searched, for example because their messages are damaged or have been
+// removed. A step stops at the first gap and reports it, so that the client knows exactly which offsets were searched.
+// The client is in package admin/messagesearch.
 package search

@@ -12,13 +12,14 @@
 // # Terms
 //
 //   - An entry is a JSON value that is identified by a kind, such as Topics, and a key, such as the name of a topic.
-//   - The revision of a table counts its changes. Each entry has the revision of its last change.
+//   - A Table is the set of entries that the cluster shares. Its revision counts its changes. Each entry has the
+//     revision of its last change.
+//   - An import adds a server's own entries to the cluster's Table, if the Table lacks them. For example, a server that
+//     ran alone before it joined the cluster imports the topics that it created during that time.
 //   - A recorded deletion is an entry without a value (a tombstone). A server that was offline may still hold the
-//     deleted entry. The tombstone prevents that server from adding the entry to the cluster again by an import.
+//     deleted entry. The tombstone prevents that server from importing it.
 //   - A source is an id that distinguishes one cluster's Table from all others. A Store saves this id with its copy. So
 //     the Store notices when the controllers have a different Table, for example after the cluster was rebuilt.
-//   - An import adds a server's own entries to the cluster's table, if that table lacks them. For example, a server
-//     that ran alone before it joined the cluster imports the topics that it created during that time.
 //
 // RocketMQ has no such shared metadata: each Java broker keeps its own topics and consumer groups. The page
 // docs/operate/metadata.md describes the feature for operators.

@@ -34,8 +34,8 @@ type Conn struct {
 	handler  Handler
 	accepted bool // true on the server side, false on the side that has dialled
 
-	// sender holds the client's IP address and port. Behind a load balancer, both come from the PROXY header at the
-	// start of the connection. Only the reader goroutine uses the field.
+	// sender parses the PROXY header that a load balancer sends first, and holds the client's IP address and port.
+	// Without that header, it holds the socket's remote address. Only the reader goroutine uses the field.
 	sender admission.Peer
 
 	peerCertificates []*x509.Certificate // the client's certificates; set before its first request is handled
@@ -73,12 +73,11 @@ type Conn struct {
 	// the remaining requests, and then to close the connection. Conn.drain does these steps.
 	draining   atomic.Bool
 	handedOver atomic.Bool // Config.HTTP2 has taken over the socket, so this Conn must not close it
-	// refusing is a flag that a stopping server sets. If the client supports the response code GO_AWAY, the server then
-	// answers new requests with that code instead of executing them. Only the reader goroutine uses the flag.
+	// refusing makes a stopping server answer new requests with GO_AWAY instead of executing them, if the client
+	// supports that response code. Only the reader goroutine uses the flag.
 	refusing bool
-	// ignoring is a flag that a stopping server sets just before it closes the connection. From then on, the server
-	// discards new requests that expect a response. It still executes oneway requests. Only the reader goroutine uses
-	// the flag.
+	// ignoring makes a stopping server discard new requests, except oneway requests. It is set just before the server
+	// closes the connection. Only the reader goroutine uses the flag.
 	ignoring bool
 	leaving  atomic.Bool // the server at the other end has announced that it is shutting down
 
@@ -88,8 +87,9 @@ type Conn struct {
 type remoteAddr struct {
 	text string
 	port netip.AddrPort
-	// origin describes a client that reaches all brokers through one port (see package listener). Suppose that the
-	// client connects to that port on server A, and needs a broker on server B:
+	// origin identifies the real client when a server forwards its requests. That happens if clients reach all brokers
+	// through one port (see package listener). Suppose that a client connects to that port on server A, and needs a
+	// broker on server B:
 	//  1. A sets origin on the connection from the client.
 	//  2. A opens a connection to B for this client alone, and forwards the client's requests.
 	//  3. B sets origin on the connection from A, so that the broker sees the real client.
