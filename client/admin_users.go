@@ -17,7 +17,7 @@ import (
 // Role is a predefined set of rights. A role applies to the whole cluster, even with the option [Namespace].
 type Role string
 
-// The roles that a user can have. Each role may do everything that the roles listed above it may do.
+// The roles that a user can have, from the weakest to the strongest. Each role includes the rights of the weaker ones.
 const (
 	RoleNone     Role = ""         // has only the rights from [Admin.Grant]
 	RoleViewer   Role = "viewer"   // sees state, settings and messages
@@ -30,7 +30,7 @@ type User struct {
 	Name     string // also the user's access key
 	Role     Role
 	Disabled bool
-	Rights   []Right // in addition to the role; the names include their namespaces
+	Rights   []Right // rights in addition to the role's; topic and group names include their namespaces
 }
 
 // Users returns all users, without their secret keys.

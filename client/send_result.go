@@ -29,9 +29,9 @@ type SendResult struct {
 	RecallHandle string
 	// Region is the region of the broker, from its setting regionId.
 	Region string
-	// Duplicate is true if the topic's deduplication window already contained the message. Either the producer has
-	// retried automatically, or the application has sent the message twice. The message was not stored again, and the
-	// other fields describe the first message.
+	// Duplicate is true if the broker did not store the message again, because it had already stored it within the
+	// topic's deduplication window. The other fields then describe the first message. A duplicate comes from an
+	// automatic retry of the producer, or from an application that sends a message twice.
 	Duplicate bool
 
 	// Status describes how durably the message is stored.
@@ -40,7 +40,8 @@ type SendResult struct {
 	Status SendStatus
 }
 
-// Stored reports whether a broker has stored the message.
+// Stored reports whether a broker has confirmed that it has stored the message. Without a confirmation, the message may
+// still have been stored: see [Error.MaybeStored].
 func (r SendResult) Stored() bool { return r != SendResult{} }
 
 // notDurable reports whether a response code means that the message is stored, but was not flushed to disk or not

@@ -51,14 +51,14 @@ type replyHandler struct {
 	background *background.Group
 	sender     *produce.Sender
 	producers  *group.Members
-	// pushing is a count of the replies that the broker has pushed to clients, and that are not confirmed yet. It
-	// limits their total, and also their number for each connection that sends replies. One connection can use at most
-	// half of the total, so that other senders still have room.
+	// pushing limits how many pushed replies may wait for a client's confirmation at the same time. The replies from
+	// one sending connection can use at most half of the limit, so that other senders still have room.
 	pushing fairshare.Share
 }
 
-// serve handles a reply message: it checks the reply, pushes it to the client that waits for it, and stores it. The
-// sender of the reply gets its response when that client has confirmed the push.
+// serve checks a reply message, and pushes it to the client that waits for it. With storeReplyMessageEnable, it also
+// stores the reply, unless the broker has given up the master role. The sender of the reply gets its response when the
+// push has been confirmed or has failed, and any attempt to store the reply has ended.
 //
 // Once the reply has been pushed, the broker does not keep it in memory. So a client that never confirms the replies
 // that it receives cannot fill the broker's memory.

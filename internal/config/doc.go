@@ -17,11 +17,11 @@
 //  7. the flags
 //
 // A key that exists in RocketMQ but has no effect in Goddard causes a warning. Unknown keys and invalid values are
-// errors. Configuration files are treated less strictly, because a file with which RocketMQ starts must also work with
-// Goddard. lenient.go has the rules for these files.
+// errors, except in a configuration file. There, most of them only cause a warning, so that files written for RocketMQ
+// keep working. A mistake that would silently weaken durability or security is an error even in a file. See lenient.go.
 //
-// RocketMQ loads its settings with MixAll.properties2Object, MixAll.object2Properties, the class Configuration, and the
-// start-up classes.
+// In RocketMQ, this package corresponds to MixAll.properties2Object, MixAll.object2Properties, the class Configuration,
+// and the start-up classes.
 //
 // # Tags
 //

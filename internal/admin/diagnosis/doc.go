@@ -6,5 +6,6 @@
 // file.
 //
 // An admin tool needs to reach only one server. That server collects the events and the debug data from the other
-// servers (see package node/diagnostics). The bodies of the tool's requests are standard JSON.
+// servers (see package node/diagnostics). The bodies of the tool's requests are standard JSON, not RocketMQ's dialect
+// of JSON (package javajson).
 package diagnosis

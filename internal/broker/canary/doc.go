@@ -15,9 +15,9 @@
 //   - A cut-over is the point in the log at which a lane's rule starts to apply, is replaced, or stops applying. It is
 //     a physical offset, so one value serves all queues. The manual calls it a switch point. It has nothing to do with
 //     the cut-over to a mirror.
+//   - A message of a lane is unfinished if the lane has not read it yet, or has not acknowledged it yet.
 //
-// A message of a lane is unfinished if the lane has not read it yet, or has not acknowledged it yet. Three similar
-// terms have different meanings:
+// Rolling back, returning and falling back are three different things:
 //   - The user "rolls back" a lane by setting it to take 0 percent of the new messages. The lane stays active, and
 //     keeps its unfinished messages.
 //   - The master "returns" the unfinished messages of a lane by copying them to the retry topic of the base.
@@ -42,9 +42,9 @@
 // state with what the user has configured, and moves each lane to its next state. All progress is stored in that table
 // and in the consumer offsets, so a new master continues where the previous master has stopped.
 //
-// The rules of a deleted lane stay stored, so that the base still skips the messages that the lane took.
-// Service.RemoveGroup drops these rules when the base is deleted together with its offsets. A lane that still exists
-// keeps its rules, even if its base is deleted.
+// The rules of a deleted lane stay stored, so that the base still skips the messages that the lane took. When the base
+// is deleted together with its offsets, Service.RemoveGroup drops the rules of its deleted lanes. Its other lanes keep
+// their rules.
 //
 // A single background goroutine changes the state of the lanes. The only exception is RemoveGroup, which runs on the
 // goroutine of the request.
@@ -55,9 +55,9 @@
 //  2. The master fails. The new master has the message, but not the new rule.
 //  3. The message belongs to the base again, but the base has already moved past it.
 //
-// Returned messages reach the base through its retry topic, so they arrive out of order. A lane therefore cannot return
-// messages if any group of its family consumes in order. Such a lane cannot fall back or be retired while it has unread
-// messages. The messages wait until a consumer of the lane reads them, or an operator skips them.
+// A lane cannot return its unread messages if any group of its family consumes in order, because the retry topic of the
+// base would deliver them out of order. The messages wait until a consumer of the lane reads them, or an operator skips
+// them. Until then, the lane can neither fall back nor be retired.
 //
 // When a lane is added, or its filter or percentage changes, the later messages of a key may go to a different group
 // than the earlier ones. Groups that consume in order must still process the earlier messages first. So for such

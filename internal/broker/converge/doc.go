@@ -4,10 +4,11 @@
 // Package converge keeps the topics, consumer groups and settings of a broker equal to their cluster-wide definitions.
 // The controllers store these definitions, which are part of the cluster's metadata.
 //
-// Topics and consumer groups are recorded both in a broker's own tables and in the cluster's metadata. The two can come
-// to differ in two ways. The controllers can change the metadata, even while a broker group has no master. And a master
-// can change its own tables: it auto-creates topics and consumer groups, and it accepts admin requests that are meant
-// for this master alone.
+// Topics and consumer groups are recorded both in a broker's own tables and in the cluster's metadata. Either copy can
+// change without the other:
+//   - The controllers can change the metadata, even while a broker group has no master.
+//   - A master can change its own tables. It auto-creates topics and consumer groups, and it accepts admin requests
+//     that are meant for this master alone.
 //
 // When the master's table differs from a definition (an entry in the metadata), the master must find out which of the
 // two has changed. So it compares both with the agreement, a saved copy of their state when they were last equal:
@@ -40,15 +41,14 @@
 //  5. So the messages before 500 belong to the old topic. The master keeps the messages from 500 on, because they may
 //     belong to the new topic.
 //
-// A topic that is created again has the same name as the deleted topic. To tell such topics apart, the agreement of a
-// topic also saves three values. The master compares each saved value with the current one:
+// The broker's table and the metadata may use one name for two different topics, such as a deleted topic and its
+// re-created successor. To detect this, the master saves three values in the topic's agreement, and later compares them
+// with the current values:
 //   - The cluster's id, which the code calls the source. If the id has changed, the metadata is from another cluster.
 //   - The time of the topic's last deletion, taken from the metadata. If this time has increased, the topic was deleted
 //     again.
 //   - The log position at which the topic began, taken from the broker's table. If this position has increased, the
 //     broker has created the topic again.
-//
-// These values show whether the broker's table and the metadata still describe the same topic.
 //
 // A topic that is merely missing from the cluster's metadata stays in the master's table. The comparison deletes a
 // topic only if the metadata explicitly records the deletion. If a topic was deleted and then created again, the

@@ -28,8 +28,8 @@ type Config = protocol.SubscriptionGroupConfig
 // allow longer names. But the name of the group's retry topic adds "%RETRY%", and must fit in 255 characters.
 const maxAutoCreated = protocol.MaxRetryTopicLength - len(protocol.RetryPrefix)
 
-// maxConfigBytes is the maximum size of the settings of a consumer group as JSON. The limit exists because slaves have
-// to copy the settings.
+// maxConfigBytes is the maximum size of the settings of a consumer group as JSON. Slaves receive the settings in one
+// record of the log, and refuse a record that is too large.
 const maxConfigBytes = 64 << 10
 
 // Options holds the settings and dependencies of a Table. Some settings are functions, such as AutoCreate. The table
@@ -63,11 +63,12 @@ type Options struct {
 	// be nil.
 	Committed func() error
 
-	// Changed, if set, is called after a group was created or its settings were changed. It must not block.
+	// Changed, if set, is called after a group was created or its settings were changed. The table's lock is not held
+	// during the call. Changed must not block.
 	Changed func(c *Config)
-	// Replaced, if set, is called with a group's old and new settings when they change. It is also called on a slave
-	// that copies the change from its master. For a new group, the old settings are nil. Replaced must not block or
-	// call methods of the Table that take its lock.
+	// Replaced, if set, is called with a group's old and new settings when they change. For a new group, the old
+	// settings are nil. A slave calls it too, when it copies the change from its master. Unlike Changed, it runs with
+	// the table's lock held, so it must not call methods that take this lock. It must not block.
 	Replaced func(before, after *Config)
 }
 
@@ -82,8 +83,8 @@ type Table struct {
 
 	// mu is held while a consumer group is created, changed or deleted.
 	mu vsync.Mutex
-	// forbidden is a table that stores what each consumer group may not do. A group's entry is a map from a topic to a
-	// bit mask of the denied operations. To change a permission, replace the whole map. Never modify a stored map.
+	// forbidden stores which topics each consumer group may not read. A group's entry maps a topic to a bit mask of
+	// denied permissions. Never modify a stored map: to change a permission, replace the whole map.
 	forbidden *nametable.Table[map[string]int32]
 	full      faultlog.Fault // limits the log messages about reaching Options.Limit
 	// creations is a map with an entry for each consumer group that was created after Open. The key is the group's
@@ -307,7 +308,8 @@ func (t *Table) Delete(name string) (bool, error) {
 func (t *Table) putLocked(c *Config) uint64 {
 	before := t.names.Get(c.GroupName)
 	if before == nil {
-		t.creations.Store(c.GroupName, notAppended) // before lookups can find the group
+		// Mark the group as not yet on disk, before lookups can find it.
+		t.creations.Store(c.GroupName, notAppended)
 	}
 	t.names.Put(c.GroupName, c)
 	if t.o.Replaced != nil {

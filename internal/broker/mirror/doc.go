@@ -27,8 +27,8 @@
 //     have different histories, and the mirror stops copying. It also stops if the source has already deleted records
 //     that the mirror lacks, because the copy would have a gap.
 //
-//  4. A mirror appends no records of its own, so the log of each mirror server is an exact copy of the source's log up
-//     to some point. The servers can therefore read from the source independently: their logs differ only in length.
+//  4. Each server of the mirror reads from the source independently. This is safe because a mirror appends no records
+//     of its own. The servers' logs are exact copies of the source's log, and differ only in length.
 //
 //  5. Objects in tiered storage are copied to an object store that belongs to the mirror. Two clusters that shared an
 //     object store would delete each other's objects.

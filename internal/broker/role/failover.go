@@ -43,10 +43,9 @@ type failover struct {
 	lostLog  *replication.LostParts
 	damage   logRepair
 	vitals   vitals
-	// instance is a random text that identifies this start of the broker.
+	// instance is the id of this start of the broker. The broker chooses it at random, and saves it on its disk.
 	instance string
-	// previous lists the ids of the broker's earlier starts, as saved on its disk. The broker chooses a new random id
-	// at each start.
+	// previous lists the ids of earlier starts (see instance) that the broker has found on its disk.
 	//
 	// The controllers use this list of start ids to detect a broker that runs on an old copy of its data. For example,
 	// the controllers have seen the starts A and B, and the disk is then restored from a copy made before B. The broker
@@ -65,15 +64,15 @@ type failover struct {
 	// savedLog holds the id of the commit log. All replicas of one log have the same id, and unrelated logs have
 	// different ids. The value equals identity.Log, but any goroutine may read this field.
 	savedLog atomic.Pointer[string]
-	// noRoom is true if the last call of roomFor found too little disk space for the group's log. That check applies
-	// only to a new replica, which is being moved here from another server.
+	// noRoom is true if the broker is being moved to this server, and the disk here has too little space for the
+	// group's log. roomFor sets it, and heartbeats then report the disk as full.
 	noRoom atomic.Bool
 
 	// Each field below limits how often one kind of fault is logged.
 	unreachable faultlog.Fault // The controllers cannot be reached.
 	foreign     faultlog.Fault // A controller that this broker contacts belongs to another cluster.
 	disk        faultlog.Fault // The disk of this master does not work.
-	kept        faultlog.Fault // No follower keeps up, but the controllers keep the followers in the in-sync set.
+	kept        faultlog.Fault // All followers lag, but the controllers leave followers in the in-sync set.
 	unelected   faultlog.Fault // This master has resigned, but no other master was elected.
 
 	// ready is closed when the controllers have admitted the broker to its broker group.
@@ -91,9 +90,9 @@ type failover struct {
 	// before they expire. But it first waits for handOverWait, so that a broker with free space can take over. The
 	// field needs no lock, because only the store's cleaner uses it, through mayRemoveEarly.
 	fullSince time.Time
-	// registration is a number that identifies this start of the broker. Reopening counts as a new start. The
-	// controllers assign the number, and the broker sends it in heartbeats and in reports to the master. The receivers
-	// can then recognize data from an earlier start. The field is set before f.ready is closed.
+	// registration is the number that the controllers have assigned to the broker when it registered. The broker gets a
+	// new number each time it starts or reopens. It sends the number in heartbeats and in reports to the master, so
+	// that the receivers can recognize data from an earlier start. The field is set before f.ready is closed.
 	registration int64
 
 	mu vsync.Mutex
@@ -285,9 +284,8 @@ func (f *failover) logOpened() error {
 	//   - Goddard writes each new epoch first to config/replica.json, and then to the epoch file (f.epochs).
 	//   - A Java broker writes only the epoch file.
 	//
-	// So a higher epoch in the epoch file shows that config/replica.json is out of date. That file also records whether
-	// the broker may have lost messages, and this record can no longer be trusted. So mark the broker as suspect, which
-	// means that it may lack messages.
+	// So a higher epoch in the epoch file shows that config/replica.json is out of date, and would not mention a recent
+	// loss of messages. Assume that the broker may have lost some.
 	if e := f.epochs.All(); len(e) > 0 && e[len(e)-1].Number > newest {
 		newest = e[len(e)-1].Number
 		f.suspect = cmp.Or(f.suspect, "its newest epoch is not known to it")
@@ -339,8 +337,8 @@ func (f *failover) epoch() int32 {
 	return f.replica.Epoch()
 }
 
-// join creates f.replica when the broker has been admitted to its replica group. d is the first decision that the
-// broker has received from the controllers. It names the master and the in-sync replicas.
+// join creates f.replica when the controllers have admitted the broker to its group. d is the first decision that the
+// broker has received from them. It names the master and the in-sync replicas.
 func (f *failover) join(d replication.Decision, masterAddr string) {
 	f.mu.Lock()
 	f.replica = replication.NewReplica(f.identity.ID, f.identity.Epoch)
@@ -384,9 +382,9 @@ func (f *failover) masterAddr() string {
 	return f.master
 }
 
-// delaysMaster reports whether this broker is a replaced master that is still in the in-sync set. Such a broker delays
-// all sends, because the new master waits for every in-sync replica, and this broker copies nothing until it has been
-// reopened as a follower.
+// delaysMaster reports whether this broker is a replaced master that is still in the in-sync set, and is not about to
+// stop. Such a broker delays all sends: the new master waits for every in-sync replica, and this broker copies nothing
+// until it has been reopened as a follower.
 //
 // While delaysMaster is true, this broker should not forward sends to the new master. The client would never get the
 // response:

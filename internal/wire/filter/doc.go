@@ -7,9 +7,9 @@
 // expression, such as "price > 3 AND region = 'eu'", is compiled once and then evaluated with the properties of
 // each message. A property is either a string or missing.
 //
-// An expression has one of four results: true, false, null or "failed". The result is null if a property is missing.
-// The result is "failed" if two values cannot be compared, such as a word and a number. A message matches only if the
-// result is true.
+// A message matches only if the result of the expression is true. The other possible results are false, null and
+// "failed". For example, "price > 3" is null if the property "price" is missing. It is "failed" if the property is a
+// word, because a word cannot be compared with a number.
 //
 // The grammar and the results are identical to RocketMQ's, including these oddities:
 //   - "NOT a = b" means "(NOT a) = b".
