@@ -16,8 +16,8 @@ import (
 type Message struct {
 	// Topic is the name of the topic to which the message is sent. It is required.
 	Topic string
-	// Body is the content of the message. It must have at least one byte, and must not exceed [MaxMessageBytes],
-	// which is 4 MiB by default.
+	// Body is the content of the message. It must not be empty, unless Tombstone is set. Its size must not exceed
+	// [MaxMessageBytes], which is 4 MiB by default.
 	Body []byte
 	// Tag is an optional label by which consumers can filter messages.
 	Tag string
@@ -27,9 +27,9 @@ type Message struct {
 	// ShardingKey is an optional key that selects the queue. Messages with the same key go to the same queue and keep
 	// their order there, as long as the number of queues does not change.
 	//
-	// If a broker disappears from the route, each key still selects the same queue for one [RouteRefresh] interval, 30
-	// seconds by default. A send to an unreachable broker fails, at the latest after [SendTimeout]. After the interval,
-	// the keys select among the remaining queues.
+	// If a broker disappears from the topic's route, all keys keep their queues for one [RouteRefresh] interval, 30
+	// seconds by default. Meanwhile, a send fails if its key selects an unreachable broker, at the latest after
+	// [SendTimeout]. After the interval, the keys select among the remaining queues.
 	ShardingKey string
 	// Properties are the application's own key-value pairs. Names that RocketMQ reserves are refused. Names and
 	// values must not be empty, and must not contain the bytes 0x01 or 0x02.

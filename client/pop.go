@@ -25,8 +25,8 @@ func (c *SimpleConsumer) master(broker string) string {
 	return b.Master()
 }
 
-// call is a helper that sends a request to the master of the named broker group. The argument "hold" is how long the
-// broker may delay its response. That time is added to CallTimeout. The response codes in "also" count as success.
+// call sends a request to the master of the named broker group. The argument "hold" is how long the broker may delay
+// its response, so the request times out after CallTimeout plus hold. The response codes in "also" count as success.
 //
 // A retryable error triggers a route refresh, because the group may have a new master.
 func (c *SimpleConsumer) call(ctx context.Context, op, broker string, code int32, h header.Encoder, hold time.Duration, also ...int32) (*remoting.Command, error) {
@@ -41,7 +41,8 @@ func (c *SimpleConsumer) call(ctx context.Context, op, broker string, code int32
 	return resp, err
 }
 
-// member returns the header fields with which a Goddard broker recognizes this consumer before its first heartbeat.
+// member returns the header fields that hold this consumer's client id and the time of its first receive. They tell a
+// Goddard broker which consumer sends a request, even before that consumer's first heartbeat.
 func (c *SimpleConsumer) member() protocol.MemberFields {
 	return protocol.NewMemberFields(c.s.id, c.firstReceive(), time.Now())
 }

@@ -3,9 +3,8 @@
 
 package broker
 
-// This file tells access control which fields of each request contain the names of topics and consumer groups. If a
-// request is not listed here, access control cannot find those names. To be safe, it then requires the permission on
-// all topics or all consumer groups.
+// This file tells access control which fields of each request contain the names of topics and consumer groups. Without
+// this information, the caller needs the request's right (such as Sub) on all topics or all consumer groups.
 
 import (
 	"bytes"
@@ -120,16 +119,15 @@ func requestRights() map[int32]router.Rights {
 	return all
 }
 
-// noteLane is a sentence for the documentation of access rights. laneChanges.checkRights checks the right that the
-// sentence names: Create on the base group.
+// noteLane is the manual's note on the extra right needed to change a consumer lane. A lane is a consumer group that
+// takes a share of the messages of another group, its base group: for example, 5 percent in a canary release.
 //
-// A consumer lane takes a share of another consumer group's messages, for example 5 percent in a canary release. The
-// other group is the base group. A change to the lane affects both groups, so the caller needs a right on both.
+// Changing a lane affects the base group, so laneChanges.checkRights requires Create on the base group.
 const noteLane = "a consumer lane also needs Create on its base group"
 
-// needs is a helper for building the access check of a request. The field "actions" holds permissions, such as
-// auth.Sub. Each method makes the check require these permissions on a topic or consumer group. An empty name stands
-// for all topics or all consumer groups.
+// needs checks the caller's rights on the topics and consumer groups that are passed to its methods. On each of them,
+// the caller needs one of the rights in the field "actions", such as auth.Sub. An empty name stands for all topics or
+// all consumer groups.
 type needs struct {
 	check   *auth.Check
 	actions auth.Actions
@@ -138,7 +136,7 @@ type needs struct {
 func (n needs) topic(name string) { n.check.Need(n.actions, auth.Topic, []byte(name)) }
 func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(name)) }
 
-// both is a method that requires the permissions in n.actions on a topic and on a consumer group.
+// both requires one of the rights in n.actions on a topic, and likewise on a consumer group.
 //
 // Calling n.both(topic, group) is usually the same as calling n.topic(topic) and n.group(group). The difference matters
 // if two groups share a retry topic. For example, %RETRY%a_b holds the retries of group "a_b", and also the POP retries
@@ -174,7 +172,7 @@ func inBody[T any](find func(needs, *T)) func(*auth.Check, auth.Actions, *remoti
 // fields that hold the topic, the properties and the batch flag.
 //
 // A message can list light message queues (LMQ) that also receive it. The sender needs the right to send to those
-// queues too.
+// queues too. If the list is inside the body of a batch, the sender needs that right on all topics.
 func needSend(
 	topics *topic.Table, topicField, propertiesField, batchField string,
 ) func(*auth.Check, auth.Actions, *remoting.Command) {
@@ -201,11 +199,10 @@ func needSend(
 	}
 }
 
-// needAck is the access check for acknowledging a message that was received with POP. The caller needs the given
-// permissions on both the consumer group and the topic.
+// needAck is the access check for acknowledging a POP message or changing its invisible time. The caller needs one of
+// the given rights on both the consumer group and the topic.
 //
-// If the request names a POP retry topic, the permission is checked on the original topic, to which the message was
-// first sent.
+// If the request names a POP retry topic, the right is checked on the topic to which the message was first sent.
 func needAck(k *auth.Check, actions auth.Actions, req *remoting.Command) {
 	topic, _ := req.Fields.Get("topic")
 	group, _ := req.Fields.Get("consumerGroup")

@@ -32,7 +32,8 @@ type State struct {
 	Groups []*Group `json:"groups"`
 	// Nodes lists the servers of the cluster, sorted by id.
 	Nodes []Node `json:"nodes"`
-	// Removed lists the ids of the servers that were removed from the cluster. The newest is last.
+	// Removed lists the ids of the servers that were removed from the cluster, the newest last. Only the newest
+	// maxRemoved ids are kept.
 	Removed []uint64 `json:"removed"`
 	// Former lists the earlier identities of this cluster, the newest last. When a cluster has lost the majority of its
 	// controllers, Recover lets one controller continue under a new cluster id, and adds the old id here.
@@ -40,8 +41,8 @@ type State struct {
 
 	// Placement assigns the broker groups to servers. If it is nil, every server has every group.
 	Placement *Placement `json:"placement,omitempty"`
-	// Released is the list of brokers whose stores may be deleted. A broker is added when its group has moved away from
-	// the broker's server. Each entry is the Replica.Instance of a broker, and the newest entry is last.
+	// Released lists the brokers whose stores may be deleted, because their group has moved away from their server.
+	// Each entry is the Replica.Instance of a broker, and the newest entry is last.
 	Released []string `json:"released,omitempty"`
 
 	// Mirror holds the state of a mirror, which is a cluster that copies another cluster. It is nil unless this cluster
@@ -51,9 +52,9 @@ type State struct {
 	// Metadata holds topics, consumer groups, settings and users. It stays nil as long as any controller runs an older
 	// version of Goddard that does not have this field.
 	Metadata *Metadata `json:"metadata,omitempty"`
-	// RefuseOlder keeps old versions of Goddard from loading this state: it causes a JSON decoding error in them. These
-	// versions lack the field Metadata. Without the error, an old controller would silently drop Metadata, and its
-	// state would differ from that of the other controllers. RefuseOlder is set whenever Metadata is set.
+	// RefuseOlder causes a JSON decoding error in versions of Goddard that lack the field Metadata, so that they cannot
+	// load this state. An old controller would otherwise silently drop Metadata, and its state would differ from that
+	// of the other controllers. RefuseOlder is set whenever Metadata is set.
 	//
 	// To cause the decoding error, RefuseOlder has the JSON key "GroupCount". Go's JSON decoder ignores case, so an old
 	// version takes this key for its own key "groupCount". It then expects an int, finds a string, and fails.
@@ -65,8 +66,8 @@ type State struct {
 	// If Format is 0, the limit is version 4 (dataformat.LastAutomatic). Up to that version, a server begins to write a
 	// newer format as soon as a feature needs it, without waiting for an operator.
 	Format int `json:"dataFormat,omitempty"`
-	// RefuseFormat4 exists only to cause a JSON decoding error in old versions of Goddard, which lack the field Format.
-	// The error keeps them from loading this state. RefuseFormat4 is set whenever Format is set.
+	// RefuseFormat4 causes a JSON decoding error in versions of Goddard that lack the field Format, so that they cannot
+	// load this state. RefuseFormat4 is set whenever Format is set.
 	//
 	// To make old versions fail, RefuseFormat4 has the JSON key "DefaultGroup". Go's JSON decoder ignores case, so an
 	// old version takes this key for its own key "defaultGroup". It then expects a string, finds a number, and fails.
@@ -93,9 +94,9 @@ type Group struct {
 	NextID int64 `json:"nextId"`
 	// Replicas lists the brokers of the group, sorted by id.
 	Replicas []*Replica `json:"replicas"`
-	// Origin is the id of the server that already had messages of this broker group when the cluster was created. The
-	// broker on that server must become the first master, because otherwise these messages would be lost. Origin is ""
-	// if no server had messages, or if that server was removed. The id has the same form as Replica.Server.
+	// Origin is the id of the server that created the cluster, if that server already had messages of this group. The
+	// group's first election waits for that server's broker, so that these messages are not lost. Origin is "" if the
+	// server had no messages or was removed. The id has the same form as Replica.Server.
 	Origin string `json:"origin,omitempty"`
 	// Holders lists the ids of the servers that brought messages of this group into the new cluster. For example, a
 	// server may have run alone before the cluster was created. The first election waits until the brokers of these
@@ -128,16 +129,15 @@ type Replica struct {
 	// Lease is true if the broker, as master, needs a lease: a permission from the controllers to acknowledge messages
 	// for a limited time. Brokers that run with allAckInSyncStateSet=false need a lease.
 	Lease bool `json:"lease"`
-	// Since is an epoch number that limits the roles of the broker. With the value 5, the broker may be a follower from
-	// epoch 5 on, and the master from epoch 6 on.
+	// Since keeps a broker that may have lost data from becoming master again in the same epoch. With the value 5, the
+	// broker may be a follower from epoch 5 on, but the master only from epoch 6 on.
 	//
-	// This rule is for a broker that may have lost data. It may have been the master of epoch 5, and now lack messages
-	// that it wrote then. It must not write different messages with the same epoch and offsets.
+	// The broker may have been the master of epoch 5, and now lack messages that it wrote then. It must not write
+	// different messages with the same epoch and offsets.
 	//
-	// The field is set to the group's present epoch in two cases:
+	// Since is set to the group's present epoch in two cases:
 	//   - The broker is added to the group. It could be a former member that has lost its disk.
-	//   - clearSuspects clears the field Suspect of a broker outside the in-sync set. Suspect has kept the broker from
-	//     acting as master or follower. The broker may now work again, but it may still lack the lost messages.
+	//   - clearSuspects clears the broker's field Suspect. The broker may still lack the lost messages.
 	Since int32 `json:"since"`
 }
 
@@ -150,8 +150,7 @@ type Node struct {
 	NameServer bool `json:"nameServer"`
 }
 
-// MaxGroups is the maximum number of broker groups in a cluster. It applies only to clusters in which each server runs
-// a replica of every group.
+// MaxGroups is the maximum number of broker groups that have a broker on every server (State.GroupCount).
 const MaxGroups = 16
 
 // ServerGroups returns the names of the broker groups that have a broker on every server of the cluster. The list
@@ -344,11 +343,10 @@ func (s *State) hasRoom() error {
 	return nil
 }
 
-// maxEpoch is the highest epoch that a broker may normally report in its registration. Elections can still raise a
-// group's epoch above maxEpoch. The brokers of such a group may report any epoch up to the group's present one.
+// maxEpoch limits the epoch that a broker may report in its registration. The next election must use a higher epoch, so
+// a reported epoch near the maximum of int32 would leave no room for further elections.
 //
-// Each election increases the epoch, which is an int32. Without a limit, a broker could report an epoch near the
-// maximum of int32, and no further election would be possible.
+// Elections can still raise a group's epoch above maxEpoch. The limit is then the group's present epoch.
 const maxEpoch = 1 << 30
 
 // Register is the event that a broker process has started (request CONTROLLER_REGISTER_BROKER, 1003). Most fields
@@ -429,8 +427,8 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	case r.Instance == e.Instance: // This process is already registered, and has only repeated its request.
 		return g, r, nil
 	case r.Registration > 0 && !slices.Contains(e.Previous, r.Instance):
-		// The request lacks r.Instance, the random string of the broker's last registered start. Refuse the
-		// registration and change nothing. There are two possible causes:
+		// The request is outdated: e.Previous lacks r.Instance, which identifies the broker's last registered start.
+		// Refuse the registration and change nothing. There are two possible causes:
 		//   - The broker runs on a copy or an old backup of its store, and has read e.Previous from there. The response
 		//     tells the broker the missing string. The broker adds it to Previous, sets Suspect ("may have lost
 		//     messages"), and registers again.
@@ -551,9 +549,9 @@ type Alter struct {
 // alter replaces the in-sync set of a broker group. The request must come from the present master, and must name the
 // present version of the set.
 //
-// A request that was refused once is always refused. So a delayed duplicate cannot change the in-sync set without the
-// master's knowledge. No list of refused requests is needed for this. The numbers in a request (Epoch, SetEpoch and
-// Registrations) are compared with counters that only grow, so an outdated request stays outdated.
+// A delayed duplicate of a refused request must be refused too, or the in-sync set would change without the master's
+// knowledge. This holds because e.Epoch, e.SetEpoch and e.Registrations are compared with counters that only grow: an
+// outdated request stays outdated.
 func (s *State) alter(e *Alter) (*Group, error) {
 	g := s.Group(e.Group)
 	if g == nil {
@@ -612,8 +610,8 @@ type Elect struct {
 	Master int64
 	// InSync is the new in-sync set. The new master is added to it.
 	InSync []int64
-	// Lossy is true if the elected broker may lack acknowledged messages. If it is false, all members of the new
-	// in-sync set, including the master, must come from the old in-sync set.
+	// Lossy is true if the elected broker may lack acknowledged messages. If it is false, no member of the new in-sync
+	// set may be suspect. Each must also come from the old in-sync set, except in the group's first election.
 	Lossy bool
 }
 

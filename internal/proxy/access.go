@@ -99,9 +99,8 @@ var rightsOfCalls = map[string]callRights{
 	"Telemetry": {"Pub on the topics of a producer; Sub on the topics and the group of a consumer", needSettings},
 }
 
-// needSettings adds the rights that a Telemetry request needs to the access check k. A client sends its settings in
-// this request. A producer needs Pub on each topic in the settings. A consumer needs Sub on each topic and on its
-// consumer group.
+// needSettings checks the rights for a Telemetry request, in which a client sends its settings. A producer needs Pub on
+// each topic in the settings. A consumer needs Sub on each topic and on its consumer group.
 func needSettings(k *auth.Check, req any) {
 	settings := req.(*pb.TelemetryCommand).GetSettings()
 	for _, topic := range settings.GetPublishing().GetTopics() {
@@ -331,8 +330,9 @@ func (s *service) guardStream(
 
 func (c caller) forGuard() auth.Caller { return auth.Caller{Addr: c.addr, User: c.user} }
 
-// checkStored checks that the caller has the given rights (such as Pub or Sub) on the topic of a stored message. The
-// client names the message only by its offset in the commit log, so the message may belong to any topic.
+// checkStored checks that the caller has one of the given rights (such as Pub or Sub) on the topic of a stored message.
+// The client names the message only by its offset in the commit log. So checkStored reads the message to learn its
+// topic, unless the caller has the right on all topics.
 //
 // The argument "missing" is the error to return if the broker has no message at that offset.
 func (s *service) checkStored(

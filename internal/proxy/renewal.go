@@ -15,9 +15,9 @@ import (
 // renewal is the proxy's entry for one message that a push consumer is processing. The proxy repeatedly extends the
 // message's invisible time, so that no other consumer gets the message.
 //
-// A renewal can change the message's receipt handle: a Java broker issues a new handle each time, while a Goddard
-// broker keeps the original one. The client knows only the original handle. So the proxy stores the newest handle in
-// renewal.delivery, and uses it when the client acknowledges the message.
+// Extending the time can change the message's receipt handle: a Java broker issues a new handle each time, while a
+// Goddard broker keeps the original one. The client knows only the original handle. So the proxy stores the newest
+// handle in renewal.delivery, and uses it when the client acknowledges the message.
 type renewal struct {
 	delivered time.Time
 	broker    string
@@ -54,7 +54,7 @@ func (h *handles) add(text string, d delivery) {
 }
 
 // resume adds a message to h. From then on, the proxy regularly extends the message's invisible time. The string
-// argument is the receipt handle that the client got with the message. An extension may give the proxy a newer handle.
+// argument is the receipt handle that the client knows.
 //
 // resume is called for a newly delivered message, and also to undo handles.take. For example, the proxy calls take
 // before it sends an acknowledgement to the broker, and calls resume if the broker cannot be reached.
@@ -135,8 +135,8 @@ func (s *service) renewAll(ctx context.Context, now time.Time) {
 	s.renewDelivered(ctx, alive, now.Add(-s.cfg.Timings.Renewal/60), s.cfg.Timings.Renewal/2)
 }
 
-// renewDelivered extends the invisible time of the messages that the given clients are processing. It renews a message
-// if both of these conditions hold:
+// renewDelivered renews (extends the invisible time of) the messages that the given clients are processing. It renews a
+// message if both of these conditions hold:
 //   - The message was delivered no later than the time in the argument "before".
 //   - Its remaining invisible time is at most the duration in the argument "within".
 //
@@ -167,8 +167,9 @@ func (s *service) renewDelivered(ctx context.Context, clients []*session, before
 	running.Wait()
 }
 
-// renew extends the invisible time of a message if that time will end within the given duration. It returns false if
-// the message no longer belongs to this client, for example because its receipt handle has expired.
+// renew extends the invisible time of a message if that time will end within the given duration. It does not renew a
+// message that was delivered more than maxRenewal ago. It returns false if the message no longer belongs to this
+// client, for example because its receipt handle has expired.
 //
 // An ordered message gets its first renewal early, even if most of its invisible time remains. The purpose is to store
 // the consumer's client id at the broker, as every renewal does. Without that id, a crash could break the order:

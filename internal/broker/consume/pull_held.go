@@ -33,8 +33,8 @@ type heldPull struct {
 	group    string
 	filter   Filter
 	maxCount int32
-	// large is a number of messages, copied from the request field LargeMessages. Only Goddard's clients set it. If the
-	// number is greater than maxCount, it replaces maxCount, and may exceed the broker's default limit.
+	// large is a higher limit on the number of messages per pull, which only Goddard's clients request (LargeMessages).
+	// If it is greater than maxCount, it replaces maxCount, and may exceed the broker's default limit.
 	large int32
 	// client is the consumer's client id. It is set only in broadcasting mode.
 	client  string
@@ -45,7 +45,7 @@ type heldPull struct {
 	// requested is the queue offset that the client has asked for. It never changes. In contrast, the embedded
 	// Pull.Offset advances past the messages that the SQL92 filter rejects while the pull is held.
 	requested  int64
-	until      int64 // the latest time at which the pull is answered, in Unix nanoseconds
+	until      int64 // the end of the pull's timeout, on the clock of longpoll.Now; Pull.Deadline may be earlier
 	maySuspend bool
 	// waiting is true once the pull has waited for messages. It is false if the pull has waited only for memory, or for
 	// a goroutine that runs slow filters.
@@ -111,11 +111,9 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 	switch {
 	case held == nil && wait:
 		held = h.newHeld(p)
-		// If the offset lies before this broker's first message, resume the pull only when its timeout ends. A new
-		// message at the end of the queue would not help this pull.
-		//
-		// Such a pull is held because another replica may still have the older messages (see Reader.keepOffset). The
-		// consumer keeps its offset, and asks again after the timeout.
+		// The consumer may ask for messages that are older than this broker's first message. Another replica may still
+		// have them, so the consumer keeps its offset and asks again later (see Reader.keepOffset). A new message would
+		// not help such a pull, so resume it only when its timeout ends.
 		if p.result.Min > p.read.Offset {
 			held.DeadlineOnly = true
 		}

@@ -53,8 +53,8 @@ func (c *Consumers) Active(g *Config) *Consumers {
 	return &active
 }
 
-// Paused reports whether the client is listed as paused in g, the settings of its consumer group. The list is matched
-// against both the client id and the address of the client's newest connection. c and g may be nil.
+// Paused reports whether the client is listed as paused in g, the settings of its consumer group. The list may name the
+// client by its id, by the host in that id, or by the IP address of its newest connection. c and g may be nil.
 func (c *Consumers) Paused(g *Config, clientID string) bool {
 	if !g.HasPausedMembers() {
 		return false

@@ -17,8 +17,8 @@
 // again soon after a restart.
 //
 // A broker can have a million lite topics, so a loop over all of them is slow. Only the requests that list or reset all
-// lite topics run such a loop. Lag and expiry are computed from only the lite topics that have changed. The code in
-// catalog.go tracks these changes.
+// lite topics run such a loop. The code in catalog.go tracks which lite topics have changed, so that lag and expiry can
+// be updated without visiting them all.
 //
 // Lock order: catalog.reading, then the locks of other packages, then either catalog.mu or Service.mu.
 package lite

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package scrub reads all data of a broker at intervals, to find and repair damage. Without it,
-// damage in a record that no consumer reads would go unnoticed. The intact copies on other brokers could then be lost
-// before anyone repairs the record. RocketMQ has no counterpart.
+// Package scrub reads all data of a broker at intervals, to find and repair damage. Otherwise, a damaged record that no
+// consumer reads could go unnoticed until no other broker has an intact copy to repair it from. RocketMQ has no
+// counterpart.
 //
 // One run over the data is called a pass. A pass checks the commit log, and then the broker's other data, such as the
 // consume queues. Each kind of other data is represented by a Part. A pass skips the messages that are appended

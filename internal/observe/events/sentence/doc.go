@@ -3,8 +3,8 @@
 
 // Package sentence describes events in English and Chinese sentences, for the command line and the console.
 //
-// Sentences are not stored. They are built each time an event is shown, so this also works for events from an earlier
-// release.
+// Sentences are not stored, but built each time an event is shown. So events that an earlier release has saved get
+// sentences too.
 //
 // The file events.txt has an entry for each event. An entry has three lines, and an empty line follows it:
 //
