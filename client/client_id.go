@@ -44,8 +44,8 @@ func uniqueNano() int64 {
 	}
 }
 
-// localIP returns an address of this host: the first that is not a loopback or link-local address,
-// IPv4 before IPv6.
+// localIP returns the first IPv4 address of this host, or the first IPv6 address if there is no IPv4 address. It skips
+// loopback and link-local addresses. If no address is left, it returns 127.0.0.1.
 func localIP() string {
 	addrs, _ := net.InterfaceAddrs()
 	var v6 string

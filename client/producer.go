@@ -23,9 +23,9 @@ type Producer struct {
 	cfg      producerConfig
 	s        *session
 	rotation *roundRobin
-	// recent remembers queues that have just disappeared from a topic's route. A sharding key selects its queue from
-	// the list of all queues, so a shorter list would move keys to other queues. With the remembered queues, each key
-	// keeps its queue during a short outage of a broker.
+	// recent keeps each sharding key on the same queue during a short outage of a broker. It does so by remembering
+	// queues that have just disappeared from a topic's route. A key selects its queue from the list of all queues, so a
+	// shorter list would move keys to other queues.
 	recent *recentQueues
 	// homes is used for topics that have a deduplication window. It assigns each message to one broker group, called
 	// the message's home. All attempts to send the message go to that group, so that the group can recognize a
@@ -185,7 +185,8 @@ func (p *Producer) closedError(m *Message) *Error {
 //  2. If the topic deduplicates by key and the message has keys, the keys determine the group.
 //  3. Otherwise the message id determines the group.
 //
-// While that group does not respond or has no master, Send keeps trying until [SendTimeout] has passed.
+// While that group does not respond or has no master, Send keeps trying until [SendTimeout] has passed. It does not
+// retry if [SendRetries] is 0.
 //
 // Each call of Send gives the message a new id. So if the application itself calls Send again for a message,
 // brokers recognize the duplicate only if the topic deduplicates by message key.
@@ -263,7 +264,7 @@ func (p *Producer) sendEncoded(ctx context.Context, m *Message, o *outgoing, q Q
 	return p.send(ctx, deadline, o, q)
 }
 
-// result returns its arguments, with err converted to the type error. A nil *Error becomes a nil error.
+// result returns its arguments, with err converted to Go's "error" interface. A nil *Error becomes a nil error.
 func result(res SendResult, err *Error) (SendResult, error) {
 	if err != nil {
 		return res, err
@@ -370,9 +371,9 @@ func (p *Producer) sendToQueue(
 	}
 }
 
-// sendWithRetries sends o to one queue after another until a broker stores it. If no broker can be reached, it
-// waits until the deadline for a broker to restart or for a new master. If all brokers are busy, it pauses between
-// attempts.
+// sendWithRetries sends o to one queue after another, until a broker stores it or the retries are used up. If no broker
+// can be reached, it waits for a broker to restart or for a new master, at most until the deadline. If all brokers are
+// busy, it pauses between attempts.
 //
 // A half message (the uncommitted message of a transaction) is not sent again if it may have been stored. Otherwise
 // the broker's transaction check would find two half messages for one transaction.

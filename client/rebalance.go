@@ -232,9 +232,9 @@ func (l memberList) mayBeIncomplete(next []string, opened, now time.Time) bool {
 // assignQueues drops and adds queues of a topic, so that this member consumes exactly the queues listed in "share". The
 // result "complete" is false if a queue could not be added.
 //
-// The last argument is true if the group may have other members. An added queue may then have a previous owner. The
-// consumer delays its first pull, so that this owner can store its progress. An orderly consumer needs no delay,
-// because it waits for the queue's lock instead.
+// The argument "shared" is true if the group may have other members. One of them may still be consuming an added queue.
+// This consumer then delays its first pull of the queue, so that the other member can store its progress. An orderly
+// consumer needs no delay, because it waits for the queue's lock instead.
 func (c *Consumer) assignQueues(ctx context.Context, topic string, share []Queue, shared bool) (complete, changed bool) {
 	var removed []*groupQueue
 	for _, q := range c.assignedQueues() {
@@ -334,7 +334,7 @@ func (c *Consumer) addQueue(ctx context.Context, q Queue, subscription *protocol
 		// Store the start offset now, because the group has no consumer offset for this queue yet. Otherwise messages
 		// could be skipped:
 		//  1. This member starts at Latest, which is offset 100, and stops before its first commit.
-		//  2. The queue's next owner also starts at Latest, which is offset 120 by then.
+		//  2. The queue's next owner also starts at Latest, which is offset 120 by then. It skips offsets 100 to 119.
 		if err := c.progress.store(ctx, q, offset); ctx.Err() != nil {
 			return false
 		} else if err != nil {
@@ -361,11 +361,12 @@ func (c *Consumer) addQueue(ctx context.Context, q Queue, subscription *protocol
 // Without stored progress, there are three exceptions to StartAt:
 //   - A queue of the retry topic is always read from its first message.
 //   - With AtOffset(n), a queue that appeared after the consumer's start is read from its first message.
-//   - With Latest(), such a queue is read by time. If the consumer started at 10:00, it gets the messages since 9:00.
-//     The extra hour allows for a broker whose clock is behind (see maxClockSkew).
+//   - With Latest(), such a queue is read from one hour before the consumer's start. The extra hour allows for a broker
+//     whose clock is behind (see maxClockSkew).
 //
-// The last two rules ensure that no new message is skipped. Latest() still skips older messages, because the queue may
-// not be new: its broker may have been down when the consumer started.
+// The last two rules ensure that the consumer gets every message sent since its start. Latest() does not go back to the
+// first message, because a queue that appears late may hold old messages: its broker may have been down when the
+// consumer started.
 func (c *Consumer) groupStart(ctx context.Context, q Queue) (offset int64, found bool, err error) {
 	offset, found, err = c.progress.load(ctx, q)
 	if err != nil || found {

@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// ErrUnfinished is an error that a [Handler] can return when the consumer is about to be closed. The message is
-// then neither marked as done nor retried, and the group's progress does not move past it. The message is delivered
-// again when another member takes over the queue, or when the consumer is restarted.
+// ErrUnfinished is an error that a [Handler] can return to leave a message unprocessed when the consumer is about to be
+// closed. The message is then neither marked as done nor retried, and the group's progress does not move past it. The
+// message is delivered again when another member takes over the queue, or when the consumer is restarted.
 var ErrUnfinished = errors.New("message not finished")
 
 // RetryAfter returns an error that a [Handler] can return to have the message delivered again after d. err is the
@@ -34,7 +34,7 @@ type retryError struct {
 	err   error
 }
 
-// Error returns the text of the cause.
+// Error returns the text of the cause. Without a cause, it returns "dead letter", or a text that names the delay.
 func (e *retryError) Error() string {
 	switch {
 	case e.err != nil:
@@ -52,7 +52,7 @@ func (e *retryError) Unwrap() error { return e.err }
 // per message, which is nil if the message is done. If the number of elements is wrong, all messages are delivered
 // again. An [Orderly] consumer retries the first failed message and all messages that follow it in the batch.
 //
-// An empty or nil BatchError names no failure, so all messages are done.
+// An empty or nil BatchError is also accepted, and means that all messages are done.
 type BatchError []error
 
 // Error returns the error texts of all failed messages, one on each line.

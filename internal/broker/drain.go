@@ -50,11 +50,11 @@ func (s *Server) Drain() {
 	}
 }
 
-// HasSlowClients reports whether this master has RocketMQ clients that connect directly with the remoting protocol.
-// These clients are slow to find a new master: they refresh their routes only every 30 s, even after an error. Drain
-// gives them time for that refresh.
+// HasSlowClients reports whether this master has clients that would be slow to find a new master. These are RocketMQ's
+// own clients that connect directly with the remoting protocol: they refresh their routes only every 30 s, even after
+// an error. Drain gives them time for that refresh. The result is always false if shutdownWaitTimeSeconds is 0.
 //
-// These clients do not count:
+// The following clients do not count as slow:
 //   - Goddard's SDK, which finds the new master at once.
 //   - Clients of the gRPC endpoint, or of a listener (an extra port that an operator has opened for clients). The
 //     Goddard server to which they connect forwards their requests, and finds the new master at once.

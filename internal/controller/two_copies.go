@@ -9,7 +9,7 @@ package controller
 // the fault may be at the master, for example in its network link, and messages that only this master stores would then
 // be at risk. So the controllers agree only if they too find that the followers are gone. Until then, producers wait.
 //
-// A follower is also treated as gone if it still runs, but no follower has received anything for 10 s
+// Followers that still run also count as gone once none of them has copied anything from the master for 10 s
 // (unreachableAfter).
 //
 // This file implements rule R10 of the formal model in test/model: a master continues alone only if its followers are
@@ -57,9 +57,9 @@ type loneMaster struct {
 	// progress is the deadline by which some follower must have copied more of the master's log. After this deadline,
 	// the followers count as stalled.
 	//
-	// The deadline is extended whenever a follower's log grows. The follower gets twice the average time that it needs
-	// for a disk sync. For example, if its syncs take 300 ms, the deadline is at least 600 ms from now. So a follower
-	// with a slow disk has time to finish its next write.
+	// The deadline gives a follower with a slow disk time to finish its next write. It is extended whenever a
+	// follower's log grows, or an in-sync follower reports a hung disk operation. The follower gets twice its average
+	// time for a disk sync. For example, if its syncs take 300 ms, the deadline is at least 600 ms from now.
 	progress time.Time
 	// relieved is the epoch of the master that the controller has decided to replace, or 0 before that decision. The
 	// controller replaces the master only once per outage. If the followers receive nothing from the next master
@@ -67,8 +67,8 @@ type loneMaster struct {
 	relieved int32
 }
 
-// Keep returns the ids of the followers that must stay in the in-sync set, because they may still be running. The
-// argument e is a request in which the master asks to remove all its followers. For any other request, Keep returns
+// Keep checks a request e in which a master asks to remove all its followers from the in-sync set. It returns the ids
+// of the followers that must stay in the set, because they may still be running. For any other request, Keep returns
 // nil.
 //
 // The argument "trust" says whether heartbeat timeouts can be trusted. If it is true, a follower whose heartbeat has
@@ -79,9 +79,9 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trust bool) (kept []i
 	if master == nil || e.Epoch != g.Epoch || e.SetEpoch != g.SetEpoch || !slices.Equal(e.InSync, []int64{g.Master}) {
 		return nil
 	}
-	// Keep no followers if the master runs with allAckInSyncStateSet=false, which is what master.Lease shows. Such a
-	// master acknowledges messages without waiting for the whole in-sync set. So keeping the followers in the set would
-	// not protect the messages.
+	// master.Lease is true if the master runs with allAckInSyncStateSet=false. Such a master acknowledges messages
+	// without waiting for the whole in-sync set. So let the followers leave: keeping them in the set would not protect
+	// the messages.
 	if master.Lease {
 		return nil
 	}

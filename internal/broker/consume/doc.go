@@ -38,10 +38,9 @@
 // When a message arrives, PendingPulls.Arrived resumes the held pulls whose tag filter matches it. The other pulls of
 // the queue are resumed after 3 s (DefaultMissDelay), so that their consumers can move their offsets past the message.
 //
-// A new message resumes all held pulls of its queue that have an SQL92 expression. Each resumed pull evaluates its own
-// expression, and is held again if no message matches. Expensive expressions run on a few separate goroutines.
-// PendingPulls.Arrived does not evaluate expressions, because its caller is the goroutine that writes the log. Arrived
-// sees only the tag, which does not show whether an expression matches.
+// PendingPulls.Arrived does not evaluate SQL92 expressions, because it runs on the goroutine that writes the log, and
+// sees only the message's tag. Instead, it resumes all held pulls of the queue that have such an expression. Each pull
+// then evaluates its own expression, and is held again if no message matches.
 //
 // A pull that finds no message is held, which means that it waits until a new message wakes it. But a message that
 // arrives after the read, and before the pull is held, would not wake the pull. So Reader.addPending checks the queue

@@ -26,8 +26,8 @@ type FirstSend struct {
 // AutoCreate blocks until the topic is on disk, even if another goroutine is creating it. After an error, the topic is
 // not on disk.
 //
-// AutoCreate returns a *protocol.Error if the broker already has the maximum number of topics, or if the cluster does
-// not allow the topic to have queues on this broker. The callback Options.Known makes the second check.
+// AutoCreate returns a *protocol.Error if the number of topics has reached autoCreateTopicLimit, or if the callback
+// Options.Known reports that the topic must not have queues on this broker.
 //
 // AutoCreate reads the setting autoCreateTopicEnable at each call, so the setting can be turned off and on without a
 // restart. RocketMQ differs: it turns auto-creation off by removing the inherit permission from the template topic.
@@ -107,9 +107,9 @@ func (t *Table) fullLocked() error {
 //
 // As in RocketMQ, EnsureRetry also updates an existing retry topic:
 //   - It sets the topic's order flag to the given value.
-//   - It adds queues until the topic has the given number. The broker chooses the queue id of a retry from the group's
-//     settings, but consumers read only the queues in the topic's settings. For example, a retry stored with queue id 3
-//     would never be consumed if the topic had only one queue.
+//   - It adds queues until the topic has the given number, so that consumers find every retry. For example, if the
+//     group's settings ask for 4 retry queues, the broker may store a retry in queue 3. No consumer would read that
+//     retry if the topic had only one queue.
 func (t *Table) EnsureRetry(group string, queues int32, order bool, sysFlag int32) *Config {
 	return t.EnsureRetryIf(func(string) bool { return true }, group, queues, order, sysFlag)
 }

@@ -2,8 +2,8 @@
 // Copyright The Goddard Authors
 
 // Package outlet writes the gRPC responses that contain messages. Such a response counts against the server's memory
-// limit (the memory budget), and this package releases its share of the budget when the response has been written to
-// the connection.
+// limit (the memory budget). This package returns the response's memory to the budget when the response has been
+// written to the connection.
 //
 // In package grpc, a send only queues the response. If the client does not read, the response stays in memory even
 // after its call has ended. So the response must count against the memory budget until package grpc has written or

@@ -43,7 +43,8 @@ type Cache struct {
 	// mu guards the fields below.
 	mu     sync.Mutex
 	routes map[string]cached
-	// requests holds a channel for each topic whose route is being requested. It is closed when the request ends.
+	// requests holds a channel for each topic whose route is being requested. The channel is closed when the request
+	// ends.
 	requests map[string]chan struct{}
 	// brokers holds the broker groups of all cached routes, by name.
 	brokers map[string]cachedBroker
@@ -107,9 +108,9 @@ func (c *Cache) fetch(ctx context.Context, topic string) (*Route, error) {
 // the template topic (normally TBW102), limited to the given number of queues per broker. Each broker in that route
 // auto-creates the topic when it receives its first message for the topic. GetOrTemplate blocks like Get.
 //
-// If the cached route is older than maxAge, GetOrTemplate requests it again. A maxAge of 0 accepts any age. If the
-// request fails, GetOrTemplate returns the cached route. It does so even if the error is "topic does not exist",
-// because the topic's only broker may just be restarting.
+// If the cached route is older than maxAge, GetOrTemplate requests it again. A maxAge of 0 accepts any age. If it gets
+// neither the topic's route nor the template's, GetOrTemplate returns the cached route. It does so even if the error is
+// "topic does not exist", because the topic's only broker may just be restarting.
 func (c *Cache) GetOrTemplate(
 	ctx context.Context, topic, template string, queues int32, maxAge time.Duration,
 ) (*Route, error) {

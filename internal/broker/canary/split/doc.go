@@ -5,13 +5,13 @@
 // takes some of the messages, for example for a canary release. The original group and each lane are called sides.
 // Pulls and pops read their queues through Sides.Read.
 //
-// A rule says which messages a lane takes. This package only applies the rules. Package canary stores and changes them.
-// Its documentation explains terms such as base, family and period.
+// A rule says which messages a lane takes. This package only applies the rules. Package canary stores and changes them,
+// and its documentation defines the other terms used in the code, such as "base", "family" and "period".
 //
-// The owner of a message is the consumer group that gets it. Each rule, such as "the lane gets 5 percent", applies to a
-// range of physical offsets, so the owner can be computed from the rules, the message and its physical offset alone.
-// All readers therefore find the same owner without knowing each other's progress. That is true even in topics that did
-// not exist when a rule was made.
+// All readers agree on which consumer group gets a message, without knowing each other's progress. That group is called
+// the message's owner. Each rule, such as "the lane gets 5 percent", applies to a range of physical offsets (positions
+// in the commit log). So the owner depends only on the rules, the message and its physical offset. That is true even in
+// topics that did not exist when a rule was made.
 //
 // In this example, the consumer group "billing-canary" is a lane of the group "billing":
 //
