@@ -62,7 +62,8 @@ func (a *Admin) resetOffsets(
 		position.Offset = &to.offset
 	case to.kind == startLatest:
 		position.Latest = true
-	case to.kind == startTime && to.at.UnixMilli() > 0: // Brokers would read the time -1 as the end.
+	case to.kind == startTime && to.at.UnixMilli() > 0:
+		// A time before 1970 is treated as Beginning. It is not sent, because brokers would read -1 ms as Latest.
 		position.At = to.at
 	}
 	full := a.cfg.cluster.fullName

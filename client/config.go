@@ -147,7 +147,7 @@ type pullConfig struct {
 	batch int           // messages per pull request
 	hold  time.Duration // how long the broker may hold a pull
 
-	fixedBatch bool // whether PullBatch is set; if so, pulls do not grow with the backlog
+	fixedBatch bool // whether PullBatch is set; if not, a pull may ask for more than "batch" during a backlog
 	maxBody    int  // maximum size of a decompressed body in bytes
 }
 
@@ -212,9 +212,9 @@ type consumerConfig struct {
 	maxAttempts    int // 0: the group's setting, or no limit for orderly consumers
 	commitInterval time.Duration
 	rebalance      time.Duration
-	cachedCount    int // maximum number of waiting messages per queue
-	cachedBytes    int // maximum bytes of waiting messages per queue
-	cachedTotal    int // maximum bytes of waiting messages in all queues together
+	cachedCount    int // limit on the number of pulled messages that are kept in memory, per queue
+	cachedBytes    int // limit on the bytes of pulled messages that are kept in memory, per queue
+	cachedTotal    int // like cachedBytes, but for all queues together
 	maxSpan        int
 	pullInterval   time.Duration
 	handlerTimeout time.Duration

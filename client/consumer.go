@@ -53,7 +53,7 @@ type Consumer struct {
 	tracer       *tracer       // nil unless the option Trace is set
 	rebalanceNow chan struct{} // a value on this channel requests a rebalance
 	paused       atomic.Bool
-	searching    atomic.Bool  // whether findRetryQueue is running
+	searching    atomic.Bool  // whether findRetryQueue is refreshing the route of the retry topic
 	cachedBytes  atomic.Int64 // total body size of the messages in groupQueue.pending, summed over all queues
 
 	// ctx is the context of pulls and rebalances. It is canceled when Close begins.
@@ -178,9 +178,9 @@ func (c *Consumer) Run(ctx context.Context) error {
 	return errors.Join(err, c.Close())
 }
 
-// Start joins the consumer group and starts to consume. It blocks until the first rebalance has assigned this member
-// its share of the queues. That rebalance stays incomplete if a broker does not respond, or if ctx ends during it.
-// Start then still returns nil, and the remaining queues are assigned in the background.
+// Start joins the consumer group and starts to consume. It normally blocks until this member has been assigned its
+// share of the queues. If a broker does not respond during that assignment, or if ctx ends during it, Start still
+// returns nil. The remaining queues are then assigned in the background.
 //
 // A topic that does not exist is not an error: the consumer begins to consume it once it has been created. After an
 // error, for example if no name server responds, Start may be called again.
@@ -221,8 +221,9 @@ func (c *Consumer) Start(ctx context.Context) error {
 	return nil
 }
 
-// findQueues records in c.queuesAtStart which queues the subscribed topics have now. The consumer uses that set to
-// recognize queues that appear later, because they get a different start position, see [StartAt].
+// findQueues records in c.queuesAtStart which queues the subscribed topics have now, so that the consumer can recognize
+// a queue that appears later. In such a queue, starting at the end would skip messages that were sent while the
+// consumer was already running. See Start.ofLaterQueues.
 func (c *Consumer) findQueues(ctx context.Context, op string) error {
 	c.queuesAtStart = map[Queue]bool{}
 	for topic := range c.handlers {
@@ -399,8 +400,9 @@ func (c *Consumer) commitLoop() {
 	}
 }
 
-// commitAll stores the consumer offsets of all queues of this member. The argument "last" is true when the consumer is
-// giving up the queues. Even unchanged offsets are then stored, because a broker may have lost them in a crash.
+// commitAll stores the consumer offsets of this member's queues. It normally skips offsets that have not changed. Close
+// sets "last" to store those again too, because a broker may have lost them in a crash. See groupQueue.commit for the
+// exceptions.
 //
 // After a network error at a broker, commitAll skips the remaining queues of that broker. Their requests would probably
 // fail too, and each could take as long as CallTimeout.

@@ -30,11 +30,10 @@ type outgoing struct {
 	// to a pool, so that later batches can reuse them.
 	memory *batchMemory
 	async  bool // whether SendAsync sends the message
-	// first is an attempt that SendAsync has begun, or nil. SendAsync sets the field in two cases:
-	//   - It could not send the request. Producer.sendOnce then sends the request to the queue that SendAsync chose.
-	//   - It sent the request, but without success. Producer.sendOnce then processes the saved response or error.
-	//
-	// In both cases, sendOnce sets the field back to nil.
+	// first passes an unsuccessful first attempt of SendAsync on to Producer.sendOnce, which finishes the attempt and
+	// sets the field back to nil:
+	//   - If the request was not sent, sendOnce sends it to the queue that SendAsync chose.
+	//   - If the request was sent, sendOnce processes the saved response or error.
 	first *firstAttempt
 	half  bool // whether this is a half message: the uncommitted message of a transaction
 	// events holds one trace event for each message. The events are completed and recorded after the send.
@@ -45,12 +44,12 @@ type outgoing struct {
 
 	// keys holds the message keys, such as an order id. It is not set for a batch.
 	keys []string
-	// home is the name of the broker group that receives all attempts to send the message. Only the group that has
-	// stored a message can recognize its duplicate. If the name is empty, Producer.homeOf chooses the group from the
-	// message's keys or id.
+	// home names the broker group that must receive every attempt to send the message, because only the brokers that
+	// have stored a message can recognize its duplicate. If home is empty, Producer.homeOf chooses the broker group
+	// from the message's keys or id.
 	home string
-	// places is a list with the queue and the offset of each message of this request. The broker reports these values
-	// only if some of the messages are duplicates. Otherwise the list is empty.
+	// places holds the queue and the offset of each message of the request, for use in its SendResult. A duplicate gets
+	// the queue and the offset of its original. The broker reports this list only if the request contained a duplicate.
 	places []protocol.SentPlace
 }
 

@@ -36,8 +36,9 @@ type rule struct {
 
 const roles = "console/...,proxy/...,listener/...,broker/...,controller/...,nameserver/..."
 
-// layers lists the folders from the highest layer to the lowest, with one string for each layer. A folder may import
-// only folders of lower layers.
+// layers lists the layers of this module from the highest to the lowest. Each string holds the package patterns of one
+// layer. A package may import packages of lower layers. Within its own layer, it may import only packages of the same
+// top-level folder, such as broker.
 var layers = []string{
 	"cmd/...,examples/...,test/...", "cli/...", "node/...", "backup/...", "client/clienttest", "testcluster/...", roles, "client/...", "admin/...", "access/...",
 	"cluster/...", "store/...", "config/...", "routing/...", "transport/...", "wire/...", "environ", "disk/...", "text/...",

@@ -124,7 +124,9 @@ func leaveNamespace(name string, resp any) any {
 		return resp
 	}
 	if command, ok := resp.(*pb.TelemetryCommand); ok {
-		resp = proto.CloneOf(command) // The send queue (outbox) counts bytes, so the original must keep its size.
+		// Change a copy. The send queue (outbox) has added the command's size to its byte count, and measures the
+		// command again after the send to subtract that size.
+		resp = proto.CloneOf(command)
 	}
 	eachResource(resp, func(r **pb.Resource, _ resourceKind) {
 		*r = &pb.Resource{ResourceNamespace: name, Name: namespace.Short(name, (*r).Name)}
@@ -241,9 +243,9 @@ func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d deliver
 	//  1. The message is stored in the topic that the client consumes, or in the group's retry topic for that topic.
 	//  2. The message's topic is in the request's namespace.
 	//
-	// Case 2 alone could refuse a valid handle. It extracts the namespace from the topic's name, and the name of a
-	// retry topic is ambiguous. For example, %RETRY%a_b%c can mean group c in namespace a_b, or group a with topic c in
-	// namespace b. Case 1 avoids this problem by comparing whole names.
+	// Case 1 is needed because the name of a retry topic does not show its namespace reliably. For example,
+	// %RETRY%a_b%c can mean group c in namespace a_b, or group a with topic c in namespace b. So case 2 alone could
+	// refuse a valid handle.
 	if string(record.Topic) != d.StoredTopic(d.group, d.topic) && !namespace.Holds(name, record) {
 		return errHandleSyntax
 	}

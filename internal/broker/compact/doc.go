@@ -16,13 +16,13 @@
 //     because it cannot copy the part of the log that the master has already deleted.
 //   - In a fetch, a replica reads a queue from the master, to fill a gap or to replace a damaged segment (fetch.go).
 //
-// The drawing shows where the messages of a queue are stored. Each "=" is a message. Each space between them is a
-// message that compaction has removed.
+// Two queue offsets mark how far the work on a queue has come:
 //   - Below the offset Clean, the messages have been compacted. Each key has at most one message there.
 //   - Below the offset Next, the messages have been copied to segments. The log no longer has to keep them, but they
 //     stay there too until retention removes them.
 //
-// For example:
+// In this drawing of one queue, each "=" is a message, and each space between them is a message that compaction has
+// removed:
 //
 //	queue offsets   0            Clean       Next
 //	segments        |= = =  =  = =|===========|
@@ -32,9 +32,9 @@
 // so a new master has nothing to take over. For the same reason, compaction works even if the other brokers of the
 // group are Java brokers or run an earlier release.
 //
-// Compaction removes the older message of a key only after the newer message has been copied to a segment. The copy
-// step reads only messages that consumers may read too, so it waits for replication as they do. An earlier removal
-// could leave a key without any message:
+// Compaction must not remove the older message of a key while the newer message still waits for replication. So the
+// copy step reads only messages that consumers may read too, and a merge considers only copied messages. Otherwise a
+// key could be left without any message:
 //  1. A newer message arrives, and compaction removes the older one.
 //  2. The master fails before the newer message is replicated.
 //  3. The failover truncates the log, which removes the newer message too.

@@ -16,9 +16,9 @@ import (
 // Waiter waits for a change of the POP state to be committed to the log. Its methods are called once each, and must not
 // block.
 //
-// The results of many waiters become known together, and their responses should share one network write. So the service
-// first calls Committed on each of these waiters, which should queue its response without sending it. The service then
-// calls Flush on each waiter, which should send the queued response.
+// There are two methods so that the responses of many waiters can share one network write. The service first calls
+// Committed on all waiters of a commit, and each should queue its response. The service then calls Flush on them, and
+// each should send what it has queued.
 type Waiter interface {
 	Committed(err error)
 	Flush()
@@ -33,8 +33,8 @@ func (waiterFunc) Flush()                {}
 // journal tracks which changes of the POP state have been saved. Unsaved changes collect in the buffer table.out. One
 // goroutine writes them to the commit log, in internal records called state records. Service.mu guards the journal.
 //
-// Only one state record is written at a time. Changes that are made while that record waits to be committed go into the
-// next record.
+// The goroutine waits for the result of each write before it starts the next one. Changes that are made during that
+// wait go into the next write.
 //
 // If a state record cannot be written, its changes stay in table.out, and the next record repeats them. Dropping the
 // changes could lose messages. For example, the log could miss the change that marks message 5 as unacknowledged, but
@@ -48,9 +48,8 @@ type journal struct {
 	// failed is the error from the latest attempt to write POP changes to the log, or nil if that attempt succeeded.
 	failed error
 	closed bool
-	// unconfirmed is true if the broker has yet to confirm that it can commit a record to the log. The journal then
-	// writes a record as a test. The record is empty if the POP state has not changed. The test answers questions like
-	// these:
+	// unconfirmed makes the journal write a state record even if nothing has changed, to test whether the broker can
+	// commit to the log. The test answers questions like these:
 	//   - Is this broker still the master? Only a master can commit. This matters if a consumer acknowledges a message
 	//     for which this broker has no lease. A new master may have delivered that message, and this broker must then
 	//     not report success.

@@ -55,8 +55,8 @@ type Deps struct {
 	// Server is the id of the server process in which this broker runs. A server can run brokers of several broker
 	// groups, and all of them report this id to the controllers.
 	Server string
-	// Groups is the minimum number of broker groups that each server of the cluster should take part in. A server runs
-	// one broker for each of its groups.
+	// Groups is the number of broker groups for which this server is configured to run a broker. The broker reports it
+	// to the controllers, which take it as the minimum for every server of the cluster.
 	Groups int
 	// Copying is a function that reports whether a replica of the broker group is being moved to this server. Such a
 	// replica must first copy the master's log. The second result limits the speed of that copy, in bytes per second,
@@ -81,9 +81,9 @@ type Deps struct {
 	State      *state.State
 	Inventory  *inventory.Inventory
 	Background *background.Group
-	// Isolated is a function that is called repeatedly while this master is cut off from the cluster. Another master
-	// may be receiving the new messages by now. So the broker wakes its pending pulls and refuses them, which makes the
-	// consumers look up the master again.
+	// Isolated wakes the broker's pending pulls. It is called repeatedly while this master is cut off from the cluster,
+	// because another master may be receiving the new messages by now. The broker refuses the woken pulls, which makes
+	// the consumers look up the master again.
 	Isolated func()
 	// Subscription returns a client's subscription to a topic. The client is identified by the id of its connection.
 	// The result is nil if the broker knows no such subscription, or if the consumer group must not read the topic.
@@ -116,22 +116,21 @@ type member struct {
 	store  *store.Store
 	status atomic.Pointer[status]
 
-	// mirroring is true while this broker belongs to a mirror, a standby cluster that copies another cluster. After an
-	// operator has promoted the mirror, the broker registers with the mirror's own controllers for the first time. The
-	// field then becomes false.
+	// mirroring is true while this broker belongs to a mirror, a standby cluster that copies another cluster. It
+	// becomes false when the mirror has been promoted and the broker has registered with the mirror's controllers.
 	mirroring atomic.Bool
 	// handedOver is true after this broker, which is about to stop, has passed the master role to another broker in
 	// Role.HandOver.
 	handedOver atomic.Bool
-	// mastering is a context that is cancelled when Role.HandOver has passed the master role to another broker. The
-	// cancellation stops the master's background tasks that write to the log.
+	// mastering stops the master's background tasks that write to the log. Role.HandOver cancels this context after it
+	// has passed the master role to another broker.
 	mastering     context.Context
 	stopMastering context.CancelFunc
 	// forwarded is the number of client requests that this broker is forwarding to its master at the moment.
 	forwarded atomic.Int64
-	// dismissing is a set of client connections (*remoting.Conn) that Role.dismissLater will close after a delay. If
-	// the master's address is a host name, an outdated DNS entry can lead a client to this broker instead. Closing the
-	// connection makes the client look up the host name again.
+	// dismissing is the set of client connections (*remoting.Conn) that Role.dismissLater will close after a delay.
+	// These clients need the master, but an outdated DNS entry may have led them to this broker. When they reconnect,
+	// they look up the master's host name again.
 	dismissing sync.Map
 
 	slave    slave
@@ -280,7 +279,8 @@ func (r *Role) Run(ctx context.Context) error {
 // Clients stay connected during the promotion. The slave may still hold client requests that it could not forward to
 // the old master. It serves these requests itself as soon as it is the master.
 //
-// The callback "ready" runs when the broker's tables (topics, offsets and so on) are complete. It has two results:
+// promote calls "ready" when the broker's tables (topics, offsets and so on) are complete. The two results of that call
+// decide how the promotion ends:
 //   - If the *protocol.Error is not nil, the broker becomes the master, but refuses sends with that error. For example,
 //     too few replicas are in sync. A background task of the master checks again regularly, and ends the refusal.
 //   - If the plain error is not nil, the promotion fails.
@@ -416,7 +416,8 @@ func (r *Role) Leave() { r.mode.leave() }
 // log.
 type ReopenError struct {
 	Reason string
-	// UseEdits is true if the broker must be opened again to load edited state files:
+	// UseEdits tells the reopened broker to load state files that an operator has edited. A broker accepts such an edit
+	// only after it has asked the other brokers of its group:
 	//  1. An operator stops the brokers of a group, and edits a state file on each of them.
 	//  2. A broker cannot tell the edit from damage, so it starts with its unchanged second copy of the file.
 	//  3. The broker asks the other brokers whether their file has changed too. The changes need not be the same.

@@ -4,6 +4,7 @@
 // Package archive stores backups and the old messages of tiered topics in a directory or in an S3 bucket.
 // docs/internals/formats/archive.md describes the format.
 //
+// The package uses these terms:
 //   - A bucket stores named byte strings. It is either a directory tree, or the keys below a prefix in S3.
 //   - An object consists of a header and blocks. It is written only once, and its name ends with a hash of its content.
 //   - A block is the smallest part of an object that is read. Each block has its own checksum.

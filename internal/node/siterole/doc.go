@@ -15,6 +15,8 @@
 //   - Conflict: both sites accept messages for the same broker group. Only an operator can end a conflict, because two
 //     sites cannot form a majority that decides which site is right.
 //
+// # When a site ignores the flag
+//
 // Suppose that site B was a mirror of site A, and has been promoted. If A then starts with a --mirror flag that names
 // B, A is normally demoted.
 //
@@ -22,7 +24,7 @@
 //   - The flag is a leftover flag.
 //   - Site A has kept serving clients since site B was promoted.
 //
-// In this example, each site is the mirror once:
+// This example shows why the exception is needed:
 //
 //  1. Site A starts as a mirror, with a --mirror flag that names site B.
 //  2. Site A is promoted, and serves the clients. Nobody removes the flag.
