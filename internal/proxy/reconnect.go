@@ -4,7 +4,7 @@
 package proxy
 
 // This file lets a push consumer keep its unacknowledged messages when its proxy restarts, or when it connects to
-// another proxy. Otherwise other consumers would get these messages. "Server" in this file means a proxy.
+// another proxy. Otherwise other consumers would get these messages.
 //
 // The broker hides a delivered message from other consumers for a limited time. This is called a lease. The proxy
 // renews the lease while the consumer works, and normally uses the message's receipt handle to do so. But a restarted
@@ -29,8 +29,8 @@ import (
 // gives the push consumers time to connect to another proxy.
 const handOverTime = 2 * time.Second
 
-// noteRenewing records that a client reads a topic as a push consumer. The server then keeps the client's
-// unacknowledged messages invisible. This includes messages that the client received through another server before it
+// noteRenewing records that a client reads a topic as a push consumer. The proxy then keeps the client's
+// unacknowledged messages invisible. This includes messages that the client received through another proxy before it
 // moved here.
 //
 // The proxy calls noteRenewing as soon as the client asks for messages or for its queue assignment. The client's
@@ -99,10 +99,10 @@ func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {
 	return ids
 }
 
-// renewInherited extends the invisible time of inherited messages. These are messages that a client of this server
-// received through another server, or before this server restarted.
+// renewInherited extends the invisible time of inherited messages. These are messages that a client of this proxy
+// received through another proxy, or before this proxy restarted.
 //
-// This server has no receipt handles for inherited messages. So it sends the ids of its clients to the brokers, and
+// This proxy has no receipt handles for inherited messages. So it sends the ids of its clients to the brokers, and
 // each broker looks up these clients' messages and renews them.
 //
 // The request covers only messages that have at most a third of their invisible time left, by default 20 of 60 s. A
@@ -146,7 +146,7 @@ func (s *service) renewInherited(ctx context.Context) {
 }
 
 // handOver extends the invisible time of all messages that push consumers are processing, one last time before the
-// server stops. This gives the consumers as much time as possible to connect to another server before their messages
+// proxy stops. This gives the consumers as much time as possible to connect to another proxy before their messages
 // are delivered again.
 func (s *service) handOver(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, handOverTime)

@@ -24,9 +24,8 @@ import (
 const (
 	maxWatches = 100_000
 	maxCredit  = 256
-	// watchUnused is how long the proxy keeps a watch after the last ReceiveMessage call began to use it. A watch holds
-	// the long polls that several calls share. Every call is shorter than watchUnused, so a watch in use is never
-	// removed.
+	// watchUnused is how long the proxy keeps an unused watch (the long polls that several ReceiveMessage calls share).
+	// It counts from the start of the latest call. Every call is shorter than this, so a watch in use is never removed.
 	watchUnused = time.Minute
 )
 
@@ -36,14 +35,13 @@ type watchKey struct {
 	// liteClient is the client id if the ReceiveMessage calls read lite topics, otherwise "". Each client subscribes to
 	// its own set of lite topics, so such clients cannot share their long polls.
 	liteClient string
-	// member is the only client that uses this watch. It is set in either of these cases, in which a client cannot
-	// share long polls:
+	// member gives one client a watch of its own, so that it shares no long polls with other clients. It is set only in
+	// these two cases:
 	//   - The consumer group's settings pause delivery to this client. Other clients may still get messages.
 	//   - The consumer group delivers every message to all its clients (the group attribute deliver.to=all).
 	member caller
-	// since is a time that is set only if the consumer group delivers every message to all its clients. It says when
-	// the client first asked for messages of the topic. A broker that does not know the client yet delivers the
-	// messages that were stored from then on.
+	// since is when the client first asked for messages of the topic. A broker that does not know the client yet
+	// delivers the messages that were stored from then on. It is set only for a group with deliver.to=all.
 	since time.Time
 	// filter is a checksum of the consumer's filter expression, or 0 if all messages match.
 	//
@@ -106,9 +104,8 @@ type source struct {
 	// asked is true if at least one request has been sent to this master.
 	asked   bool
 	watched bool // a notification request is in progress
-	// slow is true if a pop at this master has had no response for Timings.Stall, by default 300 ms. The watch then
-	// stops sending pops to this master. The field is cleared when any of the watch's pops at this master ends, even if
-	// the slow pop still runs.
+	// slow is true while the watch avoids this master because a pop there has had no response for Timings.Stall, by
+	// default 300 ms. It is cleared as soon as the slow pop, or another pop of this watch at this master, ends.
 	slow bool
 	// misses counts the consecutive requests to this master that have failed or found no message.
 	misses   int
@@ -207,7 +204,8 @@ func (w *watch) followLocked(route *topicRoute) {
 // claim chooses the master from which a ReceiveMessage call should pop next. It goes round-robin through the masters
 // that may have messages. The caller must send a pop to the chosen master, and pass the result to w.popped.
 //
-// claim returns nil if no master seems to have messages. It returns an error if all masters have rejected the call.
+// claim returns nil if no master seems to have messages. It returns an error if the topic has no readable queue, or if
+// all masters have rejected the call.
 //
 // claim also starts a long poll (a notification request) at each master that seems to have no messages and has no
 // request in progress.
@@ -254,11 +252,8 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 	return claimed, nil
 }
 
-// pause returns the minimum time between two steps at a master that seems to have no messages:
-//  1. The watch sends a notification request, which asks the master to report the next message.
-//  2. After the master's report, the watch sends a pop to take the message.
-//
-// This wait prevents a busy loop if the master keeps failing, or keeps reporting messages that a pop does not find.
+// pause returns the minimum wait between a notification request to the given master and the pop that follows it. The
+// wait prevents a busy loop if the master keeps failing, or keeps reporting messages that a pop does not find.
 //
 // The wait depends on the number of unsuccessful requests in a row. It is 0 for up to 4 such requests, and 2 ms after
 // the fifth. It then doubles with each further one, up to 256 ms.

@@ -41,9 +41,8 @@ func (s *Service) groupExists(n name) bool {
 
 // isPaused reports whether an operator has paused the consumer that sent the request.
 //
-// The result is always false for a notification request without a member id. Such a request only asks whether there are
-// messages, and a proxy sends one on behalf of many clients. A pause could match the request by its IP address, and
-// would then affect all these clients.
+// A notification request without a member id is never paused. It only asks whether there are messages, and a proxy
+// sends one on behalf of many clients. Pausing it because of its IP address would stall all these clients.
 func (s *Service) isPaused(r *request) bool {
 	g := s.d.Groups.Get(r.base())
 	if !g.HasPausedMembers() || (r.member.MemberID == "" && !r.takes) {
@@ -57,15 +56,14 @@ func (s *Service) isPaused(r *request) bool {
 }
 
 const (
-	// maxStarting limits how many requests of new consumers may wait at the same time. In a group with deliver.to=all,
-	// each new consumer gets its own start offsets. Its request waits until these offsets are saved and replicated.
+	// maxStarting limits how many requests may wait at once for a new member's start offsets to be saved and
+	// replicated. Only members of groups with deliver.to=all have offsets of their own.
 	//
 	// A waiting request occupies one of the worker goroutines that serve the pulls and pops of all groups. By default
 	// there are at least 18 workers, so the limit leaves some for other requests.
 	maxStarting = 8
-	// startPause is the delay of the empty response to a new consumer whose offsets cannot be set up yet. The delay
-	// keeps the client from asking again at once. It applies only with deliver.to=all, where every consumer gets every
-	// message, and so needs its own offsets.
+	// startPause keeps a new member of a group with deliver.to=all from retrying in a busy loop. If the member's
+	// offsets cannot be set up yet, the broker waits this long and then responds without messages.
 	startPause = 100 * time.Millisecond
 )
 
@@ -233,8 +231,8 @@ const maxMemberProperty = 100
 // value is the given label, which identifies the group member that did not process the message. Groups with
 // deliver.to=all need the property, because their members share the retry and dead-letter topics.
 //
-// The limit is the maximum size of all properties of m, in bytes. To make room, nameMember may remove properties that
-// the broker or a client library has added. If that is not enough, it returns false and leaves m unchanged.
+// All properties of m together must fit in "limit" bytes. To make room, nameMember may remove properties that the
+// broker or a client library has added. If that is not enough, it returns false and leaves m unchanged.
 func nameMember(m *store.Message, label string, limit int) bool {
 	named := store.Message{
 		Properties: message.AppendProperty(slices.Clone(m.Properties), message.PropOriginMember, label),

@@ -35,8 +35,9 @@ type MergedRequest struct {
 }
 
 // ErrDeclined tells the client to send the affected messages of a merged request again, each in a separate request. The
-// broker declines, for example, a message that would have to wait for anything other than the store, such as the
-// creation of its topic. All messages of the request share one response, so that wait would delay them all.
+// messages share one response, so one slow message would delay them all. The broker therefore declines a message that
+// would have to wait for anything other than the store, such as the creation of its topic. It also declines topics and
+// kinds of messages that cannot be merged (see package multisend).
 var ErrDeclined = &protocol.Error{Code: multisend.Declined, Remark: "send each message in a request of its own"}
 
 // StartMerged checks the messages of a request, and appends them to the log. It does not block, and keeps no reference
@@ -220,9 +221,9 @@ func (a *heldAppends) appendAll() {
 // messages, as indexes into a.messages, sorted by queue. runLength counts from the start of that list until the queue
 // changes or the total size gets too large. The result is at least 1.
 func (a *heldAppends) runLength(indexes []int) int {
-	// Limit one append to 1/16 of the size of a log file, because all its records must go into the same file. This
-	// matters if the files are small. An append that is larger than a file would be refused. A large append that does
-	// not fit into the rest of the current file would leave that space unused.
+	// All records of one append must go into the same log file, so limit the append to 1/16 of a file. Otherwise, with
+	// small files, an append could be refused for being larger than a file. It could also waste much of the current
+	// file by not fitting into the space that is left.
 	room := a.sender.d.Settings().Store.LogFileBytes / 16
 	queueID := a.messages[indexes[0]].QueueID
 	for n, i := range indexes {

@@ -12,9 +12,9 @@
 // broker cannot give them another topic. For POP consumers, the broker chooses the name: normally %RETRY%GROUP_TOPIC,
 // or %RETRY%GROUP+TOPIC if the first name is taken.
 //
-// Two consumer groups can also end up with the same retry topic. For example, the POP consumers of the group "a" in
-// the topic "b" use %RETRY%a_b. If a group named "a_b" is created later, its pull consumers use that topic too. A Java
-// broker or an older release may also have left such a shared topic.
+// Two consumer groups can still end up with the same retry topic, if the POP consumers took the name first. For
+// example, the POP consumers of the group "a" in the topic "b" use %RETRY%a_b. If a group named "a_b" is created later,
+// its pull consumers use that topic too. A Java broker or an older release may also have left such a shared topic.
 //
 // When two groups share a retry topic, package pop moves the retries of the POP consumers to another topic. Until that
 // is done, the type Filter gives each group only its own messages, and deleting one of the groups does not delete the

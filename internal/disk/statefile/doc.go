@@ -23,11 +23,11 @@
 // is written after each change. A larger file is written only when its journal has become as large as the file. So a
 // small change does not cause a large write.
 //
-// The type Sealed is for files that belong to no message store, such as the controller's state or the name server's
-// key-value settings. A Sealed file contains its own checksum. Its backup holds the current content, not the previous
-// content. A SealedJournal is the journal of a Sealed file.
+// A Sealed file contains its own checksum, and its backup holds the current content, not the previous content. So
+// damage to one copy is noticed and loses nothing. Sealed is used outside the message store, for example for the
+// controller's state and the name server's key-value settings. A SealedJournal is the journal of a Sealed file.
 //
-// The corresponding code of RocketMQ is MixAll.string2File and ConfigManager, which write the same files.
+// The state files and their .bak backups are the same files that RocketMQ writes (MixAll.string2File, ConfigManager).
 //
 // # Decisions
 //

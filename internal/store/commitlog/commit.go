@@ -111,9 +111,8 @@ func (l *Log) write(g *group) error {
 		s.chunk.readable.Store(int64(s.to))
 	}
 	l.written.Store(g.end)
-	// Remember the store time of the newest record. Each element of g.entries normally describes one record. But on a
-	// follower, an element may stand for a message that was lost in a damaged part of the master's log. Such an element
-	// may have no store time.
+	// Remember the store time of the last entry, if it has one. On a follower, an entry may lack a store time if it
+	// stands for a message that was lost in a damaged part of the master's log.
 	if n := len(g.entries); n > 0 && g.entries[n-1].StoreTimestamp > 0 {
 		l.lastTime.Store(g.entries[n-1].StoreTimestamp)
 	}
@@ -153,9 +152,9 @@ func (l *Log) writeFailed(g *group, err error) {
 	l.mu.Unlock()
 	// Erase the bytes that the failed write may have left in the file.
 	//
-	// There is one exception. After a restart, a replicated store appends its newest records again, to hide them until
-	// the followers confirm them. These records overwrite themselves, and end at l.kept. Do not erase a batch that has
-	// only such records, because that would lose stored messages.
+	// Do not erase a batch that ends at or before l.kept: its records were already on disk, and would be lost. After a
+	// restart, a replicated store appends its newest records again at the same offsets, to hide them until the
+	// followers confirm them. l.kept is the end of those records.
 	nothingWritten := errors.As(err, new(prepareError))
 	if !nothingWritten && g.end > l.kept {
 		l.rest = g.end

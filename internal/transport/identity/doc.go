@@ -19,7 +19,7 @@
 // For example, a connection is unconfirmed in these cases:
 //   - The other server runs an older release, which reports no server id.
 //   - The other server has a different id but the expected host name. It may have replaced the expected server.
-//   - The dialing server runs no controller. Only controllers keep the list of ids, so it has no id to compare.
+//   - The dialing server does not know which id to expect. Only servers that run a controller have the list of ids.
 //
 // Connections to IP addresses are not checked. If an IP address leads to the wrong server, closing the connection would
 // not help, because the next attempt would reach the same server.
