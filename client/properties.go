@@ -12,12 +12,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// hasSeparator reports whether text contains a byte that must not occur in properties.
+// hasSeparator reports whether text contains the byte 0x01 or 0x02. These bytes separate the names and values of
+// encoded properties.
 func hasSeparator(text string) bool {
 	return strings.IndexByte(text, '\x01') >= 0 || strings.IndexByte(text, '\x02') >= 0
 }
 
-// checkProperties returns an error if a key, the tag or a property is invalid.
+// checkProperties returns an error if m has an invalid key, tag, sharding key or property.
 func checkProperties(m *Message) error {
 	for _, key := range m.Keys {
 		if key == "" || strings.IndexByte(key, ' ') >= 0 || hasSeparator(key) {

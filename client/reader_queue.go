@@ -60,7 +60,7 @@ func (q *readQueue) restartLocked(offset int64) {
 // accept is called when Poll receives d from the goroutine that pulls from this queue. It returns false if Seek, Pause
 // or Assign has stopped that goroutine in the meantime, and Poll must then discard d.
 //
-// Otherwise the method records whether the reader has reached the offset at which the option UntilEnd stops it.
+// If d is accepted, q.ended records whether the queue has been read up to q.end (see the option UntilEnd).
 //
 // A pull can return no messages, for example because none matched the filter. The read position then moves to d.next
 // here, past the skipped messages. If d has messages, moveTo moves the position later, when the application gets them.
@@ -177,8 +177,9 @@ func (q *readQueue) waitWhileRemoved(ctx context.Context, epoch int) (waited boo
 
 // deliverAll decompresses pulled messages and passes them to Poll. It returns false if ctx is canceled.
 //
-// The messages are spread over several calls of Poll if their number exceeds the usual batch size, or if the
-// decompressed bodies are large. If a body cannot be decompressed, Poll gets an error in place of that message.
+// The messages are spread over several calls of Poll if there are more than pullConfig.batch of them, or if the
+// decompressed bodies together exceed pullConfig.maxBody. If a body cannot be decompressed, Poll gets an error in place
+// of that message. The option PullBatch turns off the splitting by count.
 func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	limit, bytes := q.r.cfg.pull.maxBody, 0
 	pulled, most := d.msgs, q.r.cfg.pull.batch
@@ -223,7 +224,7 @@ func (q *readQueue) setFailure(epoch int, err error) {
 	}
 }
 
-// upToEnd returns the messages before offset end.
+// upToEnd returns the messages whose offset is less than "end". If "end" is negative, it returns all messages.
 func upToEnd(msgs []*Received, end int64) []*Received {
 	if end < 0 {
 		return msgs

@@ -69,7 +69,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Deps holds the dependencies of a broker. All fields are optional.
+// Deps holds the dependencies of a broker. A field is optional unless its comment says otherwise.
 type Deps struct {
 	Logger  *slog.Logger
 	Metrics prometheus.Registerer
@@ -91,9 +91,9 @@ type Deps struct {
 	Slaves net.Listener
 	// Server is the id of the server that runs this broker. The broker reports it to the controllers when it registers.
 	Server string
-	// Groups is the number of broker groups that this server is configured to run. The broker only reports the number
-	// when it registers with the controllers. The controllers keep the highest number that any server has reported.
-	// That is the number of broker groups that have a broker on every server (controller.State.GroupCount).
+	// Groups is the number of broker groups that this server is configured to run. The broker only passes it on to the
+	// controllers when it registers. They use the highest number from any server as the number of broker groups that
+	// run on every server (controller.State.GroupCount).
 	Groups int
 	// ClockOffset, if set, returns how far the clock of this machine is ahead of the clocks of most other servers. The
 	// broker reports a large offset to the controllers.
@@ -215,9 +215,8 @@ type Broker struct {
 	// b.registrations only registers this broker with name servers. b.client sends all other requests, including the
 	// heartbeats to the controllers.
 	//
-	// One server can be both a name server and a controller. A single client would send registrations and heartbeats to
-	// that server on the same connection. A heartbeat could then time out behind a registration, which can take a
-	// second with many topics.
+	// Two clients keep heartbeats from timing out behind a registration, which can take a second with many topics. A
+	// single client would send both on the same connection if one server is both a name server and a controller.
 	client        *remoting.Client
 	registrations *remoting.Client
 	nameServers   *route.NameServers
@@ -367,12 +366,10 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := remoting.DefaultConfig()
 	rc.Logger = b.log
 	rc.Sign = router.Signer(b.gate.Guard.Credentials())
-	// The language and version fields mark this broker's requests as coming from Goddard. The mark matters when a
-	// Goddard server that receives these requests stops (see remoting.Server.Shutdown):
-	//  1. The stopping server sees the mark, and so asks this broker to close the connection.
-	//  2. This broker finishes its requests, and disconnects.
-	//
-	// If the server disconnected first, this broker might not know whether its last request was executed.
+	// LanguageGo, together with the version from DefaultConfig, marks this broker's requests as coming from Goddard. A
+	// stopping Goddard server then lets this broker finish its requests and close the connection itself (see
+	// remoting.Server.Shutdown). If the server closed it first, this broker might not know whether its last request was
+	// executed.
 	rc.Language = remoting.LanguageGo
 	b.client = remoting.NewClient(nil, d.Key.Dial, rc)
 	b.registrations = remoting.NewClient(nil, d.Key.Dial, rc)

@@ -70,8 +70,8 @@ type Layer struct {
 	Lost []Lost
 }
 
-// Lost is a struct that describes a setting that the user wrote, but that was not read. Its field "Why" explains the
-// mistake, such as a stray backslash.
+// Lost is a setting that the user wrote, but that was not read. Lost.Why explains the mistake, such as a stray
+// backslash.
 type Lost struct {
 	Setting
 	Why string
@@ -146,8 +146,9 @@ func (l *Loaded) Lay(layers ...Layer) error {
 		for _, s := range layer.Settings {
 			taken, extra, err := l.lay(layer, s)
 			// Remember the setting if it asks for a safety feature that Goddard lacks. The server then refuses to
-			// start, unless the operator gives a flag such as --ignore-setting. Settings from admin requests are left
-			// out: a request to a running server must not make the next start fail.
+			// start, unless the operator gives a flag such as --ignore-setting. Two kinds of settings skip this check:
+			//   - Those from admin requests, because a request must not make the next start fail.
+			//   - Those that a process-wide Config struct (Target.Extra) has accepted.
 			protects := layer.Source != FromRequest && !extra && l.protects(layer.Source, s)
 			if err == nil && !protects && !taken && !l.warned[s.Key] {
 				l.warned[s.Key] = true
@@ -167,8 +168,8 @@ func (l *Loaded) Lay(layers ...Layer) error {
 	return errors.Join(faults...)
 }
 
-// protects is a method that reports whether s controls a safety or security feature of RocketMQ that Goddard lacks. An
-// example is the setting that turns on DLedger. The result depends only on the key, and not on the value.
+// protects reports whether the key of s controls a safety or security feature of RocketMQ that Goddard lacks, such as
+// DLedger. It returns true even if the value turns the feature off.
 //
 // The method also updates the map Loaded.unsupported. If the value asks for the feature, s is added to the map.
 // Otherwise the key is removed from the map.
@@ -274,11 +275,9 @@ func (l *Loaded) validate() []error {
 	return faults
 }
 
-// discard resets a setting to its default value if the setting has made its Config struct invalid. The argument
-// "faults" is the error from validating that struct. There are two cases:
-//   - The error mentions the setting's key. The method resets the setting, and validates the struct again. It returns
-//     the error of this second validation, or nil.
-//   - The error does not mention the key. The method returns the error unchanged.
+// discard resets the setting "at" to its default value if the validation error "faults" mentions its key. It then adds
+// a warning, validates the Config struct again, and returns the new error or nil. If the key is not mentioned, discard
+// returns "faults" unchanged.
 func (l *Loaded) discard(at place, faults error) error {
 	for fault := range strings.Lines(faults.Error()) {
 		if !strings.Contains(fault, at.key) {

@@ -71,9 +71,8 @@ type redirect struct {
 	servers *route.NameServers
 }
 
-// openRedirector returns the component that forwards clients' queries to the name servers of another cluster. It loads
-// the saved destination, if there is one. The destination is stored in the same directory as kvPath, the file of the
-// key-value settings. If kvPath is "", the destination is kept only in memory.
+// openRedirector returns a redirector, and loads the saved redirect if there is one. The redirect is stored in the same
+// directory as kvPath, the file of the key-value settings. If kvPath is "", the redirect is kept only in memory.
 func openRedirector(fsys vfs.FS, kvPath string, client *remoting.Client, log *slog.Logger) (*redirector, error) {
 	r := &redirector{fs: fsys, client: client, log: log}
 	var saved protocol.Redirect
@@ -201,8 +200,10 @@ func (r *redirector) before(handle router.HandlerFunc) router.HandlerFunc {
 		to := r.now.Load()
 		req := &x.Request
 		applies := !to.To.IsZero() && (to.Complete || req.Code == protocol.GetRouteInfoByTopic)
-		// Never forward a query that another name server has already forwarded. Otherwise two clusters that redirect to
-		// each other would pass the query back and forth forever.
+		// Even with a redirect, this name server answers two kinds of queries itself:
+		//   - A query that explicitly asks for the brokers that are registered here (OwnBrokersField).
+		//   - A query that another name server has already forwarded. Otherwise two clusters that redirect to each
+		//     other would pass it back and forth forever.
 		if !applies || req.Fields.Text(protocol.OwnBrokersField) != "" || req.Remark == router.ForwardedMark {
 			return handle(x)
 		}

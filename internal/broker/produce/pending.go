@@ -30,8 +30,8 @@ type Pending struct {
 	messageType stats.MessageType
 	innerBatch  bool
 	oneway      bool
-	// returned is true if a consumer has failed to process a message, and has sent this copy to its group's retry
-	// topic.
+	// returned is true if a consumer has sent this message back because it failed to process it. Such a message goes to
+	// the group's retry topic or dead-letter topic.
 	returned bool
 	// many is true if the store wrote this message together with many others. One goroutine would take too long to send
 	// all their responses, so other goroutines send them. See Pending.Many.

@@ -35,6 +35,6 @@
 //     disk from being idle.
 //   - If the followers of a master lag, Judge may rate the master's server as impaired. The usual cause is a slow
 //     network link at that server. But if masters on two servers have this symptom within a minute, Judge blames
-//     neither server for it. Only a probation that has already begun continues. Reason: lag at two servers is probably
-//     caused by high load, and replacing the masters would not help.
+//     neither server for it. Reason: lag at two servers is probably caused by high load, and replacing the masters
+//     would not help. This rule does not shorten the probation of a server whose symptom has already ended.
 package health

@@ -64,10 +64,9 @@
 // RocketMQ's clients do not understand Goddard's shutdown notice. So the server calls Conn.drain, which makes such a
 // client stop sending and then closes its connection.
 //
-// A client may send a request just as the server closes the connection, so that the request gets no response. A Java
-// client would then wait for its timeout. But if a Java client receives an invalid frame, it repeats its unanswered
-// requests at another broker at once. So a stopping server sends such a frame to each Java client that was active in
-// the last 5 s. The method outgoing.failPending sends it.
+// A stopping server deliberately sends an invalid frame to each Java client that was active in the last 5 s (see
+// outgoing.failPending). The frame makes the client repeat its unanswered requests at another broker at once. Without
+// it, a client that sends a request just as the server closes the connection would wait until the request times out.
 //
 // # Decisions
 //
