@@ -21,8 +21,9 @@ func ReadQueues(queues ...Queue) ReaderOption {
 	return readerOption(func(c *readerConfig) { c.queues = append(c.queues, queues...) })
 }
 
-// UntilEnd makes the Reader stop at the end of each queue. [Reader.Poll] then returns io.EOF. The Reader looks up the
-// ends when it is first used, for example in the first Poll or Seek, and not in [NewReader].
+// UntilEnd makes the Reader stop at the end of each queue. When all queues are read to their end, [Reader.Poll] returns
+// io.EOF. The Reader looks up the end offsets when it is first used, for example in the first Poll or Seek, and not in
+// [NewReader].
 //
 // RocketMQ's brokers add a message to its queue shortly after they have confirmed the send. So a Reader that starts
 // immediately after a send may stop before that message. Goddard's brokers do not have this delay.

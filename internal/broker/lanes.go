@@ -13,16 +13,16 @@ import (
 // may block. Requests that do not block, such as most sends and pulls, need no lane: they run on the goroutine that
 // reads the connection.
 type lanes struct {
-	// send is the worker pool for producers' messages that must wait, for example until their topic is auto-created.
-	// The pool also handles the failed messages that consumers return for a retry.
+	// send runs the sends that must wait, for example until their topic is auto-created. It also runs the requests with
+	// which consumers return failed messages for a retry.
 	send        *router.Lane
 	pull        *router.Lane // runs pulls that read from disk
 	transaction *router.Lane // runs commits and rollbacks whose half message is not in memory
 	reply       *router.Lane
 	query       *router.Lane // runs queries by message key and by message id
 	admin       *router.Lane
-	// stats is the worker pool for admin requests that read many queues. They have their own pool so that they do not
-	// delay the admin requests that change something.
+	// stats runs the admin requests that read many queues. They have their own lane so that they do not delay the admin
+	// requests that change something.
 	stats     *router.Lane
 	heartbeat *router.Lane // runs heartbeats that create a consumer group
 	offset    *router.Lane // runs searches for offsets by time
@@ -70,8 +70,8 @@ func newLanes(c *LaneConfig) *lanes {
 	}
 }
 
-// byProcessor returns the broker's worker pools (lanes) in a map. The key is the name of the thread pool that runs the
-// same requests in RocketMQ.
+// byProcessor maps the names of RocketMQ's thread pools to the lanes that run the same requests. Not every lane is in
+// the map.
 func (l *lanes) byProcessor() map[string]*router.Lane {
 	return map[string]*router.Lane{
 		"send":             l.send,

@@ -439,8 +439,8 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 const registerWait = time.Second
 
 // registered wraps a handler that changes what the broker registers with the name servers, such as its topics. The
-// wrapper delays the response until the reachable name servers know the change. So the client can request the route
-// of a new topic as soon as it has the response.
+// wrapper delays the response until the reachable name servers know the change, so that the client can request the
+// route of a new topic at once. The delay is at most registerWait.
 func (b *Broker) registered(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		resp, err := handle(x)

@@ -26,9 +26,9 @@ const (
 	reportLifetime = 3 * time.Second
 	// verdictLifetime is how long the result of a health check stays valid. An older result is not sent to brokers.
 	//
-	// Liveness.Judge normally checks the servers' health several times a second. A result older than a second means
-	// that this controller was blocked, probably by its disk. The other controllers may have elected a new leader while
-	// this one did not respond. The old result could contradict the new leader's result.
+	// The limit keeps a former leader of the controllers from contradicting the new leader. Liveness.Judge normally
+	// runs several times a second, so an expired result means that this controller was blocked, probably by its disk.
+	// The other controllers may have elected a new leader in that time.
 	verdictLifetime = time.Second
 )
 
@@ -115,9 +115,9 @@ func (l *Liveness) healthier(now time.Time, g *Group, to, from *Replica) bool {
 	return health.LacksRoom(&l.contactOf(now, g, from).Health) && health.HasRoom(&l.contactOf(now, g, to).Health)
 }
 
-// preferable reports whether the first of the two given brokers would be a better master than the second. The healthier
-// broker is better. If both are equally healthy, a broker is worse if it reports that some of its data is missing.
-// Examples are a table of offsets, or the oldest messages of a queue (see protocol.Lack).
+// preferable reports whether broker "a" would be a better master than broker "b". The healthier broker is better. If
+// both are equally healthy, a broker with complete data is better than one that reports missing data. A broker can lack
+// a table of offsets, for example, or the oldest messages of a queue (see protocol.Lack).
 func (l *Liveness) preferable(now time.Time, g *Group, a, b *Replica) bool {
 	onlyBLacks := l.contactOf(now, g, b).Health.Incomplete && !l.contactOf(now, g, a).Health.Incomplete
 	return l.healthier(now, g, a, b) || (onlyBLacks && !l.healthier(now, g, b, a))
@@ -137,8 +137,9 @@ func (l *Liveness) electable(now time.Time, g *Group) []*Replica {
 // of a group often fill up together, but are measured up to a second apart. For that second, a follower seems to have
 // more free space than the master.
 //
-// The master is replaced without this wait in two cases: if the health check has already confirmed that the master's
-// server has a lasting problem, or if no follower can copy from the master.
+// The master is replaced without this wait in two cases:
+//   - The health check has already watched the master's problem for long enough to confirm it (health.Record.Acute).
+//   - No follower can copy from the master.
 const reliefWait = 1500 * time.Millisecond
 
 // relieve decides whether the master of group g, which still runs, should be replaced. The possible reasons are that a
@@ -237,9 +238,9 @@ func (l *Liveness) compareCandidates(now time.Time, g *Group, a, b *Replica) int
 	} else if l.preferable(now, g, b, a) {
 		byHealth = 1
 	}
-	// r.Lease is true for a broker with allAckInSyncStateSet=false. Such a master may acknowledge a message before all
-	// in-sync replicas have it, so a shorter log may lack acknowledged messages. In that case, prefer the candidate
-	// with the longer log. Health then decides only between equal logs.
+	// Normally, health counts more than the length of the log. The order is reversed if any broker of the group has
+	// allAckInSyncStateSet=false, which r.Lease records. With that setting, a master may acknowledge a message before
+	// all in-sync replicas have it. So the candidate with the shorter log may lack acknowledged messages.
 	if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Lease }) {
 		return cmp.Or(byLog, byHealth)
 	}

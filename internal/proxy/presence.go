@@ -25,8 +25,9 @@ import (
 // the proxy joins one such group for each topic that its clients send to. The broker then asks the proxy, and the proxy
 // passes the question on to a client.
 //
-// The proxy also sends the masters a list of its individual clients. A Goddard broker uses the list to show each client
-// as a member of its producer or consumer group. A Java broker does not support this request.
+// The proxy also sends the masters a list of its individual clients, in the request protocol.RelayConsumers. A Goddard
+// broker uses the list to show each client as a member of its producer or consumer group. A Java broker does not
+// support this request.
 type presence struct {
 	id       string // the client id that the proxy itself uses at the brokers
 	cluster  *cluster

@@ -29,7 +29,7 @@ const (
 )
 
 // These constants identify system topics whose messages are not added to light message queues (LMQs):
-//   - systemPrefix starts the names of several topics, such as rmq_sys_wheel_timer, where timed messages wait.
+//   - systemPrefix is the prefix of topics such as rmq_sys_wheel_timer, where timed messages wait.
 //   - halfTopic is the topic where transactional messages wait for their commit.
 //
 // A waiting message is added to its LMQs later, when it is delivered to its real topic.
@@ -280,16 +280,16 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 	return names[:len(offsets)], offsets
 }
 
-// canBeLMQ reports whether recovery may use q as a light message queue (LMQ) of a record. The arguments are the
-// record's position in the log, and its offset in q. The result is false if q is a batch queue, or if the offset is too
-// far beyond the end of q.
+// canBeLMQ reports whether recovery may add a record to q, which the record names as one of its light message queues
+// (LMQs). The arguments are the record's log position and its offset in q. The result is false if q is a batch queue,
+// or if the offset lies further beyond the end of q than lost messages could explain.
 //
 // The check protects against offsets that a sender has made up. The offset comes from a message property, which the
 // store normally sets. But while LMQs are disabled, a sender can set it to any value, such as one billion. If LMQs are
 // enabled later, recovery would have to write a billion placeholders into the queue to reach that offset.
 func (q *queue) canBeLMQ(physicalOffset, offset int64) bool {
-	// An offset below the start of the queue is always valid, because recovery can meet older records after newer ones:
-	//  1. Recovery reads the newest part of the log, and rebuilds a lost queue from offset 100 on.
+	// Accept any offset below the start of the queue. Recovery meets such offsets when it rebuilds a lost queue:
+	//  1. Recovery reads the newest part of the log, and rebuilds the queue from, say, offset 100 on.
 	//  2. The queue lacks its earlier entries, so recovery reads the older part of the log.
 	//  3. There it finds the record with offset 3. A result of false would leave this message out of the queue.
 	//

@@ -21,9 +21,9 @@ var (
 	ErrClosed = errors.New("the broker is stopping and holds no more pulls")
 )
 
-// DefaultMissDelay applies when a message arrives that does not match the tag filter of a waiting pull. The pull is
-// then answered within this time. The response moves the consumer's offset past the message, so that the message no
-// longer counts as lag. In RocketMQ this takes 2.5 s on average, because its broker checks waiting pulls every 5 s.
+// DefaultMissDelay is the longest time that a pull stays held after the arrival of a message that its tag filter
+// rejects. The response to the pull moves the consumer's offset past the message, so that the message no longer counts
+// as lag. In RocketMQ this takes 2.5 s on average, because its broker checks held pulls every 5 s.
 const DefaultMissDelay = 3 * time.Second
 
 // tick is the precision of deadlines, in nanoseconds. All pulls that are due within one tick are resumed together.
@@ -243,8 +243,8 @@ func (l *PendingPulls) resumeLocked(s *shard, p *Pull) {
 	if p.Slow {
 		r = &l.slow
 	}
-	// r.add fails only if the workers' queue is full or closed. With the limit math.MaxInt, the queue is never full.
-	// The queue is closed only after the last held pull has been resumed.
+	// r.add cannot fail here. With the limit math.MaxInt, the workers' queue is never full, and Close closes that queue
+	// only after it has resumed all held pulls.
 	_ = r.add(p, math.MaxInt)
 }
 
@@ -302,9 +302,8 @@ func (l *PendingPulls) Run(ctx context.Context) error {
 			timer.Reset(untilTick(due, now))
 			continue
 		}
-		// nextDue holds the time of the next call of expire. Clear it first, and then call expire. While expire runs,
-		// Hold may add a pull and store that pull's deadline in nextDue. Clearing nextDue afterwards would erase the
-		// deadline, and the pull would be resumed late.
+		// Clear nextDue before calling expire. While expire runs, Hold may add a pull and store that pull's deadline in
+		// nextDue. Clearing nextDue afterwards would erase the deadline, and the pull would be resumed late.
 		l.nextDue.Store(math.MaxInt64)
 		if due := l.expire(now); due != math.MaxInt64 {
 			l.expect(due)

@@ -44,9 +44,9 @@ type queue struct {
 	// reading is a mutex that a pop holds while it reads messages from the store and moves the cursor past them. It
 	// keeps two pops from taking the same messages.
 	reading vsync.Mutex
-	// contended is the time at which the first pop began to wait for the mutex q.reading, or nil if no pop waits. The
-	// wait could be long, because the pop that holds the mutex may be reading from tiered storage. So all waiting pops
-	// give up at this time plus maxContention.
+	// contended limits how long pops wait for q.reading when their messages are only in tiered storage, which can be
+	// slow. It is the time at which the first such pop began to wait. All of them give up at this time plus
+	// maxContention. It is reset to nil when the pop that holds the mutex has finished reading.
 	contended atomic.Pointer[time.Time]
 	seen      observed
 	// users is the number of pops that are using this queue at this moment.
@@ -153,9 +153,9 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 	return again, false
 }
 
-// take is called when a pop delivers the messages at the given offsets for the first time. It gives each message a
-// lease, which hides the message from other pops during its invisible time. The last argument is the offset at which
-// the next pop starts to read.
+// take records that a pop delivers the messages at the given offsets for the first time. It gives each message a lease,
+// which hides the message from other pops during its invisible time. It then moves the cursor to the offset "next",
+// where the following pop starts to read.
 func (t *table) take(q *queue, d *demand, offsets []int64, next int64) {
 	if len(offsets) > 0 {
 		t.setOrder(q, d)

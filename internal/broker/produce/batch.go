@@ -23,14 +23,15 @@ var errBatchTooLarge = errors.New("batch is too large")
 // properties of its own to them. It only copies some properties from the request's header to each message, for example
 // the producer's trace context (see sharedProperties).
 //
-// A batch that is empty or too large gets the response code SYSTEM_ERROR, as it does in RocketMQ.
+// Usually each message of a batch is stored as its own record. The exception is an inner batch: a single record that
+// holds the whole batch, and that the consumer's client splits into messages again. A batch is stored in this way if
+// all of these conditions hold:
+//   - The batch has a UNIQ_KEY.
+//   - The topic has queue.type=BatchCQ.
+//   - The topic uses neither deduplication nor compaction. These features need one record per message.
 //
-// Usually each message of a batch is stored as its own record. The exception is a batch that has a UNIQ_KEY and is sent
-// to a topic with queue.type=BatchCQ. It is stored as a single record, called an inner batch, which the consumer's
-// client splits into messages again. An inner batch that is too large gets the response code MESSAGE_ILLEGAL.
-//
-// In a topic with deduplication or compaction, each message of a batch always becomes its own record, because these
-// features work on single messages.
+// A batch that is empty or too large gets the response code SYSTEM_ERROR, as it does in RocketMQ. But an inner batch
+// that is too large gets MESSAGE_ILLEGAL.
 func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	p := &s.sent
 	m := &s.message

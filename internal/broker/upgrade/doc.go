@@ -10,22 +10,22 @@
 //
 // When an upgrade counts as finished depends on how the broker group was created:
 //
-//   - An existing broker group or cluster finishes its upgrade when an operator sends the request FINISH_UPGRADE. It
-//     also does so automatically when all servers have run the new version for Config.Delay.
+//   - A broker group or cluster that has run the previous version finishes its upgrade when an operator sends the
+//     request FINISH_UPGRADE. It also does so automatically when all servers have run the new version for Config.Delay.
 //
 //   - A new cluster has no previous version to return to, so its upgrade is finished from the beginning. See package
 //     controller.
 //
 //   - The upgrade of a new broker group without controllers is also finished from the beginning. Such a group is new if
-//     its master starts on an unused data directory. The directory keeps its format until the master writes a record
-//     that needs a newer one. Until then, Java slaves can still copy the log.
+//     its master starts on an unused data directory. Java slaves can still copy this master's log at first, because the
+//     directory changes to a newer data format only when the master writes a record that needs it.
 //
 //   - Copied data keeps its upgrade status (finished or unfinished). A slave gets the status from its master. A mirror
 //     gets it from the source cluster. A restored store gets it from the backup.
 //
-//   - An operator can turn an existing broker group into a cluster by adding controllers. That cluster has existing
-//     data, so it does not count as new. If the original group's upgrade is finished, the cluster's upgrade finishes
-//     without waiting for Config.Delay. Only the original group has this effect, and not a group that joins later.
+//   - A cluster does not count as new if an operator has made it by adding controllers to an existing broker group. If
+//     that group's upgrade is already finished, the cluster's upgrade finishes without waiting for Config.Delay. A
+//     group that joins the cluster later does not shorten the wait, even if its own upgrade is finished.
 //
 // In a cluster with controllers, the controllers finish the upgrade for all broker groups at once. Each master then
 // allows its group to write the data format of the new version.

@@ -50,6 +50,7 @@ type usualSend struct {
 // decodeUsualSend is the fast decoder for a small SendMessage request with one message. It fills req, which must be
 // empty, with the same result as proto.Unmarshal. It returns false and leaves req unchanged in these cases:
 //   - The request is too large, or does not have exactly one message.
+//   - The number of keys, or of user properties, exceeds maxUsualEntries.
 //   - The request is malformed.
 //   - The request has a field that this decoder does not support.
 //

@@ -15,9 +15,10 @@
 // never refers to a missing entry.
 //
 // After a crash, the index goes back to its last completed checkpoint, and overwrites all later entries. A slot on disk
-// may refer to one of these entries, for example if the crash has interrupted the next checkpoint. That slot could lose
-// the link to its older entries, so the index corrects the slot first. Suppose that the completed checkpoint covers the
-// entries up to 100, and a slot refers to entry 120:
+// may already refer to a later entry, for example if the crash has interrupted the next checkpoint. That entry is the
+// slot's only link to its older entries. So the index corrects the slot before it overwrites the entry.
+//
+// Suppose that the completed checkpoint covers the entries up to 100, and a slot refers to entry 120:
 //  1. The index reads entry 120, which is still in the file.
 //  2. Entry 120 names entry 90 as the previous entry, so the index sets the slot to 90.
 //  3. The index adds the newer keys again from the log. This overwrites the entries from 101 on.
