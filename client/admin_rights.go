@@ -64,8 +64,8 @@ func (a *Admin) Grant(ctx context.Context, user string, rights ...Right) error {
 }
 
 // Revoke takes rights away from a user. For each right that you pass, the user must have at least one of its actions.
-// Otherwise nothing changes, and the error has the code [CodeNotFound]. For example, revoking ActionPub and ActionSub
-// on a topic succeeds even if the user has only ActionPub there.
+// For example, to revoke ActionPub and ActionSub on a topic, it is enough that the user has ActionPub there. If the
+// user has neither, the whole call changes nothing, and the error has the code [CodeNotFound].
 //
 // Only the listed actions are removed, and only from rights with exactly the same [Right.Resource]. The client
 // addresses in [Right.Sources] are not compared. For example, revoking [ActionPub] on "Topic:orders" does not change a
@@ -127,7 +127,7 @@ func (a *Admin) fullResource(resource string) (string, error) {
 		return "", errors.New("in a namespace, want Topic:NAME or Group:NAME")
 	case check == nil:
 		return resource, nil
-	case name != "*" && !strings.HasPrefix(name, "%"): // Retry topic names may fail the usual check.
+	case name != "*" && !strings.HasPrefix(name, "%"): // Names such as "%RETRY%group" are not checked.
 		if err := check(strings.TrimSuffix(name, "*")); err != nil {
 			return "", err
 		}

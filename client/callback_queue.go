@@ -8,8 +8,8 @@ import "sync"
 // callbackQueue runs the callbacks that the application has passed to SendAsync. It needs only a few goroutines, but a
 // callback that blocks does not delay the other callbacks.
 //
-// Each goroutine runs one callback after another until the queue is empty. Nothing detects that a callback blocks.
-// Instead, one spare goroutine is started in advance whenever callbacks are waiting. For example:
+// Whenever callbacks are waiting, the queue starts one spare goroutine for them, in case the running callbacks block.
+// Each goroutine runs one callback after another until the queue is empty. For example:
 //  1. Goroutine A takes a callback. More are waiting, so A starts the spare goroutine B, and then runs the callback.
 //  2. The Go scheduler needs a moment to run B. If A has emptied the queue by then, B ends.
 //  3. Otherwise B takes the next callback, and acts like A in step 1.

@@ -44,7 +44,7 @@ type lingering struct {
 	bodies   []byte // the buffer that holds the bodies of the copied messages
 	messages []*Message
 	calls    []lingeringCall
-	spare    []SendResult // memory for openBatch.results; reused unless a call of Send reads the results
+	spare    []SendResult // memory for openBatch.results; a later batch reuses it unless openBatch.awaited is set
 }
 
 var lingerings = sync.Pool{New: func() any { return new(lingering) }}
@@ -92,9 +92,9 @@ func emptied[T any](s []T) []T {
 	return s[:0]
 }
 
-// add appends a copy of m to a batch, and returns the batch and the index of the copy in it. If ctx is canceled, the
-// application gets an error immediately, but the message is still sent with the batch. The copy is needed because the
-// application may change m after that error.
+// add appends a copy of m to a batch, and returns the batch and the index of the copy in it. The copy is needed because
+// the application may reuse m before the batch is sent: canceling ctx fails the call at once, but leaves the message in
+// the batch.
 //
 // For SendAsync, c holds the application's callback, which runs when the message has a result. For Send, c is nil, and
 // the caller gets the result from openBatch.wait.
@@ -119,7 +119,7 @@ func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openB
 	}
 	if b == nil {
 		b = &openBatch{part: batchPart{batchKey: key}, done: make(chan struct{}), lingering: lingerings.Get().(*lingering)}
-		o.p.sends.Add(1) // safe during Close, because p.sends still counts the caller
+		o.p.sends.Add(1) // cannot race with the Wait in Close, because p.sends still counts the caller
 		opened := b      // capturing b in the closure would cost an allocation for each message
 		b.timer = time.AfterFunc(o.p.cfg.linger, func() { o.send(opened) })
 		o.byKey[key] = b
@@ -217,7 +217,7 @@ func (b *openBatch) sendOrHalve(p *Producer, deadline time.Time, indexes []int) 
 	var again []int
 	for _, i := range indexes {
 		switch res := &b.results[i]; {
-		case res.Stored() && res.Status == Stored: // sendPart has stored this message in another request
+		case res.Stored() && res.Status == Stored: // no error: this message was not in the request that failed
 		case halve && !res.Stored():
 			again = append(again, i)
 		default:

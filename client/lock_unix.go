@@ -12,7 +12,8 @@ import (
 	"syscall"
 )
 
-// lockFile creates a file and locks it until it is closed. It fails if another process, or this one, has locked it.
+// lockFile locks the named file, which it creates if necessary. Closing the result releases the lock. lockFile fails if
+// the file is already locked, even by this process.
 func lockFile(name string) (io.Closer, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {

@@ -36,9 +36,9 @@ type merger struct {
 	outboxes map[string]*outbox // by topic
 	ready    []*outbox          // the outboxes that have sends
 	running  bool               // whether a goroutine executes merger.run
-	// written is a channel that wakes the callers of awaitWritten. It is nil until awaitWritten creates it. When
-	// merger.run collects the waiting messages, it remembers the channel and sets this field to nil. It closes the
-	// channel after writing those messages.
+	// written is closed to wake the callers of awaitWritten, once the messages now waiting have been written.
+	// awaitWritten creates the channel. merger.run takes it along with those messages, and leaves nil here, so that
+	// later callers get a new channel.
 	written chan struct{}
 }
 
@@ -105,8 +105,7 @@ func (m *merger) withdrawOffer(box *outbox, broker string) {
 }
 
 // add puts a send into its topic's outbox, so that it can share a request with other sends. It does not block. It
-// returns false if no broker of the topic is known to accept merged requests. The caller must then write the send
-// itself.
+// returns false if the topic has no outbox. The caller must then write the send itself.
 func (m *merger) add(a *asyncSend) bool {
 	if !m.offered.Load() {
 		return false
@@ -253,9 +252,10 @@ const mergeSendsFrom = 8
 // mergesSend reports whether a call of Send passes its message to the merger, which combines several messages into one
 // request. The argument is the number of calls of Send that are in progress.
 //
-// Merging is faster only with many concurrent calls. But while the merger still has messages to write, every call must
-// go through the merger. Otherwise the new message could overtake a message of an earlier SendAsync that still waits
-// there.
+// The result is always false if the option SelectQueue is set, or if no broker has announced that it accepts merged
+// requests. Otherwise it is true in two cases:
+//   - There are enough concurrent calls to make merging faster.
+//   - The merger still has messages to write. A direct write could overtake the message of an earlier SendAsync.
 func (p *Producer) mergesSend(concurrent int) bool {
 	if p.cfg.selectQueue != nil || !p.merger.offered.Load() {
 		return false

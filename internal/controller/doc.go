@@ -57,8 +57,8 @@
 // # Locks
 //
 // The parts of a Controller share one value of the type "view", which holds the State, the Liveness, the present leader
-// and the addresses of the servers. The mutex view.mu guards it. If view.mu and links.mu are both needed, view.mu is
-// locked first.
+// and the addresses of the servers. The mutex view.mu guards it. The mutex links.mu guards the connections to the other
+// servers. If you need both, lock view.mu first.
 //
 // Most fields outside the type "view" need no lock, because only the goroutine of the raft loop uses them. To access
 // such a field, another goroutine passes a function to consensus.call, which runs the function in the raft loop.
@@ -68,8 +68,8 @@
 // These decisions concern the registration of brokers:
 //
 //   - The controllers detect a broker that runs on an old copy of its data (State.register). At each start, a broker
-//     generates a random string and saves it with its data. When it registers, it also sends the strings of its earlier
-//     starts. An old copy of the data lacks the string of the last registration. Reason for not simply counting the
+//     adds a random string to a list that it saves with its data. It sends the list when it registers. If the list
+//     lacks the string of the previous registration, the data is an old copy. Reason for not simply counting the
 //     starts: a broker that was restored from a backup could reach the expected count just by starting again.
 //   - A broker sends its cluster's id with its requests, and forwarder.ofThisCluster refuses the id of another cluster.
 //     Reason: otherwise a controller that was started with another cluster's data directory could tell the broker to
@@ -77,14 +77,14 @@
 //
 // These decisions concern changes of the in-sync set:
 //
-//   - State.alter refuses a request only if it would also refuse that request at any later time. An example is a
-//     request that names an outdated version of the set. Reason: otherwise a delayed duplicate could succeed, and
-//     change the set without the master's knowledge.
+//   - State.alter never refuses a request for a temporary reason. For example, it refuses an outdated version of the
+//     set, and that version stays outdated. Reason: otherwise a delayed duplicate of a refused request could succeed,
+//     and change the set without the master's knowledge.
 //   - If a master asks to remove all its followers, those that still run stay in the set (registry.proposeSet). The
 //     response tells the master which brokers are in the set. Reason: new messages should get a second copy.
-//   - Such a request succeeds even if all followers stay. Reason: the success increases the set's version, so a delayed
-//     duplicate is outdated and has no effect. If the controllers refused the request instead, the version would stay
-//     the same. A duplicate could then remove the followers later, when they have stopped.
+//   - A request to remove all followers succeeds even if none is removed. Reason: unlike a refusal, success increases
+//     the set's version. If the version stayed the same, a delayed duplicate of the request would still be valid. It
+//     could remove the followers later, without the master's knowledge.
 //
 // These decisions concern the election of masters:
 //
@@ -99,10 +99,10 @@
 //
 // These decisions concern the distribution of masters and replicas over the servers:
 //
-//   - If every server has every broker group (State.Placement is nil), no group has a fixed preferred master. The
-//     controllers move a master from server A to server B if A has at least two more masters (spread.go). For example,
-//     3 and 1 masters become 2 and 2, but 2 and 1 stay as they are. Reason: each move makes the difference smaller, so
-//     masters never move back and forth.
+//   - If every server has every broker group (State.Placement is nil), the controllers balance the number of masters
+//     per server (spread.go). No group has a fixed preferred master. If server A has at least two more masters than
+//     server B, one group's master role moves from A to B. So 3 and 1 masters become 2 and 2, but 2 and 1 stay as they
+//     are. Reason: each move makes the difference smaller, so masters never move back and forth.
 //   - If each broker group is on only some of the servers (State.Placement is set), each group has a preferred master
 //     (placement/masters.go). Reason: balancing two servers at a time does not work here. A server with too many
 //     masters may share no broker group with a server that has too few, so it could not hand over any master to that
@@ -116,9 +116,8 @@
 //     has a new address, and uses that address before raft has stored it (addresses.go). Reason: only a leader can
 //     store addresses. If all servers get new addresses at once, they must find each other before they can elect a
 //     leader.
-//   - In a cluster of two servers, only one controller votes in raft. In a cluster of three, all three vote (see the
-//     function "voters"). Reason: with one voter, the controllers depend on only one server. With two voters, they
-//     would depend on both.
+//   - In a cluster of two servers, only one controller is a voter. Reason: a majority of two voters needs both, so the
+//     failure of either server would stop raft. In a cluster of three, all three vote (see the function "voters").
 //   - If the leader's port refuses connections, the other controllers assume that the leader's process has ended. They
 //     start an election at once, the lowest id first (exitWatcher.ended). Reason: waiting for raft's timeout would take
 //     a second.

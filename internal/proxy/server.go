@@ -53,7 +53,7 @@ type service struct {
 	questions questions
 	responses responses
 
-	namespaces namespace.Edge // only logs the warning that a client's namespace is ignored
+	namespaces namespace.Edge // used only to log a warning if a client names a namespace while namespaces are off
 }
 
 // streamWorkers is the number of goroutines that package grpc reuses for calls, which saves growing a new stack for

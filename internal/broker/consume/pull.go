@@ -24,8 +24,8 @@ import (
 type Request struct {
 	protocol.PullRequest
 	Peer Peer
-	// Account tracks the memory of the messages that the pull reads. These messages count towards the server's memory
-	// limit until they have been passed to the Reply. Account may be nil.
+	// Account counts the messages that the pull reads towards the server's memory limit, until they have been passed to
+	// the Reply. It may be nil.
 	Account *budget.Account
 	Arrived time.Time
 	Lite    bool // true if the request comes from a lite pull consumer
@@ -47,8 +47,8 @@ type Result struct {
 	// and not from Body. InPlace is set only if Request.SendsFiles is true.
 	InPlace *store.InPlace
 
-	// Resumed is false if the pull was answered during the call of Reader.Pull. It is true if the pull was put aside,
-	// and was run again later on another goroutine.
+	// Resumed is true if the result comes from another goroutine than the one that called Reader.Pull. That happens,
+	// for example, if the pull had to wait for messages or for memory, or has an expensive filter.
 	Resumed bool
 	Waited  bool // true if the pull was held until a message arrived or its timeout ended; implies Resumed
 }
@@ -156,8 +156,8 @@ func (h *Reader) serve(p *pulling) error {
 	// Store the consumer offset that the pull request carries, if any. The system group GroupSysTrans is excluded,
 	// because only the broker may change its offsets.
 	//
-	// As in RocketMQ, the offset is stored even if the response tells the client to move to another offset. That does
-	// no harm, because the client commits the new offset right afterwards.
+	// As in RocketMQ, CommitOffset is stored even if the response is "offset moved". That does no harm, because the
+	// client then commits the offset that the response names.
 	if p.req.SysFlag&protocol.PullCommit != 0 && p.group.GroupName != protocol.GroupSysTrans {
 		h.d.Offsets.CommitBytes(p.req.Topic, p.req.Group, p.req.QueueID, p.req.CommitOffset)
 	}
@@ -321,9 +321,8 @@ func (h *Reader) setMoved(p *pulling, offset int64) {
 // setNoMessage sets p.result to "no new message", without reading the queue. A consumer that gets this result pulls
 // again from the same offset.
 //
-// For example, a consumer gets this result if it reads its connection too slowly. The responses to that consumer pile
-// up in the broker's memory, and thousands of its held pulls may still need a response. Empty responses need far less
-// memory than responses with messages.
+// One use is to save memory when a consumer does not read its responses fast enough. They pile up in the broker, and
+// thousands of the consumer's held pulls may still need a response. Empty responses keep that pile small.
 func (h *Reader) setNoMessage(p *pulling) {
 	first, end := h.d.Store.QueueRange(p.topic.TopicName, p.req.QueueID)
 	p.body = p.body[:0]

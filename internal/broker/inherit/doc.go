@@ -11,16 +11,15 @@
 // # Terms
 //
 //   - An own setting is one that an operator has set on this broker, for example with a flag or in a file. The broker
-//     keeps this value even if the master has another value.
+//     keeps this value even if the master has another value (except for enableLmq and enableMultiDispatch, see below).
 //   - An inherited setting is one that no operator has set on this broker. The broker uses the value that it last
 //     copied from a master. If it has copied none, it uses the default.
 //   - A removed setting was an own setting at an earlier start of this broker, but the operator no longer sets it.
 //
-// A replica's own setting can differ from the master's value. Before a planned change makes the replica the master, the
-// two values are compared:
-//   - The replica's value may be a more generous limit, such as a longer retention time. The change then continues.
-//   - Any other difference is reported. "goddard cluster elect" still continues, but a promotion needs the flag
-//     --accept-loss settings.
+// Before an operator makes a replica or a mirror the master, its own settings are compared with the master's values:
+//   - A more generous limit than the master's, such as a longer retention time, is accepted.
+//   - Any other difference is reported. "goddard cluster elect" still elects the replica. "goddard broker promote" and
+//     "goddard mirror promote" need the flag "--accept-loss settings".
 //
 // A removed setting does not return to its default at once:
 //  1. An operator restarts a broker, and leaves out a flag that the broker had before.
@@ -30,9 +29,8 @@
 //
 // A master without controllers skips steps 2 and 3. If it restarts without the flag, it uses the default at once.
 //
-// If the master has enableLmq or enableMultiDispatch switched on, the replica switches that setting on too. The replica
-// needs these settings to build its queues from the copied log. Only for these two settings does the master override a
-// value that an operator has set on the replica.
+// A master can override only two of a replica's own settings: enableLmq and enableMultiDispatch. If one of them is on
+// at the master, the replica switches it on too. The replica needs it to build its queues from the copied log.
 //
 // A replica reads its master's settings with the request GET_BROKER_CONFIG, which Java brokers and earlier releases
 // answer too. The replica sends this request:

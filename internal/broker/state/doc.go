@@ -46,17 +46,18 @@
 //   - A broker group may learn late that the cluster has deleted a topic. Messages that were sent after the deletion
 //     must stay. How does the table drop only the earlier messages (RemoveBefore)? See State.RemoveBefore.
 //
-// Three operations handle the tables in the order in which they were added: copying the tables, becoming the master,
-// and closing. During these operations, a table may assume that all tables added before it have already been handled.
+// The order of the calls of State.Add matters. State handles the tables in that order when it copies them, when the
+// broker becomes the master, and when it closes them. In these three operations, a table may assume that all tables
+// added before it have already been handled.
 //
 // Each table that is registered with State.Add needs a test case in test/contract.
 //
 // Two rules hold for all tables.
 //
-// First, if the file of a table is missing, the broker must not assume that the table is empty. It would silently lose
-// the table's content. So a broker with a missing or outdated file must copy the tables from another broker before it
-// can become the master. If no other broker can supply them, the broker either rebuilds the table, or tells the
-// operator which file is affected and what to do. See lost_files.go.
+// First, if a table's file is missing or outdated, the broker cannot become the master until it has copied the tables
+// from another broker. Treating a missing file as an empty table would silently lose data. If no other broker can
+// supply the tables, the broker either rebuilds the affected table, or tells the operator which file is affected and
+// what to do. See lost_files.go.
 //
 // Second, the deletion of a topic or a consumer group is recorded before it is carried out. If a crash or a failover
 // interrupts the deletion, the restarted broker or the next master can then finish it. See deletion.go.

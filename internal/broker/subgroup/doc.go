@@ -28,8 +28,9 @@
 //     file. So call it when a consumer joins or leaves, and not for each request.
 //   - The call fails while the broker can still be rolled back to a release that cannot read subgroups. The error tells
 //     the operator what to do.
-//   - Subgroup.Start is an offset in the commit log. The subgroup gets no message that is stored before it, in any
-//     queue. To skip all existing messages, set it to Table.LogEnd. Table.StartOffset converts it to a queue offset.
+//   - Subgroup.Start is the commit log offset at which the subgroup's messages begin. The subgroup skips earlier
+//     messages in every queue. To skip all existing messages, set Start to Table.LogEnd. Table.StartOffset converts
+//     Start to a queue offset.
 //   - Subgroup.Data is for the caller's own data about the subgroup. Packages canary and broadcast each store their own
 //     JSON there.
 //
