@@ -79,8 +79,8 @@ func (a *Admin) Close() error {
 	return nil
 }
 
-// some is a method that selects the one cluster in which the Admin creates, updates or deletes things, such as topics.
-// The option Cluster names that cluster. Without that option, the name servers must know exactly one cluster.
+// some is a method that selects the cluster for operations that need exactly one: all changes, and reading settings and
+// users. The option Cluster names that cluster. Without that option, the name servers must know only one cluster.
 func (a *Admin) some() admin.Target { return admin.Target{Cluster: a.cfg.target} }
 
 // any is a method that selects the clusters for lookups, such as the search for a message. It selects all clusters,
@@ -178,8 +178,8 @@ func (a *Admin) received(s *messageadmin.Stored) (*Received, error) {
 type Progress struct {
 	// Queue is a queue of a topic that the group reads, or of the group's retry topic.
 	//
-	// Queue.ID is -1 if the group reads the topic's lite topics (lightweight subtopics). Committed and End are then
-	// sums over these lite topics at one broker.
+	// If the group reads lite topics (lightweight subtopics), one Progress covers those of one parent topic at one
+	// broker. Queue.ID is then -1, and Committed and End are sums over these lite topics.
 	Queue Queue
 	// Committed is the offset of the next message that the group will consume.
 	Committed int64

@@ -10,8 +10,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// rates counts the pulled, handled and failed messages of one topic. The consumer reports the figures of the last
-// minute to admin tools.
+// rates counts how many messages of one topic a consumer has pulled, has handled successfully, and has failed to
+// handle. The consumer reports the figures of the last minute to admin tools.
 type rates struct {
 	mu    sync.Mutex
 	slots [rateSlots]rateSlot // a ring with the counters of the last six 10-second periods

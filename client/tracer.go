@@ -20,8 +20,8 @@ type Tracer interface {
 	// SendEnd is called with the result of the send. For a transactional message, it is called after the local
 	// transaction. For a request-reply call ([Producer.Request]), it is called after the reply.
 	SendEnd(ctx context.Context, r SendResult, err error)
-	// HandleStart is called before a handler receives a message. The handler gets the returned context. But a handler
-	// that receives several messages in one call gets its original context, without the changes of any tracer.
+	// HandleStart is called for each message before a handler receives it. The returned context is passed to the
+	// handler, unless the handler receives several messages in that call.
 	HandleStart(ctx context.Context, m *Received) context.Context
 	// HandleEnd is called with the context returned by HandleStart and the result of the handler.
 	HandleEnd(ctx context.Context, err error)

@@ -15,8 +15,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// InProcess lets the gRPC endpoint call a broker in the same process, without a connection. The calls run with the
-// rights of a server of the cluster, because the endpoint has already checked the rights of its own client.
+// InProcess lets the gRPC endpoint call a broker in the same process, without a connection. The endpoint has already
+// checked the rights of its client, so the calls run as the server's own user, auth.ServerUser.
 //
 // All methods except Pop ignore the context of the caller. They wait until the store answers or the broker has stopped.
 type InProcess struct{ b *Broker }
@@ -85,7 +85,7 @@ func (p InProcess) Pop(ctx context.Context, from netip.AddrPort, req *protocol.P
 // popHere serves a pop for a caller in this process. If the broker stops, popHere returns an error without waiting for
 // the pop to finish.
 //
-// Calling pop.Service.Pop instead could cause a deadlock:
+// popHere does not use pop.Service.Pop, which always waits for the pop to finish. That could deadlock a shutdown:
 //  1. The pop waits until the slaves have recorded which messages were popped.
 //  2. If the slaves do not answer, that wait ends only when the store is closed.
 //  3. Shutdown closes the store only after all calls of InProcess have returned.
@@ -100,13 +100,11 @@ func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protoco
 	}
 	done := make(chan outcome, 1)
 	callers := budget.FromContext(ctx)
-	// The pop gets its own memory reservation for the popped messages, and does not use the caller's. There are two
-	// cases:
-	//   - The pop finishes first. popHere moves the bytes to the caller's reservation.
-	//   - The broker stops first. popHere returns, and a goroutine releases the bytes when the pop has finished.
+	// Give the pop its own memory reservation, because the pop can outlive this call if the broker stops. The caller
+	// may have released its reservation by then, and bytes added to it would count against the memory limit forever.
 	//
-	// In the second case, the caller may release its own reservation while the pop still runs. Bytes that the pop added
-	// to that reservation afterwards would count against the memory limit forever.
+	// If the pop finishes first, its bytes move to the caller's reservation. If the broker stops first, a goroutine
+	// releases them when the pop has finished.
 	memory := callers.Account().Reservation()
 	cancel := b.Pop().StartPop(req, callerHere(ctx.Done()), &memory, func(r *protocol.PopResult, err error) {
 		done <- outcome{r, err}

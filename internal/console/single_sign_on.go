@@ -45,9 +45,9 @@ func newSignOn(c *Console) (*signOn, error) {
 	return s, err
 }
 
-// checkLogoutFormat returns an error if the cluster cannot yet store the time of a logout. Storing that time requires
-// that every master has finished the upgrade to data format V6. All servers use the stored time to reject the user's
-// sessions from before the logout.
+// checkLogoutFormat returns an error if a master reports that it has not finished the upgrade to data format V6. The
+// cluster needs that format to store the time of a user's logout. All servers use that time to reject the user's
+// earlier sessions.
 func checkLogoutFormat(snaps []*snapshot) error {
 	for _, snap := range snaps {
 		for _, n := range snap.Nodes {

@@ -10,15 +10,16 @@
 //
 // routes.go maps request codes to handlers. The handlers call the route table (routetable.go, registration.go,
 // unregistration.go, route.go, listing.go), which opens no sockets and reads no clock. expiry.go unregisters a broker
-// when its heartbeat times out or its connection closes. outdated.go compares the route table with the elected masters,
-// if a controller runs in the same process.
+// when its heartbeat times out or its connection closes. outdated.go sends clients to another name server if the
+// routes disagree with the elected masters. That check needs a controller in the same process.
 //
 // # Terms
 //
 //   - A broker name is the name that a master (id 0) and its slaves share. Each of these brokers has its own address.
 //   - A registration is the entry of one broker address in one cluster. It ends when it expires, when its connection
 //     closes, or when the broker unregisters.
-//   - The acting master is the slave with the smallest id. Clients may read from it while the group has no master.
+//   - The acting master is the slave with the smallest id. Clients may read from it while its broker name has no
+//     master.
 //
 // The package corresponds to RocketMQ's namesrv. There, RouteInfoManager is the route table, KVConfigManager holds the
 // key-value settings, and BatchUnregistrationService is the queue of unregistrations.

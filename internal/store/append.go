@@ -63,8 +63,8 @@ func (a *appender) Append(m *Message, w Waiter) {
 	w.Flush()
 }
 
-// Commit writes the messages that were appended so far. A connection first handles all requests that it has received so
-// far, and then calls Commit once. So one write stores the messages of many requests.
+// Commit writes the messages that were appended so far to the log. The broker calls it once after it has handled all
+// requests in a connection's read buffer, so that one write stores the messages of many requests.
 func (a *appender) Commit() { a.log.Commit() }
 
 // Sync blocks until all data written to the log is synced to disk, even with ASYNC_FLUSH. So every message whose append
@@ -264,8 +264,8 @@ func (a *appender) draft(d *commitlog.Draft, q *queue, m *Message, body, propert
 type draftList struct {
 	list       []commitlog.Draft
 	properties []byte
-	// ordered is a map that the method lmqProperties reuses, to avoid an allocation for each message. The map sorts a
-	// message's properties like a Java HashMap, so that Goddard stores the same bytes as a Java broker.
+	// ordered puts a message's properties in the order of a Java HashMap, so that Goddard stores the same bytes as a
+	// Java broker. The method lmqProperties reuses this map, to avoid an allocation for each message.
 	ordered message.PropertyMap
 }
 
@@ -275,10 +275,12 @@ var drafts = sync.Pool{New: func() any { return new(draftList) }}
 // appends. A larger buffer is dropped, so that it does not keep occupying memory in the sync.Pool "drafts".
 const maxPooledProperties = 1 << 20
 
-// AwaitRoom blocks until the log's write buffer has enough free memory for a message of the given size in bytes. That
-// memory stays reserved until the caller has appended the message and called the returned function. AwaitRoom returns
-// at once for a small message. If no memory becomes free for some time, AwaitRoom gives up and returns without a
-// reservation. The append may then be refused as busy.
+// AwaitRoom reserves memory in the log's write buffer for a large message, so that its append is not refused as busy.
+// size is the length of the body in bytes. AwaitRoom blocks until enough memory is free. The caller must append the
+// message, and then call the returned function to release the reservation.
+//
+// AwaitRoom reserves nothing if the message is small, or if the wait times out. Package commitlog sets both limits
+// (waitingAppend and roomWait). The append may then be refused as busy.
 func (a *appender) AwaitRoom(size int) (done func()) { return a.log.AwaitRoom(size) }
 
 func (b *draftList) release() {

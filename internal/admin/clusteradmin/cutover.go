@@ -50,12 +50,12 @@ type CutoverOptions struct {
 	// Settle is how long the command waits after it has changed the routes at the name servers. It must be long enough
 	// for all clients to refresh their routes.
 	Settle time.Duration
-	// Stopped is a list of server addresses for which the operator confirms that the server has stopped. The cut-over
-	// does not check these servers.
+	// Stopped lists the addresses of servers that, according to the operator, have stopped. The cut-over does not wait
+	// for these servers.
 	//
-	// The cut-over waits until no server can elect a new master at a Java source. So the Java controllers must stop. In
-	// a DLedger group, all members except the master must stop. A refused connection proves that a server has stopped.
-	// But a machine that is switched off does not answer at all, so the operator must list it here.
+	// If the source is a Java cluster, the cut-over waits until the servers that could elect a new master there have
+	// stopped: the Java controllers, or all members of a DLedger group except the master. Only a refused connection
+	// proves that a server has stopped. A machine that is switched off does not answer at all, so it must be listed.
 	Stopped []string
 	// Accepted holds the values of --accept-loss. Each value names a difference between mirror and source that would
 	// normally stop the cut-over. Only two differences can be accepted (protocol.AcceptableLacks):
@@ -125,9 +125,9 @@ func (c *Cutover) Run(ctx context.Context) error {
 	}
 	var steps []func(context.Context) error
 	if !c.redirect.Settled {
-		// Test the permission to write the redirect, by saving it without a change. This moves no client. A later step
-		// changes that record, so that the name servers send clients to the mirror. Without the permission, the
-		// cut-over must fail now, before the mirror starts to accept clients.
+		// Check that this command has the permission to redirect clients, by writing c.redirect to the name servers
+		// without changing where clients go. If the permission is missing, the cut-over must fail now, before the
+		// mirror starts to accept clients.
 		if err := c.save(ctx, func(*protocol.Redirect) {}); admin.IsCode(err, protocol.NoPermission) {
 			return fmt.Errorf("%w (--source-context gives the keys of the source)", err)
 		} else if err != nil {
@@ -169,8 +169,8 @@ func (c *Cutover) Run(ctx context.Context) error {
 // checkNotUndone returns an error if an operator has run 'goddard mirror promote --undo' since this cut-over began. The
 // cut-over must then stop changing the source.
 //
-// If the mirror does not respond, checkNotUndone returns nil. So the cut-over may continue although it was undone. It
-// then fails at its last step, because the mirror's controllers know of the undo and refuse the promotion.
+// If the mirror does not respond, checkNotUndone returns nil. So the cut-over may continue although it was undone. But
+// it cannot promote the mirror, because the mirror's controllers know of the undo and refuse.
 func (c *Cutover) checkNotUndone(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -262,8 +262,8 @@ func (c *Cutover) moveClients(ctx context.Context) error {
 	return c.save(ctx, func(r *protocol.Redirect) { r.Settled = true })
 }
 
-// setPhase sets the phase of the mirror, and waits until all its servers are in that phase. In the phase
-// MirrorForwarding they forward requests to the source. In the phase MirrorFollowing they only copy from it.
+// setPhase tells the mirror either to forward requests to the source (MirrorForwarding) or only to copy from it
+// (MirrorFollowing). It waits until all servers of the mirror do so. It skips broker groups that are already promoted.
 func (c *Cutover) setPhase(ctx context.Context, phase string) error {
 	for _, g := range c.Mirror.Unpromoted() {
 		request := protocol.LeadMirrorHeader{Group: g.Name, Phase: phase, Undo: c.undoID}
@@ -286,9 +286,8 @@ func (c *Cutover) setPhase(ctx context.Context, phase string) error {
 // of that broker group elect a master.
 func (c *Cutover) promote(ctx context.Context, g protocol.MirrorGroup) error {
 	err := c.checkNotUndone(ctx)
-	// The next two steps must ignore a cancellation of ctx. They stop the source from storing messages, and then make
-	// the mirror elect a master. If the command stopped between these two steps, neither cluster would store messages,
-	// and all sends would fail until the command is run again.
+	// Ignore a cancellation of ctx while fencing the source and promoting the mirror. If the command stopped between
+	// the two, neither cluster would store messages, and all sends would fail until the command is run again.
 	lasting := context.WithoutCancel(ctx)
 	switch {
 	case err != nil, g.State == protocol.MirrorPromoted:

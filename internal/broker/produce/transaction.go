@@ -113,12 +113,9 @@ func (h *Sender) endAt(
 
 // late reports whether it is too late for a producer to commit or roll back a transaction on its own initiative.
 //
-// It is too late if both of these times have passed since the producer created the message:
-//   - the transaction timeout;
-//   - the message's own delay before its first transaction check (transaction.Half.Immunity).
-//
-// The producer can then end the transaction only by answering a check from the broker, as in RocketMQ. For a message
-// that specifies no such delay, it is never too late.
+// Only a half message that sets its own delay before the first transaction check (transaction.Half.Immunity) has such a
+// deadline. It is too late once the message is older than both that delay and the transaction timeout. The producer can
+// then end the transaction only by answering a check from the broker, as in RocketMQ.
 func (h *Sender) late(half *transaction.Half, now time.Time) bool {
 	immunity, ok := half.Immunity()
 	return ok &&
@@ -181,7 +178,7 @@ type ending struct {
 	// messages holds the committed message and the op message, which marks the transaction as ended. A rollback uses
 	// only the op message.
 	messages   [2]store.Message
-	topic      string // the topic to which the message was sent, or "" if it was deleted
+	topic      string // the topic to which the message was sent, or "" if that topic was deleted
 	committed  bool
 	halfStored int64 // the store time of the half message, in Unix milliseconds
 	offset     int64 // the queue offset of the half message
@@ -278,8 +275,9 @@ func (e *ending) begin(half *transaction.Half, d transaction.Decision) (taken bo
 
 var _ store.Waiter = (*ending)(nil)
 
-// Appended is called by the store with the outcome of the append. It queues the response to the request. Duplicates of
-// the request may have arrived during the append. There are three cases:
+// Appended is called by the store with the outcome of appending a commit or rollback. It queues the response to the
+// request. The same request may have arrived again during the append. What happens to such duplicates, and to the
+// transaction, depends on the outcome:
 //   - The commit or rollback is stored. The transaction ends, and the duplicates get the same response.
 //   - It is not stored. The transaction stays pending, and the duplicates get the same response.
 //   - It is in the log, but the replicas have not confirmed it. The transaction stays pending, and the duplicates wait

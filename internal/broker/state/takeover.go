@@ -18,11 +18,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Lacks returns the reasons why this slave or mirror cannot replace its master without losing data, for example that
-// its disk is not writable. It checks only this broker, and does not block. State.Compare finds further reasons by
-// asking the master.
-//
-// Here, "mirror" means a broker that copies a master in another cluster.
+// Lacks returns the reasons why this broker cannot replace its master without losing data, for example that its disk is
+// not writable. Lacks checks only this broker, and does not block. [State.Compare] finds further reasons by asking the
+// master.
 func (s *State) Lacks() []protocol.Lack {
 	lacks := addLack(nil, protocol.LackTables, s.Unapplied())
 	lacks = addLack(lacks, protocol.LackDisk, s.store.Writable())

@@ -58,13 +58,15 @@ type File interface {
 	// content and all metadata.
 	Datasync() error
 	Sync() error
-	// DatasyncInParts is like Datasync, but writes a small part of the file at a time. This takes longer, but a sync of
-	// another file on the same disk does not have to wait for the whole file. If the callback is not nil, it is called
-	// after each part with the time that the part took.
+	// DatasyncInParts is like Datasync, but writes the range [off, off+n) to disk in small parts first. This takes
+	// longer, but a sync of another file on the same disk does not have to wait for the whole range. Changes outside
+	// the range are synced at the end, in one step.
 	//
-	// Pass the range [off, off+n) that may have changed since the last sync. The method writes this range in parts, and
-	// then syncs the rest of the file in one step. A larger range wastes time, because even an unchanged part costs a
-	// system call.
+	// Pass only the range that may have changed since the last sync, because even an unchanged part costs a system
+	// call.
+	//
+	// The callback "pause" lets the caller wait between parts. If it is not nil, it is called after each part with the
+	// time that the part took.
 	DatasyncInParts(off, n int64, pause func(took time.Duration)) error
 	// Evict removes [off, off+n) from the page cache, if possible. It does not change the content.
 	Evict(off, n int64)

@@ -206,8 +206,9 @@ const (
 	// quietTime is how long a stopping server waits for another request on a connection. If none arrives, the server
 	// assumes that the client has stopped sending.
 	quietTime = 30 * time.Millisecond
-	// holdLimit is the longest time that a stopping server delays its responses to a client without GO_AWAY support.
-	// The delay ensures that no request is in transit when the connection closes:
+	// holdLimit is the longest time that a stopping server delays its responses to a client, unless Config.FullHold
+	// applies. The delay is for clients that do not support the response code GO_AWAY ("use another connection"). It
+	// ensures that no request is in transit when the connection closes:
 	//  1. The server executes the client's requests, but keeps the responses.
 	//  2. The client's threads wait for the responses, and so stop sending.
 	//  3. The server sends the responses and closes the connection.
@@ -219,8 +220,8 @@ const (
 	// After that time, the server closes the connection itself.
 	lingerTime = 200 * time.Millisecond
 	// activeTime is how long a client counts as active after its last request. An active client may send again just as
-	// a stopping server closes the connection. So Conn.drain takes extra precautions for active clients, which are
-	// explained there and at Config.FullHold.
+	// a stopping server closes the connection. Conn.drain takes two precautions only for active clients: it applies
+	// Config.FullHold, and it makes Java clients repeat their unanswered requests at another broker.
 	activeTime = 5 * time.Second
 )
 
@@ -297,8 +298,8 @@ func (c *Conn) drain() error {
 // readUntilQuiet handles requests until the client has stopped sending. That is the case when all requests are answered
 // and the connection has been silent for some time. The argument "quiet" is the length of that silence.
 //
-// A busy client may never be silent for that long. So a weaker condition applies once the time in the argument "limit"
-// has passed. The last argument says whether the caller is delaying all responses:
+// A busy client may never be silent for that long, so the method stops waiting for silence after the duration "limit".
+// What it does then depends on "holds", which says whether the caller is delaying all responses:
 //   - If so, the method returns even if requests are unanswered or arriving. The client needs its responses soon.
 //   - If not, the method returns as soon as all requests are answered and one read finds the socket empty. That can
 //     take any length of time, unless the connection is closed.
