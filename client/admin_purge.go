@@ -18,8 +18,8 @@ import (
 //
 // Queue offsets do not start again at 0. Compacted topics, lite topics and system topics cannot be purged.
 //
-// After an error, some broker groups may have removed their messages. If the topic does not exist, the error has the
-// code [CodeTopicNotExist]. PurgeTopic needs brokers of Goddard 1.1 or later.
+// If PurgeTopic returns an error, it may still have purged the topic in some broker groups. If the topic does not
+// exist, the error has the code [CodeTopicNotExist]. PurgeTopic needs brokers of Goddard 1.1 or later.
 func (a *Admin) PurgeTopic(ctx context.Context, topic string) (removed int64, err error) {
 	return a.purge(ctx, topic, nil)
 }

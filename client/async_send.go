@@ -117,14 +117,12 @@ type asyncSend struct {
 	// context can never be canceled.
 	unwatch func() bool
 
-	// users is a reference count that delays the completion of the send. It starts at 2, and each of these events
-	// subtracts 1:
+	// users is a reference count that keeps the send from completing while the message body is being copied. A timeout
+	// can arrive during the copy, and the application may overwrite the body as soon as the send completes.
+	//
+	// The count starts at 2. Each of these events subtracts 1, in either order:
 	//   - asyncSend.write or writeMerged has finished copying the message to the connection's write buffer.
 	//   - The response or an error has arrived.
-	//
-	// The send completes when both events have happened, in either order. The application may then overwrite the
-	// message body. An error alone must not complete the send, because a timeout can arrive while the body is still
-	// being copied.
 	users atomic.Int32
 	// onAnswer caches a method value (asyncSend.answered). Creating a method value allocates memory, so the value is
 	// created once and reused for each message.
@@ -288,8 +286,8 @@ func (a *asyncSend) succeed(resp *remoting.Command, h *protocol.SendResponse, no
 // to take the message in a merged request. The broker has not stored the message, so the second write belongs to the
 // same attempt and uses up no retry.
 //
-// Each time the message is written, exactly one call must report its outcome. Use asyncSend.answered for every outcome
-// except the refusal described above.
+// Do not also call asyncSend.answered for the refused message. Both methods decrement a.users, which must happen
+// exactly once for the outcome of each write.
 func (a *asyncSend) decline() {
 	a.declined = true
 	a.leave()

@@ -88,8 +88,8 @@ func (p *Producer) sendBatch(ctx context.Context, batch []*Message) ([]SendResul
 // all its messages are stored. If the result held both kinds of error, the application might not resend the messages
 // that failed.
 //
-// Errors with MaybeStored come first in the result, because errors.As finds only the first *Error. The application must
-// learn that a broker has possibly stored some of the failed messages.
+// The application must also learn whether a broker may have stored some of the failed messages. So errors with
+// MaybeStored come first in the result: errors.As finds only the first *Error.
 func joinBatchErrors(parts []*Error) error {
 	var failed, notDurable []error
 	for _, err := range parts {
@@ -124,7 +124,7 @@ type batchKey struct {
 	noWait bool
 }
 
-// split groups the messages of a batch by topic and queue.
+// split groups the messages of a batch by topic, queue and NoWait setting.
 func (p *Producer) split(ctx context.Context, deadline time.Time, batch []*Message) ([]batchPart, *Error) {
 	var parts []batchPart
 	index := map[batchKey]int{}
@@ -208,8 +208,9 @@ func (p *Producer) sendRequests(ctx context.Context, deadline time.Time, part ba
 	return notDurable
 }
 
-// outgoingBatch encodes one request with as many messages as fit into MaxMessageBytes, but at least one. It returns
-// their number n. The request holds the messages at indexes[:n], and the caller must call again for indexes[n:].
+// outgoingBatch encodes the next request of a batch. "indexes" lists the positions in batch of the messages that remain
+// to be sent. The request holds the first n of them: as many as fit into MaxMessageBytes, but at least one. The caller
+// must call again for indexes[n:].
 //
 // If n is 1, the request is an ordinary send and not a batch. The caller must have validated the messages.
 func (c *producerConfig) outgoingBatch(batch []*Message, indexes []int, now time.Time) (o *outgoing, n int, err error) {

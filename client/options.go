@@ -196,9 +196,9 @@ func CallTimeout(d time.Duration) Option {
 //   - If the queue's first message (queue offset 0) still exists and is recent, the group gets all messages. Setting
 //     initPopOffsetByCheckMsgInMem to false at the broker turns this rule off.
 //
-// A message is recent if the broker has stored little data after it, in all topics together. The limit is 40% of the
-// memory of the broker's machine or container, for example 4 GiB of 10 GiB. The broker setting
-// accessMessageInMemoryMaxRatio changes the percentage.
+// A message is recent until the data stored after it, in all topics together, exceeds 40% of the memory of the broker's
+// machine or container. With 10 GiB of memory, that is 4 GiB of data. The broker setting accessMessageInMemoryMaxRatio
+// changes the percentage.
 func StartAt(s Start) PullOption {
 	return pullOption(func(c *pullConfig) { c.start = s })
 }

@@ -23,8 +23,8 @@ const (
 	// that client libraries allow to applications. The reason is that a library's internal producer for message traces
 	// uses a longer name, which contains the application's group name.
 	maxProducerGroup = 1 << 10
-	// maxSubscriptionBytes limits the size, in bytes, of the subscriptions of one consumer group. The size includes an
-	// overhead for each topic and tag.
+	// maxSubscriptionBytes limits the size, in bytes, of the subscriptions that one heartbeat lists for one consumer
+	// group. The size includes an overhead for each topic and tag.
 	maxSubscriptionBytes = 1 << 20
 	// maxMembersSize limits the memory, in bytes, for the groups and subscriptions of all clients together.
 	maxMembersSize = 256 << 20

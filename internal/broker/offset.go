@@ -48,15 +48,14 @@ type offsetHandler struct {
 //
 // If the group has no committed offset and the queue is new, the result is 0. The group then also gets the messages
 // that were sent just before its first consumer connected. A queue counts as new if its message at offset 0 still
-// exists and was stored recently (see store.Store.Recent). A client can turn this rule off with the field
-// SetZeroIfNotFound.
+// exists and was stored recently (see store.Store.Recent). This rule does not apply if SetZeroIfNotFound is false in
+// the request.
 //
-// A lane is a consumer group that takes over some messages of another group, to test a new release. Without a committed
-// offset, a lane starts at a physical offset that the master saved when the lane was created. Converting that physical
-// offset to a queue offset may need a read from disk.
+// If the group has no committed offset and is a lane, it starts at the physical offset that the master saved when the
+// lane was created. (A lane is a consumer group that takes over some messages of another group, to test a new release.)
 //
-// If "inline" is true, the method must not block. Instead of doing the conversion, it then returns
-// router.ErrWouldBlock, and the router runs the request again on a worker goroutine.
+// Finding the queue offset at which a lane starts may need a read from disk. If "inline" is true, query must not block,
+// so it returns router.ErrWouldBlock instead. The router then runs the request again on a worker goroutine.
 func (h *offsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Command, error) {
 	var req protocol.QueryOffsetHeader
 	if err := req.Decode(x.Request.Fields); err != nil {
@@ -198,8 +197,8 @@ func hasAmbiguousKey(topic string, group []byte) bool {
 //     master has the offset, because the next consumer of the queue asks the master where to begin.
 //   - Any other broker responds at once.
 //
-// A master begins to write the changes of its tables, including offsets, to the log at the earlier of two events:
-//   - A slave asks for the master's tables.
+// Not every master writes offset changes to the commit log. A master begins to do so when either of these happens:
+//   - A slave asks for the master's tables, such as the consumer offsets.
 //   - A feature such as POP or purging needs the log to make its own changes durable (see State.StartRecording).
 func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 	if h.role.FollowsElectedMaster() && !x.ReplyTo().Oneway() {

@@ -65,16 +65,16 @@ func (c *Copier) Cut(offset int64) error {
 // restart. It reads more if a single record is larger.
 const replayBytes = 1 << 20
 
-// appendAgain is called when a replicated store restarts. The store has moved the log's write position back to the
-// physical offset "from". The records in [from, end) are still in the files. appendAgain reads these records and
-// appends them, so each record overwrites itself.
+// appendAgain hides the newest records of the log from consumers when a replicated store restarts, because the
+// followers may not have these records yet. It does so by appending them a second time: the log hides every newly
+// appended record until the followers confirm it.
 //
-// The purpose is to hide these records from consumers. They were written just before the restart, so the followers may
-// not have them yet. The log hides every newly appended record until the followers confirm it.
+// The records lie at the physical offsets [from, end). The store has already moved the log's write position back to
+// "from", so each record overwrites itself.
 //
 // A crash during the call does no harm, because the same bytes are written to the same place.
 //
-// The last argument lists the physical offsets of the damaged records that recovery has found, in ascending order.
+// The argument "damaged" lists the physical offsets of the damaged records that recovery has found, in ascending order.
 // appendAgain keeps their bytes in the log, but adds them to no queue.
 //
 // appendAgain needs that list, because the checksum inside a record detects damage only in the body. Without the list,
@@ -257,12 +257,11 @@ func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size i
 // startsAgain reports whether a record from the master may be the first message of a re-created queue. That is the case
 // if the record has queue offset 0, and its queue already exists at this follower.
 //
-// If the result is true, the caller must append all earlier records before it handles rec. The reason is that the
-// follower re-creates its own queue only if that queue has already had messages. A caller that did not append the
-// earlier records first could fail like this:
+// If the result is true, the caller must append all earlier records before it handles rec. Otherwise two messages could
+// claim the same queue offset:
 //  1. The master stores message A at queue offset 0, re-creates the queue, and stores message B at queue offset 0.
 //  2. The follower gets both in one piece of the log. It parses B before it has appended A.
-//  3. The local queue is still empty, so the follower does not re-create it.
+//  3. The local queue is still empty, so B looks like its first message, and the follower keeps the queue.
 //  4. A takes offset 0 in that queue, and B cannot be added there.
 func (c *Copier) startsAgain(rec *message.Record) bool {
 	if c.cfg.Load().dispatchesLMQs() {
@@ -398,7 +397,7 @@ func (c *Copier) removeOldQueuesOf(topics []string, physicalOffsets map[string]i
 		return old
 	}
 	// Usually there is no queue to remove. Check that without c.mu, because holding the lock pauses the copying from
-	// the master. A starting slave may make this check for thousands of old topic deletions in its log.
+	// the master. A starting follower may make this check for thousands of old topic deletions in its log.
 	if len(find()) == 0 {
 		return nil
 	}
@@ -413,9 +412,9 @@ func (c *Copier) removeOldQueuesOf(topics []string, physicalOffsets map[string]i
 	return nil
 }
 
-// Continue sets the next offset of a queue whose messages are all missing from the local log. For example, the master
-// may have removed the offsets 0 to 499 of a queue before this follower began to copy. If the follower becomes the
-// master, it must give the next message offset 500. Without this call, it could reuse the offsets from 0 on.
+// Continue sets the next offset of a queue that has no messages in the local log, so that this follower does not reuse
+// queue offsets if it becomes the master. For example, the master may have removed the messages 0 to 499 of a queue
+// before this follower began to copy. The next message must then get offset 500, not 0.
 //
 // Continue does nothing for a queue that has messages in the local log, and never lowers an offset. It may run
 // concurrently with AppendReplicated, but not with Append.

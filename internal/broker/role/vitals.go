@@ -26,8 +26,8 @@ const (
 	//
 	// The lifetime must be longer than an election of that leader, because no advice arrives during the election.
 	//
-	// But advice must expire at some point. A new leader may run an older release, which never sends advice. The broker
-	// would then follow the old advice forever.
+	// Advice expires because a new leader may run an older release, which never sends advice. Without an expiry, the
+	// broker would follow the previous leader's advice forever.
 	adviceLifetime = 5 * time.Second
 	// clockTolerance is how far a clock may differ from those of the other servers before it counts as wrong.
 	clockTolerance = 2 * time.Second

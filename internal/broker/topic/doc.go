@@ -15,15 +15,15 @@
 //
 // # Durability
 //
-// After a crash, recovery ignores the messages of a topic whose settings had not reached the disk. So broker code calls
-// Table.WaitDurable before it stores a message. It must do so even if another request is creating the topic.
+// After a crash, recovery ignores the messages of a topic whose settings had not reached the disk. A topic that
+// Table.Get returns may not be on disk yet, because another request may have just created it. So before you store a
+// message in a topic, check Table.Durable, or call Table.WaitDurable where blocking is allowed.
 //
-//   - One lock, Table.mu, is held while a change is made in memory and appended to the journal, a file that lists the
-//     latest changes to topics.json. So the journal has the changes in the same order as the memory.
-//   - Unlock Table.mu before you wait for the disk. The code that writes the file (JournaledFile) needs the same lock,
-//     so the wait would otherwise never end.
-//   - A topic that Table.Get returns may not be on disk yet. Before you store a message in the topic, check
-//     Table.Durable, or call Table.WaitDurable where blocking is allowed.
+// Code that changes a topic must follow two rules:
+//   - Hold Table.mu while you make the change in memory and append it to the journal, a file that lists the latest
+//     changes to topics.json. The journal then has the changes in the order in which they were made.
+//   - Unlock Table.mu before you wait for the disk. The code that writes the journal (JournaledFile) needs the same
+//     lock, so the wait would otherwise never end.
 //
 // # Decisions
 //

@@ -61,8 +61,8 @@ func (l *Log) RemoveQueues(counters []*Counter) {
 // memory, so it does not block on I/O and keeps no reference to them. The next Commit writes them. A crash may keep all
 // of the records, only the first few, or none.
 //
-// The records get consecutive queue offsets from c, which holds the next offset of their queue. A draft can specify
-// another queue's counter in its field Counter.
+// The records get consecutive queue offsets from c, the counter of their queue. To put a record into a different queue,
+// set Draft.Counter to the counter of that queue.
 //
 // If Append returns no error, it has accepted the records, and the waiter w is notified of the outcome later. If Append
 // returns an error, w is never called, and the returned Status is the reason for the refusal.

@@ -6,12 +6,12 @@
 //
 // The package stores two kinds of entries:
 //   - A pending deletion names topics or a consumer group that the broker has begun to delete, but has not finished.
-//   - A tombstone marks a deleted light message queue (LMQ). It holds the physical offset of the log's end at the time
-//     of the deletion. Lite topics are stored as LMQs, and their parent topic also gets a tombstone when it is deleted.
+//   - A tombstone marks a deleted light message queue (LMQ). This includes lite topics, which are stored as LMQs.
+//     The parent topic of lite topics also gets a tombstone when it is deleted.
 //
-// The messages of a deleted queue stay in the log, so rebuilding the queues from the log would bring them back. A
-// tombstone prevents that: it holds the log offset of the deletion, and the rebuild skips the queue's messages before
-// that offset. The tombstone is kept until retention has removed that part of the log.
+// A tombstone keeps deleted messages from coming back when the queues are rebuilt from the log, which still contains
+// these messages. It holds the offset at which the log ended when the queue was deleted, and the rebuild skips the
+// queue's messages before that offset. The tombstone is kept until retention has removed that part of the log.
 //
 // An ordinary topic needs no tombstone to keep its deleted messages from coming back. Its settings contain the log
 // offset at which it was created, and the rebuild skips the messages before that offset. An LMQ has no settings that
