@@ -113,15 +113,15 @@ func (a *Admin) UpdateGroup(ctx context.Context, group string, settings GroupSet
 	return a.failure(op, err)
 }
 
-// DeleteGroup deletes a consumer group with its offsets and its retries. Its dead letters remain. If the group does not
-// exist, the error has the code [CodeGroupNotExist].
+// DeleteGroup deletes a consumer group with its offsets and its retry topic. Its dead letters remain. If the group does
+// not exist, the error has the code [CodeGroupNotExist].
 func (a *Admin) DeleteGroup(ctx context.Context, group string) error {
 	_, err := groupadmin.DeleteGroup(ctx, a.a, a.some(), a.cfg.cluster.fullName(group), true)
 	return a.failure("delete group "+group, err)
 }
 
-// Group returns the settings of a consumer group. If the brokers differ, it returns the settings at the broker whose
-// name sorts first. If the group does not exist, the error has the code [CodeGroupNotExist].
+// Group returns the settings of a consumer group. If the settings differ between brokers, it returns those of the
+// broker whose name sorts first. If the group does not exist, the error has the code [CodeGroupNotExist].
 func (a *Admin) Group(ctx context.Context, group string) (GroupInfo, error) {
 	configs, err := groupadmin.Group(ctx, a.a, a.some(), a.cfg.cluster.fullName(group))
 	if err != nil {

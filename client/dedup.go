@@ -39,23 +39,23 @@ func refuseDuplicate(op string, o *outgoing, res SendResult, consequence string)
 	return &Error{Code: CodeClient, Op: op, Err: fmt.Errorf("%w, %s: %s", ErrDuplicate, res.ID, consequence)}
 }
 
-// homeOf returns the name of the broker group that must receive a message, so that its duplicates reach the same
-// brokers. If the topic deduplicates by key and the message has keys, these message keys select the group. Otherwise
-// the message id selects it. homeOf returns "" if no broker group accepts messages.
+// homeOf computes the name of the broker group that must receive a message and all its duplicates. It uses the message
+// keys if the topic deduplicates by key and the message has keys. Otherwise it uses the message id. It returns "" if no
+// broker group accepts messages.
 func (p *Producer) homeOf(r *route.Route, keys []string, id string) string {
 	return p.homes.Of(r, r.Identity(id, strings.Join(keys, message.KeySeparator)), time.Now())
 }
 
-// homeFor returns the name of the broker group to which o is sent in a topic with deduplication. Retries go to the same
-// group, because only the group that has stored a message can recognize its duplicate.
+// homeFor returns the name of the broker group to which o is sent in a topic with deduplication. If o.home already
+// names a group, that choice stays, because only the group that has stored a message can recognize its duplicate.
+// Otherwise Producer.homeOf chooses. If it finds no group, homeFor uses the group of the first writable queue.
 func (p *Producer) homeFor(r *route.Route, o *outgoing) string {
 	return cmp.Or(o.home, p.homeOf(r, o.keys, o.id), r.Write[0].BrokerName)
 }
 
 // repeatDeadline returns the deadline for one attempt to send to a topic whose brokers drop duplicates. If TryTimeout
-// is set and retries remain, the attempt ends after TryTimeout, to leave time for a retry. The retry goes to the same
-// broker group, because only that group can recognize the duplicate. The result is never later than the given deadline
-// of the whole send.
+// is set and retries remain, the attempt ends after TryTimeout, to leave time for a retry. The result is never later
+// than the given deadline of the whole send.
 func (p *Producer) repeatDeadline(deadline time.Time, retries int) time.Time {
 	if try := time.Now().Add(p.cfg.tryTimeout); p.cfg.tryTimeout > 0 && retries > 0 && try.Before(deadline) {
 		return try
@@ -157,14 +157,12 @@ func (r *SendResult) setPlace(p protocol.SentPlace) {
 	r.ID, r.Queue.ID, r.Offset, r.Duplicate = cmp.Or(p.FirstID, r.ID), int(p.QueueID), p.QueueOffset, p.Duplicate
 }
 
-// setPlaces corrects the results of a batch in which the broker has found duplicates.
+// setPlaces corrects the queues and offsets in the results of a batch in which the broker has found duplicates. For
+// message i of the request, it copies them from places[i] to results[indexes[i]].
 //
-// A duplicate has the queue and the offset of its original message. So for such a batch, the broker reports the queue
-// and the offset of every message. For message i of the request, setPlaces copies them from places[i] to
-// results[indexes[i]].
-//
-// Without duplicates, the offsets are consecutive, and the broker reports only the first one. The slice "places" is
-// then empty, and setPlaces does nothing.
+// Normally the offsets of a batch are consecutive, and the broker reports only the first one. The slice "places" is
+// then empty, and setPlaces does nothing. But a duplicate gets no new offset. It gets the queue and the offset of
+// its original message. The broker then reports the queue and the offset of every message.
 func setPlaces(results []SendResult, indexes []int, places []protocol.SentPlace) {
 	if len(places) != len(indexes) {
 		return

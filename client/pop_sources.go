@@ -33,7 +33,7 @@ type popSources struct {
 
 	mu      sync.Mutex
 	brokers map[string]*popSource // by name
-	changed chan struct{}         // closed and replaced when next may have another result
+	changed chan struct{}         // closed and replaced to tell waiting callers to call popSources.next again
 	turn    int
 }
 
@@ -101,7 +101,8 @@ func (s *popSources) next(ctx context.Context, r *route.Route) (*popTurn, <-chan
 func (s *popSources) watch(ctx context.Context, broker string, misses int, attempt string) {
 	began := time.Now()
 	found := s.await(ctx, broker, attempt)
-	// Pause after the third empty pop in a row. The pause doubles each time, from 1 ms to 256 ms.
+	// Pause if three or more pops in a row were empty or failed. The pause doubles with each further one, from 1 ms to
+	// 256 ms. The time spent in s.await counts as part of the pause.
 	//
 	// The pause prevents a busy loop. A NOTIFICATION response may report messages that the next pop does not get, for
 	// example because too many messages are unacknowledged.
@@ -115,9 +116,8 @@ func (s *popSources) watch(ctx context.Context, broker string, misses int, attem
 	s.signalLocked()
 }
 
-// maxFilteredMisses caps the count of consecutive empty POP responses for a consumer with a filter. The count sets the
-// pause before the next POP request: 3, 4, 5 and 6 give 1, 2, 4 and 8 ms. Empty responses are normal with a filter, so
-// they must not cause a long pause.
+// maxFilteredMisses limits the pause after an empty POP response to 8 ms for a consumer with a filter, where empty
+// responses are normal. It caps popSource.misses, from which popSources.watch computes the pause.
 const maxFilteredMisses = 6
 
 // popped is called after each POP request, to record the result. The argument "found" is true if the response contained
@@ -160,8 +160,8 @@ func (s *popSources) signalLocked() {
 // close blocks until the goroutines that wait for messages at the brokers have returned. The caller must first cancel
 // the context that it has passed to popSources.next.
 func (s *popSources) close() {
-	// Wait until a running call of popSources.next has finished. That call could otherwise start a goroutine after
-	// s.watchers.Wait has returned. The call holds s.mu, and routeChanged is used here only to wait for that mutex.
+	// Call routeChanged only because it locks s.mu, and so waits for a running popSources.next to finish. Otherwise
+	// popSources.next could start a goroutine after s.watchers.Wait has returned.
 	s.routeChanged(nil)
 	s.watchers.Wait()
 }

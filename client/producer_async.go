@@ -69,7 +69,7 @@ func (p *Producer) Flush(ctx context.Context) error {
 	}
 }
 
-// inFlight counts the SendAsync calls whose sends have not finished yet.
+// inFlight tracks the unfinished sends of SendAsync. It enforces MaxInFlight, and lets Flush and Close wait for them.
 type inFlight struct {
 	slots chan struct{} // holds one element per call; its capacity is MaxInFlight
 

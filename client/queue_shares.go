@@ -13,7 +13,7 @@ type queueShares struct {
 	// one message each to the queues A, B and C, but moveRun moves all three to A. The values are then -2 for A, and 1
 	// each for B and C.
 	owed map[queueOfTopic]int
-	run  []*asyncSend // the sends that go to the next queue
+	run  []*asyncSend // the messages that gather has collected so far for one request
 }
 
 // queueOfTopic identifies a queue among those of one topic.

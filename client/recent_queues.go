@@ -34,7 +34,7 @@ type recentQueues struct {
 type topicQueues struct {
 	route *route.Route // the topic's most recent route
 	all   []protocol.MessageQueue
-	lost  map[string]time.Time // brokers whose queues are in all, but not in route, and since when
+	lost  map[string]time.Time // for each missing broker whose queues are still kept, when it left the route
 }
 
 func newRecentQueues(keep time.Duration) *recentQueues {

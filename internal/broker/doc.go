@@ -14,7 +14,7 @@
 //
 // Terms:
 //
-//   - A lane is a queue with a limited number of goroutines, for one kind of request that may block.
+//   - A lane runs one kind of request that may block, on a limited number of goroutines. Further requests wait in line.
 //   - A held pull is a pull request that waits for new messages (long polling).
 //   - A send-back is the request of a consumer to deliver a message again later.
 //
@@ -34,10 +34,10 @@
 // connection is closed. The reason is that the cleanup of a closed connection (the callback ConnClosed) runs only once.
 // It may run while the handler is still working, and would then miss the data.
 //
-// To decide whether a send waits for the disk, use only store.Message.NoWait. Package produce sets this field from the
-// producer's request. Do not use the message property WAIT. The broker sets WAIT=false in its copies of delayed and
-// sent-back messages, as RocketMQ does. But these copies must wait for the disk. The original is not delivered again,
-// so losing the copy would lose the message.
+// To decide whether a send waits for the disk, use only store.Message.NoWait, which package produce sets from the
+// producer's request. The message property WAIT can give the wrong answer. Like RocketMQ, the broker sets WAIT=false
+// when it stores a copy of a delayed or sent-back message. Yet that copy must wait for the disk: the original is not
+// delivered again, so losing the copy would lose the message.
 //
 // Settings can change while the broker runs, so get them from Broker.cfg, a config.Live, each time they are needed. Its
 // method Load returns the values in effect. Its method Configured also includes the changes that take effect only at
@@ -48,10 +48,12 @@
 //
 // # Lock order
 //
-// In the following list, "a > b" means that a goroutine may lock b while it holds a. A name in parentheses says in
-// which package or call the two locks are held together. "The tables" means the locks of topic.Table, group.Table,
-// offset.Table and the broker's other tables. "The locks of a connection" means those inside a remoting.Conn, such as
-// the lock of its outgoing data. Log is commitlog.Log.
+// The lists below use this notation:
+//   - "a > b" means that a goroutine may lock b while it holds a. "a > b, c" means both a > b and a > c.
+//   - A name in parentheses says in which package or call the locks are held together.
+//   - "The tables" are the locks of topic.Table, group.Table, offset.Table and the broker's other tables.
+//   - "The locks of a connection" are those inside a remoting.Conn, such as the lock of its outgoing data.
+//   - Log is commitlog.Log.
 //
 // Settings, topics and consumer groups:
 //
@@ -115,16 +117,15 @@
 // storage.go). The reason is that the broker renames a state file that it finds damaged. Without the lock, it could
 // rename a file that another running broker uses.
 //
-// Consumers can commit offsets at a slave, which passes them on to the master later. By then, an offset may be
-// outdated. To detect that, offset/generation.go gives offsets a version number, their generation. A new generation
-// begins when the topic is created again, the offsets are reset, or the consumer group is deleted. The master ignores
-// offsets from older generations.
+// Consumer offsets have a version number, their generation, so that the master can ignore outdated offsets from a slave
+// (see offset/generation.go). A slave keeps the offsets that consumers commit there, and passes them on to the master
+// later. Meanwhile the topic may have been created again, the offsets reset, or the consumer group deleted. Each of
+// these events begins a new generation, and the master ignores offsets from older ones.
 //
-// The number of a generation is based on the position at which the commit log ended when the generation began. There
-// are two cases:
-//   - A topic is created again. The number is that position, and is stored in the settings of the topic.
-//   - Offsets are reset, or a consumer group is deleted. offset.Table chooses and stores a number above that position,
-//     and above all its earlier numbers. So the number rises even if the log has not grown.
+// A new generation gets its number from the current end offset of the commit log:
+//   - When a topic is created again, the number is that end offset. It is stored in the settings of the topic.
+//   - When consumer offsets are reset or a consumer group is deleted, offset.Table chooses and stores the number. The
+//     number is above the end offset and above the table's earlier numbers, so it rises even if the log has not grown.
 //
 // The broker registers with each name server on a separate goroutine (package registration), so that a slow name server
 // does not delay the others. Changes that happen during a registration are sent together in the next one. After a

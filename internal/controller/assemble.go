@@ -13,8 +13,8 @@ import (
 )
 
 // assemble creates the parts of a controller and connects them. Each part depends only on parts that are created before
-// it. The exception is the raft loop. It calls three parts that are created later, and that are attached to it at the
-// end of this function:
+// it. The exception is c.consensus, the loop that runs raft. It calls three parts that are created later, so assemble
+// attaches them at the end:
 //   - the state machine
 //   - the outbox, which sends raft messages to the other controllers
 //   - the driver, which runs the other parts after each step of raft

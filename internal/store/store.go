@@ -22,7 +22,7 @@ import (
 )
 
 // Store is the message store of a broker. It opens and closes the files, and runs the background work. All other work
-// is done by its parts, also called components. There are two groups of parts:
+// is done by its parts. There are two groups of parts:
 //   - The most used parts, such as appender, are embedded. Their exported methods are methods of the Store.
 //   - The other parts have accessor methods, such as Copier and Repairer.
 //
@@ -79,13 +79,13 @@ func (s *Store) Local() *Local { return s.local }
 // Copier returns the part of the store that a slave uses to copy the log of its master.
 func (s *Store) Copier() *Copier { return s.copier }
 
-// Repairer returns the component of the store that finds and replaces damaged records.
+// Repairer returns the part of the store that finds and replaces damaged records.
 func (s *Store) Repairer() *Repairer { return s.repairer }
 
-// LogChecker returns the component of the store that verifies the files of the log.
+// LogChecker returns the part of the store that verifies the files of the log.
 func (s *Store) LogChecker() *LogChecker { return s.checker }
 
-// DerivedChecker returns the component of the store that verifies the data that is derived from the log: the consume
+// DerivedChecker returns the part of the store that verifies the data that is derived from the log: the consume
 // queues and the key index.
 func (s *Store) DerivedChecker() *DerivedChecker {
 	return &DerivedChecker{
@@ -100,10 +100,10 @@ func (s *Store) DerivedChecker() *DerivedChecker {
 	}
 }
 
-// Deleter returns the component of the store that deletes the queues of topics.
+// Deleter returns the part of the store that deletes the queues of topics.
 func (s *Store) Deleter() *Deleter { return s.deleter }
 
-// Disk returns the component of the store that reports the health of the disks.
+// Disk returns the part of the store that reports the health of the disks.
 func (s *Store) Disk() *Disk { return s.disk }
 
 // Open loads the store, recovers it after a crash and starts its background work. The caller must lock the data
@@ -196,7 +196,7 @@ func (s *Store) open(ctx context.Context) error {
 	// Java broker, for example, changes these files without updating the checksums, so intact data would look damaged.
 	// Either of these signs is enough:
 	//   - The checkpoint lacks the flag KeepsChecksums. This store always sets that flag.
-	//   - A crash has left an abort file without a final newline. This store always ends that file with a newline.
+	//   - The file "abort", which a crash leaves behind, has no final newline. This store always writes that newline.
 	keepSums := checkpoint.mark.KeepsChecksums && last != otherCrashed
 	if s.queueSums, err = blocksum.Open(s.deps.FS, cfg.queueChecksumDir(), keepSums, s.deps.Logger); err != nil {
 		return err

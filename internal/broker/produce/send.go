@@ -21,11 +21,11 @@ type Request struct {
 	Origin
 	Body   []byte
 	Oneway bool // the client wants no response, so the result has no message ids
-	// MayWait is true if Start may wait for free buffer memory in the log. The purpose of this wait is to slow down a
-	// client that sends large messages.
+	// MayWait lets Start wait for free buffer memory in the log even if Origin.Inline is set, which normally forbids
+	// Start to block. This wait slows down a client that sends large messages.
 	//
-	// The field matters only if Origin.Inline is set, which normally forbids Start to block. MayWait then allows this
-	// one wait, but no other, such as the wait for a new topic. Without Inline, Start may always wait.
+	// MayWait allows no other wait, such as the wait for a new topic. Without Inline, Start may always wait, and
+	// MayWait has no effect.
 	//
 	// Set MayWait only if the calling goroutine serves a single connection, so that the wait delays no others.
 	MayWait bool
@@ -163,8 +163,9 @@ func (h *Sender) build(s *sending, t *topic.Config) error {
 	return s.writeProperties()
 }
 
-// check returns the topic of a request, or an error if the send is not allowed. It makes the same checks as RocketMQ's
-// msgCheck, in the same order.
+// check returns the topic of a request, or an error if the send is not allowed. It may auto-create the topic, and it
+// waits until a new topic is on disk. It makes the checks of RocketMQ's msgCheck in the same order, and adds a few of
+// its own.
 func (h *Sender) check(s *sending) (*topic.Config, error) {
 	req := &s.req.SendRequest
 	identity := s.cfg
@@ -185,9 +186,9 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 			return nil, err
 		}
 	}
-	// Refuse sends to rmq_sys_wheel_timer, the system topic of timed messages. This differs from a Java broker, which
-	// accepts them. Such sends are dangerous: one message without the property TIMER_OUT_MS makes a Java broker stop
-	// delivering all timed messages. A Java broker may later run on this store.
+	// Refuse sends to rmq_sys_wheel_timer, the system topic of timed messages, although a Java broker accepts them.
+	// This protects a Java broker that later runs on this store. If one message in that topic lacks the property
+	// TIMER_OUT_MS, a Java broker stops delivering all timed messages.
 	//
 	// Also refuse sends to store.StateTopic. In that topic, the master logs the changes of its tables, such as consumer
 	// offsets. A client could otherwise forge such a record, and the slaves would apply it to their tables.
@@ -198,8 +199,8 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 		// Do not auto-create the topic for a request that names another broker. The client's route may be out of date,
 		// and the message would be stored where no consumer looks for it.
 		//
-		// If the topic exists, a wrong broker name is accepted. When an asynchronous send fails, Java clients send the
-		// unchanged request, with the old broker name, to the next broker.
+		// For an existing topic, the broker name is not checked, because that would break the retries of Java clients.
+		// They retry a failed asynchronous send at the next broker, with the old broker name still in the request.
 		if err := protocol.CheckBrokerName(req.BrokerName, identity.Broker); err != nil {
 			return nil, err
 		}

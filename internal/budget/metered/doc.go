@@ -8,6 +8,6 @@
 // that account. The Conn also reports whether the peer still sends or receives data. When memory is short, the budget
 // closes the connections that make no progress.
 //
-// A gRPC or HTTP handler reserves memory before it gets messages from a broker, when their size is still unknown. The
-// type [Fetch] is this reservation. It estimates the size from the messages that the connection received last.
+// A [Fetch] is the memory that a gRPC or HTTP handler reserves before it gets messages from a broker. Their size is
+// still unknown then, so Fetch estimates it from the messages that were last fetched for the same connection.
 package metered

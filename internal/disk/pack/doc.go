@@ -5,10 +5,10 @@
 // docs/internals/formats/consumequeue.md describes the format.
 //
 //   - A stream is the sequence of bytes of one consume queue.
-//   - A page is a piece of a stream, PageSize bytes long. It needs disk space only for the bytes that were written. If
-//     the stream were stored with package segment instead, each page would be a file of its own.
+//   - A page is a piece of a stream, PageSize bytes long. It needs disk space only for the bytes that were written. A
+//     page corresponds to one file of a queue that has files of its own (package segment).
 //   - A record describes one change of a page: it holds the page's new content, or states that the page was removed.
-//     The records of all queues are appended to the same files. Only the last record of a page is valid.
+//     The records of all queues are appended to the same files. Only the newest record of a page is valid.
 //
 // For each page, only the position of its newest record on disk is kept in memory. Open reads all records to find these
 // positions.

@@ -17,7 +17,8 @@ import (
 // with sync flush when it is synced.
 type Release struct {
 	// Wait is true if written messages must wait for followers before they become readable and their senders are
-	// notified. A batch of records waits until Log.Confirm is called with an offset at or after the end of the batch.
+	// notified. Records that were written together wait together, until the offset passed to Log.Confirm reaches the
+	// end of the last one.
 	//
 	// If a message has the option NoWait, its sender is notified without waiting for followers.
 	Wait bool
@@ -43,21 +44,21 @@ type Release struct {
 	Failed error
 }
 
-// releaser holds the batches of records that wait until the followers confirm that they have copied them. These records
-// are already written, and with sync flush also synced. But readers cannot see them yet, and their senders still wait
-// for the result.
+// releaser holds records until the followers confirm that they have copied them. These records are already written, and
+// with sync flush also synced. But readers cannot see them yet, and their senders still wait for the result.
 //
-// When a batch is written, and synced if necessary, Log.settled handles it in one of two ways:
-//   - If the batch has nothing to wait for, Log.deliver makes it readable at once.
-//   - Otherwise the batch first waits in the list releaser.groups, for the followers' confirmation or for a timeout.
+// Records that are written together form a group. When a group is written, and synced if necessary, Log.settled handles
+// it in one of two ways:
+//   - If the group has nothing to wait for, Log.deliver makes it readable at once.
+//   - Otherwise the group first waits in the list releaser.groups, for the followers' confirmation or for a timeout.
 //
-// One goroutine at a time adds batches to the releaser. The batches leave it in the order in which they were added.
+// One goroutine at a time adds groups to the releaser. The groups leave it in the order in which they were added.
 type releaser struct {
-	// direct is true if newly written batches skip the list releaser.groups, and become readable immediately. That is
+	// direct is true if newly written groups skip the list releaser.groups, and become readable immediately. That is
 	// the case with the zero Release policy, under which nothing waits for followers.
 	//
 	// Any other policy clears this field. After a change back to the zero policy, the field stays false until all
-	// batches in the list are readable. Otherwise a new batch could become readable before older ones.
+	// groups in the list are readable. Otherwise a new group could become readable before older ones.
 	direct   atomic.Bool
 	bytes    atomic.Int64 // is the total size in bytes of the waiting groups of records
 	requests atomic.Int32 // is the number of requests whose records are in the waiting groups
@@ -121,8 +122,8 @@ func (l *Log) Confirm(offset int64) {
 	}
 }
 
-// ReleaseTo tells the log that the messages below a physical offset no longer have to wait for followers. Unlike
-// Log.Confirm, it always blocks until these messages are readable and their senders are notified.
+// ReleaseTo is like Log.Confirm, but it always blocks until the confirmed messages are readable and their senders are
+// notified. It also writes the messages that were appended but not yet written.
 func (l *Log) ReleaseTo(offset int64) {
 	l.Confirm(offset)
 	l.Drain()
@@ -256,7 +257,7 @@ func (r *releaser) next() (*group, Status) {
 }
 
 // firstLocked reports whether the oldest waiting group of records may become readable now, and returns the status for
-// its senders. If the group must still wait for followers, firstLocked starts the timer for Release.Timeout.
+// its senders. If the group must still wait, and the policy limits that wait, firstLocked starts the timer r.alarm.
 func (r *releaser) firstLocked() (Status, bool) {
 	first := r.groups[0]
 	stored := OK
@@ -285,7 +286,7 @@ func (r *releaser) firstLocked() (Status, bool) {
 }
 
 // setAlarmLocked starts the timer that limits how long records wait for followers. The timer is set for the oldest
-// batch of records whose senders still wait for a result.
+// group of records whose senders still wait for a result.
 func (r *releaser) setAlarmLocked() {
 	waitsForever := r.policy.Timeout <= 0 && r.policy.Failed == nil
 	if r.alarmSet || r.closed || waitsForever {
@@ -433,8 +434,8 @@ func (l *Log) zeroFrom(off, end int64) error {
 	return nil
 }
 
-// cut shortens the batches that wait for followers: it removes their records at or above the given physical offset. The
-// queue offsets of the removed records will be assigned again, to new records. The caller holds Log.mu.
+// cut removes the records at or above the given physical offset from the groups that wait for followers. The queue
+// offsets of the removed records will be assigned again, to new records. The caller holds Log.mu.
 func (r *releaser) cut(off int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
