@@ -56,8 +56,8 @@ var penalties = []struct{ took, out time.Duration }{
 	{550 * time.Millisecond, 2 * time.Second},
 }
 
-// failureLatency is the minimum response time that is assumed for a failed send. In the table above, 10 seconds lies
-// between the rows for 5 and 15 seconds, so the row for 5 seconds applies.
+// failureLatency decides how long a broker is avoided after a failed send. In the table above, a failure counts as a
+// response that took at least failureLatency.
 const failureLatency = 10 * time.Second
 
 func newFaults() *faults {

@@ -61,8 +61,8 @@ type delivery struct {
 	end   bool
 }
 
-// NewReader returns a reader of a topic. The reader connects to servers on the first call of Poll, Seek, Range or
-// Queues. If options are invalid, the error names all of them.
+// NewReader returns a reader of a topic. The reader does not connect to servers until a method needs them, such as Poll
+// or Seek. If any options are invalid, the error names each invalid option.
 func NewReader(topic string, options ...ReaderOption) (*Reader, error) {
 	cfg := defaultReader()
 	for _, o := range options {
@@ -260,12 +260,10 @@ func (r *Reader) addLocked(placed []*readQueue) {
 // followRoute starts to read the queues that appear in the topic's route after reading has begun. It runs until the
 // reader is closed.
 //
-// Such a queue may be new, or it may be an old queue whose broker was down. The reader cannot tell which. Where it
-// starts in the queue depends only on StartAt:
-//   - With Latest(), it starts one hour before the time when reading began, because the broker's clock may be behind.
-//     It then misses no new message, but may return up to an hour of old messages.
-//   - With AtOffset(n), it starts at the first message.
-//   - Any other position applies unchanged.
+// Reading in such a queue starts at the position set by StartAt, with two exceptions that avoid skipping new messages:
+//   - AtOffset(n) starts at the queue's first message.
+//   - Latest() starts one hour before the time when the reader started, because the broker's clock may be behind. If
+//     the queue is not new but its broker was down, the reader may return up to an hour of old messages.
 func (r *Reader) followRoute() {
 	start := r.cfg.pull.start.ofLaterQueues(time.Now())
 	for {
@@ -468,8 +466,9 @@ func (r *Reader) Queues(ctx context.Context) ([]Queue, error) {
 	return r.cfg.cluster.shortQueues(slices.SortedFunc(maps.Keys(r.queues), func(a, b Queue) int { return a.wire().Compare(b.wire()) })), nil
 }
 
-// Position returns the offset after the last message of q that Poll has returned. If Poll has not returned a
-// message of q yet, Position returns the start position. The second result is false if the reader does not read q.
+// Position returns the offset at which reading continues in q. The offset begins at the position set by [StartAt] or
+// [Reader.Seek], and advances past the messages that the reader returns. The second result is false if the reader does
+// not read q.
 func (r *Reader) Position(q Queue) (int64, bool) {
 	q = r.cfg.cluster.fullQueue(q)
 	r.mu.Lock()

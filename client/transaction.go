@@ -23,8 +23,8 @@ var ErrUndecided = errors.New("outcome unknown")
 // message only if that transaction is committed. m must not be a delayed message. The steps are:
 //  1. A broker stores the message, hidden from consumers.
 //  2. SendInTransaction calls the given callback, which runs the local transaction.
-//  3. If the callback returns nil, the message is delivered. If it returns an error, the message is never delivered,
-//     and SendInTransaction returns that error.
+//  3. If the callback returns nil, the message is delivered. If it returns an error other than [ErrUndecided], the
+//     message is never delivered, and SendInTransaction returns an error that wraps the callback's error.
 //
 // If the callback cannot find out whether its transaction was committed, it must return [ErrUndecided].
 //
@@ -33,9 +33,9 @@ var ErrUndecided = errors.New("outcome unknown")
 //   - This process ends before the broker has stored the outcome.
 //   - This process cannot reach the broker to report the outcome.
 //
-// The broker then asks for the outcome later, and the function set by [CheckTransaction] answers. By default, that
-// happens after 6 to 36 seconds (broker settings transactionTimeOut and transactionCheckInterval). Consumers may
-// receive later messages before this message.
+// The broker then asks for the outcome later, and the function set by [CheckTransaction] answers. By default, the
+// broker asks after 6 to 36 seconds (broker settings transactionTimeOut and transactionCheckInterval). In the meantime,
+// consumers may receive messages that were sent after this one.
 //
 // The callback is not called if the message cannot be stored. It is also not called if the topic's deduplication window
 // contains a committed transaction with the same keys. In that case the error wraps [ErrDuplicate], and the result

@@ -110,11 +110,10 @@ func (s *service) serveUnary(ctx context.Context, method string, handle grpc.Met
 		// Normally, authenticate the caller first, so that no memory is spent on decoding the request of an unknown
 		// caller.
 		//
-		// A small ChangeInvisibleDuration request (uncompressed, up to 2 KiB) is decoded first. guardUnary
-		// authenticates its caller afterwards. A refusal before decoding would cause this problem:
-		//  1. The refusal has an empty receipt handle, because the server has not read the request's handle.
-		//  2. The client replaces its own handle with the empty one. Clients take the handle from every response.
-		//  3. The client can no longer acknowledge the message.
+		// The exception is a small ChangeInvisibleDuration request (uncompressed, up to 2 KiB). It is decoded first, so
+		// that a refusal can include the request's receipt handle. Clients replace their handle with the one in the
+		// response, even in a refusal. With an empty handle, they could no longer acknowledge the message. guardUnary
+		// authenticates the caller after the decoding.
 		//
 		// A larger request would cost more memory, so an unknown caller is refused first and gets no handle back.
 		if _, isChange := req.(*pb.ChangeInvisibleDurationRequest); !isChange || !reader.Small() {

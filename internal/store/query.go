@@ -59,8 +59,8 @@ type keySearch struct {
 // Query returns the newest messages of a topic that have the given key, either as a message key or as their unique id
 // (the producer's message id). It finds only messages whose store time in milliseconds lies in [begin, end].
 //
-// The argument "most" is the maximum number of messages. The result is also limited to 15 MiB, but always includes the
-// first match.
+// The argument "most" is the maximum number of messages. The result is also limited to 15 MiB, but the newest match is
+// returned even if it alone exceeds that size.
 //
 // If ctx ends before the search is complete, Query stops. It sets QueryResult.More, because matches may be missing.
 //
@@ -128,8 +128,8 @@ func (k *keySearch) query(ctx context.Context, topics []string, q search) (Query
 }
 
 // completeIndex adds missing records to the key index before a search. Two kinds of records can be missing:
-//   - The newest readable records. If their total size exceeds 64 MiB (maxQueryWait), the search runs without them,
-//     because indexing them would delay the query too long.
+//   - New records that the indexer has not reached yet. completeIndex indexes them, unless they exceed 64 MiB in total
+//     (maxQueryWait). That much would delay the query too long, so the search then runs without them.
 //   - Records that the indexer has skipped because they were damaged. completeIndex tries to replace them in the log
 //     with copies from other brokers, so that the search can find them.
 func (k *keySearch) completeIndex(ctx context.Context) error {

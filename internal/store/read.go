@@ -312,13 +312,13 @@ func (x *reading) full(u consumequeue.Unit, count, bytes int) bool {
 // u is the unit (queue entry) that points to the record, and n is the index of u in its queue. The argument "units"
 // holds u and the following units, in encoded form. They allow one disk read to fetch the following records too.
 //
-// The result is true if the caller must not advance past u. When u points to a wrong or unreadable record, the damage
-// may be in u itself. So readRecord checks u first:
-//   - If u was damaged and is now repaired, the result is true. The caller must load the repaired u from the queue.
-//   - If the check or the repair fails, the result is true and x.fault is set. The next request must start at u.
-//   - If no damage is found in u, the result is false.
+// If u points to a wrong or unreadable record, u itself may be damaged, so readRecord checks u first. It returns true
+// if the caller must not advance past u:
+//   - u was damaged and is now repaired. The caller must load u from the queue again.
+//   - The check or the repair of u has failed, and x.fault is set. The next request must start at u.
 //
-// In the last case, readRecord tries to repair an unreadable record in the log. It skips a permanently lost record.
+// If u is intact but the record is unreadable, readRecord tries to repair the record, and returns false. It skips a
+// permanently lost record.
 func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTags bool) (again bool) {
 	log := x.local.log
 	had := len(x.dst)
@@ -374,8 +374,8 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTa
 	return false
 }
 
-// longFilter is the time from which the filtering of one message counts as slow. After such a message,
-// matchesProperties calls runtime.Gosched, so that the filter does not delay other goroutines.
+// longFilter keeps a slow filter from delaying other goroutines. If filtering one message takes at least this long,
+// matchesProperties calls runtime.Gosched. This applies only to reads that set ReadRequest.FilterTime.
 const longFilter = 50 * time.Microsecond
 
 // filtersRecords reports whether the filter has to see the properties of each record.

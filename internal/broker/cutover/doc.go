@@ -10,8 +10,7 @@
 //   - A fence keeps the master of the old site from storing any more messages. The fence is stored and replicated like
 //     the broker's other tables, so it survives elections and restarts.
 //   - The promotion is the step in which the mirror stops copying and begins to accept messages itself. This step
-//     removes the fence that the mirror has copied from the old site. An offset after the promotion lies in the part
-//     of the log that the mirror wrote itself.
+//     removes the fence that the mirror has copied from the old site.
 //   - The tail consists of the last messages of the old site that the mirror never got. A tail exists only if an
 //     operator forced the promotion before the mirror had copied everything.
 //   - A stale request still uses the offset of a message in the tail. The mirror reuses those queue offsets and

@@ -9,7 +9,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// runner is a pool of at most runner.limit goroutines that resume pulls, in the order in which the pulls were added.
+// runner is a pool of at most runner.limit goroutines that resume long-polling pulls whose wait is over. They call
+// Owner.Resume for each pull, in the order in which the pulls were added.
 //
 // The queued pulls are linked through their field Pull.next. So queuing a pull never blocks, and needs no extra memory.
 type runner struct {

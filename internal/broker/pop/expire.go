@@ -53,7 +53,8 @@ func (s *Service) Run(ctx context.Context) error {
 // request in these cases:
 //   - The client has disconnected.
 //   - An operator has paused or resumed the client, or has changed the group's attribute deliver.to.
-//   - The client has lost its own offsets in a group with deliver.to=all (see Service.outdated).
+//   - The group keeps separate offsets for each client (deliver.to=all), and this client has lost its offsets, for
+//     example to a new client on the same host. See Service.outdated.
 func (s *Service) dropOrphans(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if s.polls.count.Load() == 0 {
@@ -71,10 +72,9 @@ func (s *Service) dropOrphans(ctx context.Context) error {
 // message.
 type expirer struct {
 	*Service
-	// found is a cache that prevents duplicate retries after a crash or failover. The previous master may have copied
-	// an unacknowledged message to a retry or dead-letter queue, but stopped before it recorded that this was done. So
-	// the cache lists the newest copies that an earlier master has stored in each of these queues. The method
-	// copiedBefore fills the cache.
+	// found caches, for each retry or dead-letter queue, the newest copies that an earlier master has stored there.
+	// That master may have stopped after it copied a message, but before it removed the lease. copiedBefore fills and
+	// checks the cache, so that such a message is not copied twice.
 	//
 	// The inner map holds the time at which each copy was stored. Its key is the copy's PreparedOffset, which is the
 	// physical offset of the original plus 1. The 1 is added because ordinary messages have 0 in that field.
@@ -305,8 +305,8 @@ func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
 // dead-letter topic. It returns false if the lease has been removed or changed in the meantime, for example by a late
 // acknowledgement.
 //
-// isDue also returns false if the topic or the consumer group has been deleted. As a side effect, it then discards the
-// group's cursor and leases in the queue. The messages do not count as acknowledged, so the group's committed offset
+// isDue also returns false if the topic or the consumer group has been deleted. It then discards the group's read
+// position and leases in x.queue. The leased messages do not count as acknowledged, so the group's committed offset
 // stays as it is.
 func (s *Service) isDue(x *expiry) bool {
 	s.mu.Lock()
@@ -360,9 +360,9 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		// All properties together are too large. Remove those that were just added: the time of the first pop and the
 		// group's name.
 		//
-		// Also remove the name of the original topic (PropRetryTopic), so that POP consumers still get the retry. If a
-		// retry names no group, retry.Filter decides by PropRetryTopic. The retries of pull consumers always have that
-		// property, so the filter would hide this retry from POP consumers.
+		// Also remove PropRetryTopic, or POP consumers could miss this retry. When POP and pull consumers share a retry
+		// topic, retry.Filter separates their messages. It assumes that a message with PropRetryTopic and no group name
+		// belongs to the pull consumers.
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	last := x.last

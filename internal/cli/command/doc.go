@@ -7,9 +7,11 @@
 //     methods extend an error with advice on how to fix the problem.
 //   - ReadContexts reads the user's contexts. A context holds the address and the credentials of a cluster, saved under
 //     a name.
-//   - The types Confirmation, Watching and Settling implement the flags --yes, --watch and --settle.
-//   - CheckArgs and ParseValues set up argument checks, shell completion and the syntax of values for a whole command
-//     tree.
+//   - Confirmation and Watching implement the flags --yes and --watch.
+//   - Settling implements the flag --settle, which gives producers time to refresh their routes when a command takes
+//     queues away from them.
+//   - CheckArgs sets up argument checks and shell completion for a whole command tree.
+//   - ParseValues makes all flags of a command tree parse durations and numbers with package textvalue.
 //   - The types Attempt and UsageError distinguish invalid arguments from other errors. The program exits with code 2
 //     if the arguments were invalid.
 package command

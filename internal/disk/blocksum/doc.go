@@ -9,9 +9,10 @@
 //   - A Dir holds any number of tables in a few shared files (package pack). So a table needs no file and no file
 //     descriptor of its own.
 //
-// A checksum may cover only the first bytes of a block, for example if the block is not full yet. When data is appended
-// to a block, the checksum is updated from the new bytes while they are still in memory. If the bytes were read back
-// from the disk instead, they might already be damaged, and the checksum would make the damage look correct.
+// A checksum may cover only the first bytes of a block, for example if the block is not full yet.
+//
+// When data is appended to a block, the checksum is updated from the new bytes in memory. Bytes read back from the disk
+// might already be damaged, and their checksum would make the damage look correct.
 //
 // Bytes without a checksum pass the verification. So the data stays readable if the files of the checksums are damaged
 // or cannot be written. Because a lost checksum is tolerated, the methods that change a Table of checksums return no

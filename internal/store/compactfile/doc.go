@@ -11,7 +11,7 @@
 //   - The catalog lists the segments of each queue. A segment that the catalog does not list is unused, and can be
 //     removed.
 //
-// A new data file (a segment) is synced to disk before it is added to the catalog, which lists the files in use. An old
-// segment is deleted only after a catalog without it has been synced. So a crash can leave unused segments behind, but
-// never a catalog that lists a missing segment.
+// A crash can leave unused segments behind, but never a catalog that lists a missing segment. To ensure this, a new
+// segment is synced to disk before it is added to the catalog. An old segment is deleted only after a catalog without
+// it has been synced.
 package compactfile

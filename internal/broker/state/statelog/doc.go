@@ -8,9 +8,8 @@
 // record. The record is replicated like a message, so it survives the same failures as a message. Slaves apply the
 // records in the order of the log, once the records are committed (stored on enough replicas).
 //
-// If a client has requested the change of a table, the Recorder at the master appends a state record for it to the
-// log. The client gets its response when enough replicas have that record. At a slave, the Applier reads the record
-// from the log, and makes the same change to the slave's table.
+// The Recorder appends the records at the master, and the Applier applies them at a slave. A client that has requested
+// a change gets its response once the record is committed.
 //
 // A state record describes one change. It consists of the record's kind, a newline, and the complete new state of the
 // changed item, usually in JSON. For example, the record for a changed topic contains all settings of the topic. So it
@@ -45,19 +44,19 @@ const (
 	Lock    = "lock"    // the queue locks of a client
 	Delay   = "delay"   // the delivery progress of delayed messages
 	Timer   = "timer"   // the delivery progress of timed messages
-	// Mark is the record type that a slave may skip if it does not understand the content. It has two uses.
+	// Mark is the kind of record that a slave may skip if it does not understand the content. It has two uses.
 	//
-	// First, a Mark record can contain a record of a new type, when a release adds a table. A slave of an earlier
-	// release would fail if it read the new type directly. Inside a Mark record, the new type is safe:
-	//   - A slave that knows the new type applies the inner record.
-	//   - A slave of an earlier release skips the record, and misses the change. So use Mark in this way only if a
-	//     broker can work without the added table.
+	// First, Mark lets a release add a table without breaking older slaves, which would fail on an unknown kind of
+	// record. The master wraps each record of the new kind in a Mark record:
+	//   - A slave that knows the new kind applies the inner record.
+	//   - An older slave skips the record, and misses the change. So use Mark in this way only if a broker can work
+	//     without the added table.
 	//
 	// Second, an empty Mark record lets the master find out when everything now in its log is committed, including
 	// messages. Recorder.Barrier appends such a record, and runs a callback once the record is committed.
 	Mark = "mark"
-	// Reload is the record type that makes slaves fetch a new copy of the master's tables. The master uses it after it
-	// has failed to write a state record, because the slaves have then missed a change.
+	// Reload is the kind of record that makes slaves fetch a new copy of the master's tables. The master uses it after
+	// it has failed to write a state record, because the slaves have then missed a change.
 	Reload = "reload"
 )
 
