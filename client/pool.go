@@ -19,8 +19,9 @@ import (
 //  2. If no worker is serving a queue, take that queue.
 //  3. Find the topic with the fewest workers. Among its queues, take the queue with the fewest workers.
 //
-// A queue or topic is idle while no worker serves it. The pool keeps one worker free for each idle queue, but at most
-// 1/4 of all workers. The last free workers are only for idle topics: one for each, but at most 1/8 of all workers.
+// The pool keeps free workers in reserve for idle queues and topics, which are those that no worker is serving:
+//   - Rule 2 leaves one worker free for each idle topic, up to 1/8 of all workers.
+//   - Rule 3 leaves one worker free for each idle queue, up to 1/4 of all workers.
 //
 // Without this reserve, one queue with slow handlers could occupy all workers. Messages of other queues would then have
 // to wait, because handlers cannot be interrupted.
@@ -78,7 +79,7 @@ type taskQueue struct {
 	// first message.
 	active bool
 	listed bool // whether the queue is in pool.waiting
-	paused bool // whether the first task has failed and waits for its retry
+	paused bool // whether workers must skip the queue, for example until a retry is due; see pool.putBack
 	closed bool
 }
 
@@ -303,8 +304,8 @@ func (p *pool) closeTaskQueue(l *taskQueue) {
 // next blocks until there are tasks for the calling worker, and returns them with their queue. It returns nil tasks if
 // the pool is closed.
 //
-// The argument is the queue whose tasks the calling worker has just finished, or nil for a new worker. The method
-// subtracts 1 from that queue's number of workers before it waits.
+// The argument "done" is the queue whose tasks the worker has just finished, or nil for a new worker. The worker no
+// longer counts as serving that queue.
 func (p *pool) next(done *taskQueue) (*taskQueue, []*task) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -16,8 +16,8 @@ func (r *pullRequest) grow(a *pullResult) {
 	r.large = int(min(2*max(a.max-r.offset, 0), maxLargePull))
 }
 
-// pullRoom returns how many more messages the consumer can hold for this queue. The messages that are pulled but not
-// yet handled have two limits:
+// pullRoom returns the most messages that a large pull of this queue may ask for. That is 0 if the application has set
+// a pull interval. Otherwise it is the room left under two limits on the messages that are pulled but not yet handled:
 //   - how many of them there are;
 //   - how far apart their offsets are.
 //

@@ -24,8 +24,8 @@ const (
 	firstRetryLevel = 3
 )
 
-// maxRetries returns how often a failed message is retried, not counting the first attempt. RocketMQ calls this
-// maxReconsumeTimes. A nil result means that the group's setting at the broker applies.
+// maxRetries returns how many times a failed message may be retried, not counting the first attempt. RocketMQ calls
+// this maxReconsumeTimes. A nil result means that the group's setting at the broker applies.
 func (c *Consumer) maxRetries() *int32 {
 	if c.cfg.maxAttempts == 0 {
 		return nil

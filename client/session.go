@@ -36,7 +36,7 @@ type session struct {
 	names  *route.NameServers
 	routes *route.Cache
 	roles  roles
-	all    atomic.Pointer[[]string] // addresses of all masters, with roles.allBrokers
+	all    atomic.Pointer[[]string] // addresses of all masters; set only if roles.allBrokers is true
 
 	ctx    context.Context // canceled by close, to stop the background goroutines
 	cancel context.CancelFunc
@@ -52,8 +52,9 @@ type session struct {
 
 	seeking atomic.Bool // a call of findSuccessor runs
 
-	// routeChanges counts changes of routes. The field "announced" holds the count from the start of the last
-	// heartbeat. If the two numbers differ, there may be brokers that have not received a heartbeat.
+	// routeChanges and announced show whether a route has changed since the last heartbeat. Such a route may list a
+	// broker that does not know this client yet. routeChanges counts the changes, and announced is that count at the
+	// start of the last heartbeat.
 	routeChanges, announced atomic.Int64
 }
 
@@ -92,7 +93,7 @@ func newSession(cfg clusterConfig, r roles) (*session, error) {
 	s := &session{cfg: cfg, id: cfg.clientID(), roles: r, heartbeatNow: make(chan struct{}, 1), deposed: make(chan string, 1)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	rc.Silent = s.findSuccessor
-	if r.producer == "" { // pulls often wait for messages
+	if r.producer == "" { // allow a longer silence, because even a healthy broker lets pulls wait for messages
 		rc.SilentAfter = silentPulls
 	}
 	s.conns = remoting.NewClient(r.handler, cfg.dialer(), rc)
@@ -384,14 +385,16 @@ func (s *session) refreshSoon(topic string) {
 
 const (
 	// silentPulls is how long a consumer or reader waits without any response from a broker before it checks whether
-	// the broker is frozen.
+	// the broker is frozen. The check is a heartbeat, which the broker must answer within probeTimeout.
 	silentPulls  = 5 * time.Second
 	probeTimeout = time.Second
 )
 
-// findSuccessor is called when requests wait on a connection that receives nothing. The broker may be frozen or cut
-// off, so findSuccessor checks in the background whether it is still the master. If not, findSuccessor closes the
-// connection. The waiting requests can then go to the new master without waiting for their timeouts.
+// findSuccessor keeps requests from waiting for their timeouts at a broker that is frozen or cut off. It is called when
+// requests wait on a connection that receives nothing, and works in the background. If the broker stays silent and is
+// no longer a master, findSuccessor closes the connection, so that the requests can go to the new master.
+//
+// A client that is not a producer also closes the connection if it is already retired (not used for new requests).
 func (s *session) findSuccessor(silent *remoting.Conn) {
 	if !s.seeking.CompareAndSwap(false, true) {
 		return
@@ -419,8 +422,8 @@ func (s *session) findSuccessor(silent *remoting.Conn) {
 // A broker forwards a request to the master only if it is not the master itself. So when a response is marked as
 // forwarded, leaveDeposed refreshes the routes that still list that broker as master.
 //
-// Forwarded requests succeed, so no error triggers a refresh. But the former master may have been replaced because it
-// is slow, and would then delay every request that passes through it.
+// Without leaveDeposed, the client would keep using the former master until the next regular refresh, because forwarded
+// requests succeed. If that broker was replaced for being slow, it would delay each of these requests.
 func (s *session) leaveDeposed() {
 	for {
 		select {
@@ -491,7 +494,8 @@ const reconnectDelay = time.Second
 // this client, because it has restarted or because the old connection has ended. Without a heartbeat, other members of
 // the group would take over queues that this client still consumes.
 //
-// addr is the address in the route. It can be the name of a load balancer, which resolves to another IP address each time.
+// Connections are matched by addr, the address in the route, and not by IP address. The name of a load balancer can
+// resolve to a different IP address for each connection.
 func (s *session) noteConnection(addr string, conn *remoting.Conn) {
 	if last, _ := s.peers.Load(addr); last == conn.ID() {
 		return
@@ -534,7 +538,8 @@ func (s *session) sendHeartbeats(ctx context.Context) {
 	body := s.heartbeat()
 	s.eachBroker(func(addr string) {
 		_, err := s.callWithTimeout(ctx, "heartbeat", addr, &remoting.Command{Code: protocol.HeartBeat, Body: body})
-		if err != nil && ctx.Err() == nil && s.warnings.due("heartbeat "+addr, time.Now()) { // each rebalance repeats a refused heartbeat
+		// Limit the rate of warnings, because a refused heartbeat is repeated at each rebalance.
+		if err != nil && ctx.Err() == nil && s.warnings.due("heartbeat "+addr, time.Now()) {
 			s.cfg.logger.Warn("heartbeat failed", "addr", addr, "err", err)
 		}
 	})
@@ -597,7 +602,7 @@ func (s *session) unregister() {
 	}
 	req := remoting.Command{Code: protocol.UnregisterClient}
 	req.Fields.Add("clientID", s.id)
-	if s.roles.producer != "" { // brokers would treat an empty name as a group
+	if s.roles.producer != "" { // omit an empty field, which brokers would read as a group named ""
 		req.Fields.Add("producerGroup", s.roles.producer)
 	}
 	if s.roles.group != "" {

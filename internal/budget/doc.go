@@ -16,8 +16,9 @@
 // The capacity is shared fairly among owners. An owner is either an authenticated user with all its connections, or a
 // single connection without a user. An owner that holds half of the capacity gets no more.
 //
-// When several users wait for memory, each gets an equal share of the bytes that become free (fair queuing). A new
-// reservation cannot get ahead of reservations that are already waiting.
+// When several owners wait for memory, each gets an equal share of the bytes that become free (fair queuing). A new
+// reservation cannot bypass this queue. Within the queue, a small reservation may pass another owner's large one, but
+// the large one still gets its turn.
 //
 // The reserve is a small amount of memory beyond the capacity. It keeps essential traffic working when the capacity is
 // used up:

@@ -91,8 +91,8 @@ func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
 	return nil
 }
 
-// check returns a refusal if a new pull is not allowed, and otherwise nil. It makes the same checks as RocketMQ, in the
-// same order.
+// check returns a refusal if a new pull is not allowed, and otherwise nil. It makes RocketMQ's checks in RocketMQ's
+// order, and adds some of its own, such as checkDeliversToAll.
 func (h *Reader) check(p *pulling) *pullRefusal {
 	cfg := p.cfg
 	if err := protocol.CheckBrokerName(p.req.BrokerName, cfg.Broker); err != nil {
@@ -244,10 +244,10 @@ func (h *Reader) subscription(p *pulling, consumers *group.Consumers) *pullRefus
 //   - If the client filters messages itself, the broker can safely send it all messages.
 //   - Otherwise the broker serves the pull only if some member of the group has reported version 8 or newer.
 //
-// Without the first rule, a Java 5.x consumer would stall in about one of ten starts:
+// If the broker always required the current version, a Java 5.x consumer would stall in about one of ten starts:
 //  1. The client gives its subscription a new version in its first rebalance.
 //  2. The client tries to report that version in a heartbeat. It gives up if it is already sending a heartbeat.
-//  3. The broker would refuse the client's pulls for 30 s, until the next periodic heartbeat.
+//  3. The broker refuses the client's pulls for 30 s, until the next periodic heartbeat.
 func filtersItself(req *protocol.PullRequest) bool {
 	return string(req.ExpressionType) == protocol.ExpressionTag && len(req.Subscription) == 0
 }

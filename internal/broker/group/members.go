@@ -72,9 +72,9 @@ type Members struct {
 	conns map[Peer]*connGroups
 	// producing maps the client id of each producer to the producer's newest connection.
 	producing map[string]Peer
-	// moving is a map from a producer's client id to the number of its recent moves. A producer moves when the server
-	// that forwards its requests to this broker stops. The broker then expects the producer to reconnect. For a limited
-	// time, a reply message for the producer waits for the new connection (see ProducerMoves).
+	// moving holds the client ids of the producers that are expected to reconnect, so that reply messages for them can
+	// wait a limited time for the new connection (see ProducerMoves). A producer has to reconnect, or "move", when it
+	// reaches this broker through another server and that server stops.
 	//
 	// The value is a counter, because a producer may move again within that time. Each move adds 1, and starts a timer
 	// that subtracts 1 again. The entry is removed when the counter reaches 0.
@@ -226,11 +226,11 @@ const (
 	smallClient = 64 << 10
 )
 
-// Full reports whether a heartbeat must be refused for lack of memory. That is the case if the groups and subscriptions
-// of all clients together exceed MembersOptions.MaxSize. The second argument is the heartbeat's size in bytes.
+// Full reports whether a heartbeat of size bytes must be refused for lack of memory. Both of these must be true:
+//   - The groups and subscriptions of all clients together exceed MembersOptions.MaxSize.
+//   - The heartbeat and the memory that the client on conn already uses together exceed smallClient.
 //
-// A client that needs at most smallClient bytes is never refused, so that a few large clients cannot lock out the
-// others.
+// The second condition keeps a few large clients from locking out the small ones.
 func (m *Members) Full(conn Peer, size int) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -255,8 +255,8 @@ func (m *Members) resize(c *member, size int) {
 	c.size = size
 }
 
-// note is a helper that calls f to change m.conns[conn]. That entry lists the groups that the client on conn has
-// joined. When the connection closes, Disconnect removes the client from those groups.
+// note updates the list of the groups that the client on conn has joined, by calling f with m.mu held. Disconnect needs
+// this list to remove the client from its groups.
 func (m *Members) note(conn Peer, f func(*connGroups)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

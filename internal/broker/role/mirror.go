@@ -85,8 +85,8 @@ func (m *member) mirrorPhase() string {
 	return m.d.Mirror.Phase()
 }
 
-// askSource forwards a request from this mirror to its source, the broker whose data it copies. It does not retry. The
-// error wraps remoting.ErrNotSent if the source has not executed the request.
+// askSource forwards a request from this mirror to its source, the broker whose data it copies. It does not retry. If
+// the error wraps remoting.ErrNotSent, the source has not executed the request.
 func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remoting.Command, error) {
 	remote, addr := f.d.Mirror.Remote(), f.d.Mirror.SourceAddr()
 	if remote == nil || addr == "" {
@@ -99,12 +99,11 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// Let router.Signer sign the request with this mirror's credentials, because the source cluster requires that
-		// signature. The signer skips a request whose Remark is ForwardedMark, so clear the Remark.
+		// The caller has the cluster key, so it is one of this cluster's servers, such as the gRPC endpoint. That
+		// server has already checked its client's rights. So the request may be signed with this mirror's credentials,
+		// as the source cluster requires. Clear ForwardedMark, because router.Signer does not sign marked requests.
 		//
-		// HasKey shows that x came from a caller with the cluster key, the secret that this cluster's servers share.
-		// That caller is a server, such as the gRPC endpoint, and has already checked its client's rights. Requests of
-		// all other callers keep the mark, because those callers must not get the mirror's rights.
+		// Requests of all other callers keep the mark, because those callers must not get the mirror's rights.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

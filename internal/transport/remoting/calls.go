@@ -271,6 +271,8 @@ func (c *Conn) Retire() {
 
 // answer delivers a received response to the caller that sent the request. If that caller no longer waits, for example
 // after a timeout, the response is dropped.
+//
+// A server also uses a response to announce that it is stopping. In that case, answer retires the connection.
 func (c *Conn) answer(resp *Command) {
 	if resp.announcesStop() {
 		c.leaving.Store(true)
