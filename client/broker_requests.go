@@ -86,8 +86,9 @@ func (r brokerRequests) checkGroup(group string) error {
 	return protocol.Errorf(protocol.SystemError, "The Consumer Group <%s> not exist in this consumer", group)
 }
 
-// resetOffsets handles RESET_CONSUMER_CLIENT_OFFSET: it moves this member's queues to the consumer offsets in the
-// request. It ignores other queues, because the broker sends the same request to every member of the group.
+// resetOffsets handles RESET_CONSUMER_CLIENT_OFFSET: it makes this consumer continue from the offsets in the request.
+// It ignores queues that are not assigned to this consumer, because the broker sends the same request to every member
+// of the group.
 func (r brokerRequests) resetOffsets(x *remoting.Exchange) (*remoting.Command, error) {
 	var h protocol.ResetOffsetHeader
 	if err := header.Decode(x.Request.Fields, &h); err != nil {

@@ -168,8 +168,8 @@ func (e *Error) Unwrap() error { return e.Err }
 // Is reports whether its argument is the [Code] of e. This makes errors.Is(err, CodeTimeout) work.
 func (e *Error) Is(target error) bool {
 	c, ok := target.(Code)
-	// Some failures, such as a bad signature, have no response code of their own. They are recognized by a fixed text
-	// in e.Remark. The command-line tools pass such texts to errors.Is as constants, such as protocol.ErrBadSignature.
+	// The second condition makes errors.Is(err, protocol.ErrBadSignature) and similar checks work for the command-line
+	// tools. Such failures have no response code of their own, so they are recognized by their text in e.Remark.
 	return ok && c == e.Code || (&protocol.Error{Remark: e.Remark}).Is(target)
 }
 

@@ -24,7 +24,7 @@ import (
 // long time.
 //
 // A controller elects the master of each broker group. If a controller runs in the same process, the name server
-// compares its routes with the elected masters. If a route is incomplete or outdated, the name server reacts as
+// compares its routes with the elected masters. If a route has the wrong master or none, the name server reacts as
 // follows:
 //  1. It delays route queries, to give the missing brokers time to register.
 //  2. If the brokers do not register, it answers with the routes that it has. The other name servers may have failed,
@@ -153,9 +153,9 @@ type comparison struct {
 	// noLeader is true if this process's controller has no contact with the raft leader of the controllers. The
 	// controller may then have missed the election of a new master.
 	noLeader bool
-	// noMaster is the name of a broker group whose route is wrong or incomplete. The route table knows this group, but
-	// the elected master has not yet registered as master, or has not registered its topics. The field is "" if no
-	// group has this problem.
+	// noMaster is the name of a broker group that is in the route table, but has no usable master there. Either no
+	// master is elected, or the elected broker has not yet registered as master with all its topics. The field is "" if
+	// no group has this problem.
 	noMaster string
 	// absent counts the broker groups that have no broker registered at this name server. An absent group might never
 	// register here, because it may use other name servers, or may no longer exist. So queries wait for an absent group
@@ -163,9 +163,9 @@ type comparison struct {
 	absent int
 }
 
-// ownTopics is the number of topics in a new master's first registration. One topic has the cluster's name, and the
-// other has the broker group's name. A full registration always has more topics, because every master has system
-// topics. So if a group has at most ownTopics topics, its routes are still incomplete.
+// ownTopics is used to recognize a new master that has not registered all its topics yet. Its first registration has
+// only two topics: one named after the cluster, and one named after the broker group. A full registration always has
+// more, because every master has system topics.
 const ownTopics = 2
 
 // compare returns the difference between the route table and the elected masters. The argument "masters" maps the name
@@ -197,9 +197,8 @@ func (m *masterCheck) query(
 ) router.Route {
 	try := func(x *remoting.Exchange) (*remoting.Command, error) {
 		wait, outdated := m.compare()
-		// If wait is true, a broker is missing from the routes. That happens while this server stops, because its own
-		// brokers unregister. Return an error instead of an incomplete route: clients then keep their routes, or ask
-		// another name server.
+		// While this server stops, its own brokers unregister, which leaves the routes incomplete. Return an error
+		// instead of waiting for these brokers. Clients then keep their routes, or ask another name server.
 		if wait && m.stopping.Load() {
 			return nil, &protocol.Error{Code: protocol.SystemError, Remark: "the name server stops"}
 		}
@@ -291,12 +290,11 @@ func (s *Server) watchRoutes(ctx context.Context) {
 	}
 }
 
-// closeClients is called while this name server's routes are outdated. It closes the connections of RocketMQ clients,
-// so that they send their next route query to another name server. It skips Go clients, because they switch to another
-// name server by themselves.
+// closeClients closes the connections of clients, so that they send their next route query to another name server. It
+// skips registered brokers. It also skips Go clients, which switch to another name server by themselves.
 //
-// closeClients leaves a connection open for at least 500 ms (clientTime) after it first sees the connection. So a
-// single call is not enough, and the caller must call closeClients repeatedly.
+// Call closeClients repeatedly while the routes are outdated. It closes a connection no sooner than 500 ms (clientTime)
+// after it first sees it, and only when all requests on the connection are answered.
 //
 // The argument "seen" maps the id of each connection to the time at which closeClients first saw it. closeClients
 // returns the updated map, which the caller passes to the next call.

@@ -16,10 +16,10 @@ import (
 // routeTable holds the live brokers, and records which brokers have the queues of each topic. It opens no sockets and
 // reads no clock.
 //
-// One change, such as the registration of a broker, can affect a hundred thousand topics, and route queries must not
-// wait that long. So the table has two mutexes. The mutex "writing" is held for the whole change, and keeps other
-// changes out. The mutex "mu", which queries need, is released after every few hundred topics. A query may therefore
-// see a change that is only partly applied.
+// Route queries can run in the middle of a change, and may see it partly applied. They must not wait for its end,
+// because one change, such as the registration of a broker, can affect a hundred thousand topics. So the table has two
+// mutexes. The mutex "writing" is held for the whole change, and keeps other changes out. The mutex "mu", which queries
+// need, is released after every few hundred topics.
 //
 // These invariants hold whenever routeTable.writing is not locked:
 //   - Each topic has queues on at least one broker.
@@ -28,8 +28,8 @@ import (
 type routeTable struct {
 	// writing is the mutex that lets only one change of the table run at a time. It is locked before mu.
 	writing vsync.Mutex
-	// steps is a counter of the calls of pauseLocked, which uses it to pause at every 256th call. The mutex "writing"
-	// guards this field.
+	// steps counts the topics that changes have handled, so that pauseLocked can let queries run after every 256
+	// topics. The mutex "writing" guards this field.
 	steps int
 
 	// mu guards all following fields.
@@ -54,8 +54,8 @@ type routeTable struct {
 	// group changes in a way that affects routes. For example, a route that was cached at version 7 is outdated if one
 	// of its groups last changed at version 8 (brokerGroup.changed).
 	changes uint64
-	// lost is a map that lets routes include broker groups whose brokers are all down. It covers only ordered topics.
-	// lost[brokerName][topic] is the number of queues that the group had.
+	// lost remembers the queues of ordered topics in broker groups whose brokers are all down. lost[brokerName][topic]
+	// is the number of queues that the group had.
 	//
 	// Producers choose the queue for a sharding key from the topic's total number of queues. If that number dropped
 	// during an outage, keys would move to other queues, and their messages would get out of order. So the route of an
@@ -98,8 +98,8 @@ type brokerGroup struct {
 	since time.Time
 	// touched is the time of the last registration under this broker name.
 	touched time.Time
-	// changed is a version number, copied from routeTable.changes at each update of this group that affects routes. For
-	// example, the value 8 means that the group's routes cached at version 7 or earlier are outdated.
+	// changed is the value of routeTable.changes when this group's routes last changed. A route that contains this
+	// group is outdated if it was cached at a lower value.
 	changed  uint64
 	replaced replacementLog
 	// complete is true if each registration of the master lists all its topics. A topic that is missing from a
@@ -127,9 +127,8 @@ type liveBroker struct {
 	//  2. The broker registers again, and gets a higher number.
 	//  3. The task runs. The higher number shows that the broker is back, so the task does not remove it.
 	seq uint64
-	// lacking is a set of topics that were deleted from the route table, but may still exist on this broker. Deleting a
-	// route does not delete the topic, and clients need a route to reach a topic that still exists. So the route is
-	// restored:
+	// lacking holds the topics whose route was deleted, but which this broker may still have. Clients cannot reach such
+	// a topic until its route is restored, which happens as follows:
 	//  1. deleteTopic removes a topic's route, and adds the topic to this set.
 	//  2. While the set has entries, the name server tells the broker that its registration is outdated.
 	//  3. The broker registers its topics again. Each topic that it still has gets its route back.
@@ -259,9 +258,9 @@ func (t *routeTable) setPermsLocked(brokerName string, change func(perm int32) i
 	return len(g.topics)
 }
 
-// wipeWritePerm removes the write permission from all topics of a broker, and returns the number of these topics. Only
-// the route table is changed. So the permission returns when the broker registers with a new data version, which is the
-// version number of its topic configuration.
+// wipeWritePerm removes the write permission from all topics of a broker, and returns the number of these topics. It
+// changes only the route table, not the broker. So the change is undone when the broker registers a new version of its
+// topic configuration.
 func (t *routeTable) wipeWritePerm(brokerName string) int {
 	t.lock()
 	defer t.unlock()
@@ -279,14 +278,12 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 // deleteTopic removes a topic's queues in the given cluster from the route table. The cluster name "" means all
 // clusters. If a broker still has the topic, the broker's next registration adds it again.
 //
-// The argument "abandoned" is true if the sender of the delete request no longer waits for the response. Such a request
-// may have been delayed for long, for example because this process was paused. Someone may have created the topic again
-// since then, and the late request must not delete the new topic's route.
+// The argument "abandoned" is true if the sender of the delete request no longer waits for the response. deleteTopic
+// then skips the broker groups that register complete lists of their topics (brokerGroup.complete).
 //
-// So the effect of an abandoned request depends on the broker group:
-//   - If the group's registrations count as complete lists of its topics, as an elected master's do, its queues stay.
-//     If the topic is really gone, the group's next registration removes them.
-//   - The queues of any other group are removed, as for a normal request.
+// An abandoned request may be old, for example because this process was paused, and the topic may have been created
+// again since. Skipping a group protects the new topic's route. If the topic is really gone, the group's next
+// registration removes the route.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()

@@ -18,8 +18,8 @@
 //
 // The following decisions protect the stored data:
 //
-//   - A server deletes a store only if the controllers explicitly say that the store is no longer needed
-//     (placement.go). A broker group that is merely missing from the controllers' state keeps its store.
+//   - A server deletes a broker group's message store only if the controllers explicitly say that it is no longer
+//     needed (placement.go). A group that is merely missing from the controllers' state keeps its store.
 //     Reason: a controller that has just started may have an old state, which does not list the group yet.
 //   - The port and the name of a broker group are never reused for another group (ownSettings in broker.go).
 //     Reason: a consumer with an old route would commit its offsets at the wrong broker group.
@@ -57,11 +57,12 @@
 //   - A planned stop begins with a drain: the server keeps serving while clients move to other servers (drain.go).
 //     Reason: a load balancer needs time to notice the stop, and remoting clients find a new master only at their next
 //     route refresh.
-//   - By default, a server drains only if it is behind a load balancer, or hands over a master with remoting clients.
+//   - By default, a server drains in only two cases. Either its configuration suggests a load balancer
+//     (Config.UsuallyBalanced), or it hands over a master role and has clients that are slow to find the new master.
 //     Reason: a drain helps only if clients can move. The clients of a single server have no other server to move to.
 //   - With or without a drain, requests in progress get up to 700 ms to finish. Reason: a single server should end
 //     within a second, and acknowledged messages are on disk anyway.
-//   - Requests that the server relays to brokers as a proxy (gRPC, or package listener) get up to 2 s more. This
-//     applies only if clients can move to another server. Reason: these requests may have to wait for an election.
+//   - Requests to the gRPC endpoint or to a listener (an extra port for clients) get up to 2 s more, if clients can
+//     move to another server. Reason: these requests are relayed to brokers, and may have to wait for an election.
 //   - A second SIGINT or SIGTERM ends the process immediately.
 package node

@@ -14,8 +14,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// maxInner is the maximum number of messages in an inner batch, which is a batch that is stored as one record. A queue
-// entry stores that number in 16 bits.
+// maxInner is the maximum number of messages in an inner batch, which is a batch that is stored as one record. The
+// limit comes from the consume queue, whose entries store the message count as an int16.
 const maxInner = math.MaxInt16
 
 // innerFlags are the system flags of an inner batch, which is a batch that is stored as one record.

@@ -9,8 +9,8 @@
 //     go here, even those about refused requests.
 //   - refusals.log records all other refused requests.
 //
-// Refusals have their own files because anybody can cause a refusal, and old files are deleted as new files fill up.
-// With shared files, a flood of refused requests could delete the records of the changes.
+// Refusals have their own files so that they cannot push the records of changes out of the log. Anybody can cause a
+// flood of refusals, and each series deletes its oldest files to make room for new ones.
 //
 // The audit log corresponds to RocketMQ's logger RocketmqAuthAudit. docs/operate/audit.md describes it for operators.
 package audit

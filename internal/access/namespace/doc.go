@@ -25,8 +25,9 @@
 // messages must be in the table. Otherwise the server refuses that request from clients with a namespace. So a request
 // code that was forgotten in the table cannot reach the data of another namespace.
 //
-// Every name gets the namespace, even the name of a system topic. The real system topics hold the messages of all
-// namespaces, so no namespace may reach them. The only exception is TBW102, the template for auto-created topics.
+// The server adds the namespace to every name except TBW102, the template for auto-created topics. It does so even for
+// the names of system topics. That keeps a client with a namespace out of the real system topics, which hold the
+// messages of all namespaces.
 //
 // The translation never overwrites the bytes of the original request, because other brokers may need them too. Package
 // listener serves several brokers on one port, and passes some requests, such as heartbeats, to all of them.

@@ -82,7 +82,7 @@ func New(cfg Config, routes []Route) *Router {
 // Routes returns the routes of the router, from which documentation is generated. The caller must not modify them.
 func (r *Router) Routes() []Route { return r.routes }
 
-// goAwayVersion is the version number of RocketMQ 5.3.1. Only newer clients understand the response GO_AWAY.
+// goAwayVersion is the last client version that does not understand the response GO_AWAY: RocketMQ 5.3.1.
 const goAwayVersion = 475
 
 // ServeCommand passes a request to its handler, or refuses it. Like RocketMQ, it checks first that the request code is
@@ -236,9 +236,8 @@ func (r *Router) Close(d time.Duration) {
 
 // RefusalOf returns the response that refuses a request with err.
 //
-// In JSON, every refusal contains an empty object "extFields", for compatibility with RocketMQ. RocketMQ adds that
-// object only for the request codes that have a response header. RefusalOf cannot make this distinction, because it
-// does not see the request.
+// In JSON, this response always contains an empty object "extFields". That imitates RocketMQ, which adds the object for
+// request codes that have a response header. RefusalOf does not see the request code, so it adds the object for all.
 func RefusalOf(err error) *remoting.Command {
 	if e, ok := errors.AsType[*protocol.Error](err); ok {
 		return &remoting.Command{Code: e.Code, Remark: e.Remark, EmptyFields: true}

@@ -13,7 +13,8 @@
 // old record that it replaces (see Origin). So a broker can tell from the log alone which record is valid, as it must
 // after a crash, a failover, or a restore from a backup.
 //
-// Each copy is an ordinary record, which a Java broker understands too. The steps depend on the kind of message:
+// Each copy is an ordinary record, which a Java broker understands too. The three kinds of message are moved as
+// follows:
 //   - A timed message is copied as a timed message. The old record is removed from the timer index.
 //   - A delayed message is copied as a timed message. The delivery offset in the queue of its delay level moves past
 //     the old record.

@@ -46,10 +46,9 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	// A send to a retry topic always waits for the disk and the slaves, even with the property WAIT=false. The retry
 	// must not be lost, because after the response the consumer commits an offset past the failed message.
 	//
-	// A client can send WAIT=false by accident:
-	//  1. The broker creates a retry for a send-back request. It adds WAIT=false, only to match RocketMQ.
-	//  2. The consumer fails to process that retry too.
-	//  3. The client sends the message to the retry topic itself, and copies all its properties.
+	// A consumer can send WAIT=false without meaning to. Like RocketMQ, the broker sets that property on a message that
+	// is sent back for a retry. If the message fails again and the consumer sends it directly to the retry topic, the
+	// consumer copies all its properties, including WAIT=false.
 	s.message.NoWait = p.noWait && !s.topic.IsRetry()
 	s.half = p.transaction && !(s.req.ReconsumeTimes > 0 && level > 0)
 	if s.half {
@@ -68,8 +67,8 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	}
 	switch message.Transaction(s.message.SysFlag) {
 	case message.TransactionPrepared, message.TransactionRollback:
-		// The message has a transaction flag, but is not a half message: those have returned above. Consumers never get
-		// a record with one of these flags, so ignore any delay.
+		// Consumers never get a message that is flagged as prepared or rolled back, so ignore any delay. Half messages
+		// do not reach this point.
 		return nil
 	}
 	s.level = max(h.d.Levels().Clamp(level), 0)
@@ -131,7 +130,8 @@ func (h *Sender) deadLettered(group, topic string) {
 	h.d.Stats.Dead(group, topic)
 }
 
-// checkLimits returns an error for a message that the store would refuse.
+// checkLimits returns an error if the body is too large, or if this single message is marked as an inner batch (a batch
+// that is stored as one record). For a message to light message queues, it also calls checkLMQs.
 func (h *Sender) checkLimits(s *sending) error {
 	m := &s.message
 	if len(m.Body) > int(s.cfg.Store.MaxMessageBytes) || s.sent.innerNum || m.SysFlag&message.FlagInnerBatch != 0 {

@@ -37,19 +37,17 @@
 //     a separate list in memory until the message is due.
 //   - Reading or storing a due message can fail. The message is then added to a later slot, to be tried again.
 //
-// A late message is an undelivered message whose due time the Scheduler has already passed. Suppose that the Scheduler
-// has reached 10:00:05. A message that was due at 10:00:00 is late in two cases:
-//   - The message reaches the Index only now.
-//   - Its delivery has failed, and will be tried again.
+// A slave that becomes the master must know which messages are delivered. Scheduler.Progress therefore returns a time
+// and a position in the commit log. A message is sure to have been delivered if it was both due before that
+// time and stored before that position.
 //
-// The progress "10:00:05" alone would wrongly say that this message is delivered, so the message could be lost. The
-// Index therefore records which slots hold late messages, and where these messages begin in the commit log. The result
-// of Scheduler.Progress covers only the log before the first late message.
+// The time alone would not be enough. Suppose that the Scheduler has reached 10:00:05. A message that was due at
+// 10:00:00 may still be undelivered, because it reaches the Index only now, or because its delivery has failed. Such a
+// message is called late. The Index tracks late messages, and the returned position stays before the first of them.
+// Otherwise a new master could skip that message.
 //
-// Slaves and the code that removes old log files (retention) need to know which messages are delivered. So the
-// Scheduler reports a time, and guarantees that all messages due before this time are delivered. If an overdue message
-// is still waiting, the reported time stays before the due time of that message. Otherwise the message would look
-// delivered: a new master could skip it, and retention could remove it.
+// Retention must not remove a log file that holds an undelivered message. Scheduler.FirstUndelivered returns the
+// position of the first such message in the commit log.
 //
 // To check whether a message is due, use Scheduler.Now instead of time.Now. Due times refer to the time on which the
 // servers of the cluster agree (package cluster/clock), and the clock of this machine may show a different time.
