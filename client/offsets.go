@@ -12,8 +12,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// queryOffset sends a request to the master of the queue q, and returns the offset in the response. The request code,
-// such as GET_MAX_OFFSET, determines which offset that is.
+// queryOffset asks a broker for an offset of the queue q. The request code, such as GET_MAX_OFFSET, selects which
+// offset. The request goes to the master, or to a slave if the route lists no master.
 func (s *session) queryOffset(ctx context.Context, op string, q Queue, code int32, request any) (int64, error) {
 	b, _ := s.broker(q)
 	addr := b.Addr(protocol.MasterID)
@@ -53,9 +53,9 @@ func (s *session) offsetByTime(ctx context.Context, q Queue, ms int64) (int64, e
 
 // committed returns the stored offset of a consumer group in the queue q. found is false if the group has none.
 //
-// Unlike Java clients, the request sets setZeroIfNotFound to false. With true, the broker can answer 0 instead of "not
-// found" while the message at offset 0 still exists. That answer looks like a stored offset. So a new group would start
-// at the oldest message, even with the start position Latest.
+// The request leaves SetZeroIfNotFound false on purpose, unlike that of a Java client. With true, the broker can answer
+// 0 instead of "not found" while the message at offset 0 still exists. A new group would take that for a stored offset,
+// and start at the oldest message even with the start position Latest.
 func (s *session) committed(ctx context.Context, group string, q Queue) (offset int64, found bool, err error) {
 	op := "progress of group " + group + " in queue " + q.String()
 	b, _ := s.broker(q)

@@ -138,9 +138,8 @@ func CachedSpan(n int) ConsumerOption {
 // is reached. Each limit must be at least 1 MiB. The defaults are 100 MiB and 512 MiB. RocketMQ's closest settings are
 // pullThresholdSizeForQueue and pullThresholdSizeForTopic.
 //
-// When the consumer has reached the total limit, it still pulls from queues that have no messages in its memory. So
-// other queues cannot block such a queue. Each of these extra pulls fetches at most 256 KiB, or a single message if
-// that is larger.
+// The total limit has one exception, so that busy queues cannot block the others: the consumer still pulls from a queue
+// if it holds no messages of that queue. Such a pull fetches at most 256 KiB, or a single message if that is larger.
 func CachedBytes(perQueue, total int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.cachedBytes, c.cachedTotal = perQueue, total })
 }

@@ -86,9 +86,9 @@ func (c *SimpleConsumer) ChangeInvisible(ctx context.Context, m *Received, d tim
 		return invalid(op, fmt.Errorf("invalid response: %w", err))
 	}
 	l.handle.PopTime, l.handle.InvisibleTime, l.handle.ReviveQueue = changed.PopTime, changed.InvisibleTime, changed.ReviveQueue
-	// A receipt handle refers to a checkpoint, which is RocketMQ's record of unacknowledged messages. The handle's
-	// field StartOffset is the first queue offset in that checkpoint. A change of the invisible time gives the message
-	// its own checkpoint, which starts at the message. That does not happen in ordered (FIFO) mode.
+	// Point the receipt handle at the message's new checkpoint (RocketMQ's record of unacknowledged messages). Except
+	// in ordered (FIFO) mode, changing the invisible time gives the message a checkpoint of its own, which starts at
+	// the message's offset.
 	if !l.handle.Ordered() {
 		l.handle.StartOffset = l.handle.Offset
 	}

@@ -64,12 +64,11 @@ type pullRequest struct {
 	// from a heartbeat.
 	inline       bool
 	subscription *protocol.SubscriptionData
-	// large is the number of messages to ask for. It is used only if it exceeds the usual batch size
-	// (pullConfig.batch). Such a request is called a large pull. For example, with a batch size of 32, the value 500
-	// asks for 500 messages, but the value 10 asks for 32.
+	// large lets a consumer with a backlog catch up in fewer round trips. It is the number of messages to ask for
+	// instead of the usual batch size (pullConfig.batch). Such a request is called a large pull. The pull keeps the
+	// usual size if large does not exceed it, or if the application has set PullBatch.
 	//
-	// After each pull, pullRequest.grow computes the value from the queue's backlog. A bigger backlog gives bigger
-	// pulls, so the consumer needs fewer round trips to catch up.
+	// After each pull, pullRequest.grow computes large from the queue's backlog.
 	large int
 	// brokerID selects the master or the slave to pull from. Each pull response suggests the broker for the next
 	// pull.
@@ -101,11 +100,10 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	deadline := time.Now().Add(cfg.hold + pullExtraTimeout)
 	req := &remoting.Command{Code: protocol.PullMessage, Header: cfg.header(r, slave)}
 	t := trip{addr: addr}
-	// A pull that asks for more than the usual batch size expects a big response. Read that response into a reused
-	// buffer, to save allocations.
+	// With a backlog, expect a big response. pullInto reads it into a reused buffer, to save allocations.
 	//
-	// Small pulls are faster without pullInto, because pullInto makes one system call for each request. Without it,
-	// several requests can share one system call.
+	// Small pulls are left to finishTrip, where several requests can share one system call. pullInto would be slower
+	// for them, because it makes a system call for each request.
 	if r.large > cfg.batch {
 		var buffer *pullBuffer
 		t, buffer = s.pullInto(ctx, deadline, addr, req)

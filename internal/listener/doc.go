@@ -40,12 +40,11 @@
 //   - A request that may have reached a broker is never sent again, because the broker might execute it twice.
 //     Heartbeats are the exception, since repeating them is harmless (presence.go).
 //   - If a port leads to several broker groups and a request names no broker, the request code decides what happens.
-//     Some requests go to all groups, such as heartbeats and changes of topics (all_groups.go). For a few others, the
-//     listener finds the group itself, for example in the request's body. The rest are refused.
+//     Some requests, such as heartbeats and changes of topics, go to all broker groups (all_groups.go). For a few
+//     others, the listener finds the broker group elsewhere, for example in the request's body. The rest are refused.
 //   - In responses, the listener replaces the broker's address in messages and offset ids with its own (store_host.go).
 //     An offset id is the message id that the broker assigns. RocketMQ's tools connect to the address in it, and must
 //     not bypass the listener. The message on disk is not changed.
-//   - The address that the listener inserts has the group port that leads to the broker. If there is no such port, the
-//     address has the main port.
+//   - The port in that replacement address is the broker's group port, or the main port if it has no group port.
 //   - The listener holds no lock while it calls a method of a peer or of a network connection.
 package listener

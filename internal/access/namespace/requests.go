@@ -74,7 +74,8 @@ var (
 )
 
 // requests maps a request code to a description of where that request and its response contain topic and group names.
-// If the value is nil, clients that use a namespace are not allowed to send the request.
+// A nil value means that the request is refused if it names a namespace. The same holds for a request that is not
+// listed, if it concerns topics, groups or messages.
 var requests = map[int32]*entry{
 	// These are the requests of producers. The handle for recalling a timed message contains the topic's name with its
 	// namespace. The handle needs no translation, because clients only pass it back to the broker.
@@ -171,8 +172,8 @@ var requests = map[int32]*entry{
 	protocol.QueryConsumeTimeSpan:          {fields: usualFields, response: inResponse(shortTimeSpans)},
 	protocol.InvokeBrokerToResetOffset:     {fields: usualFields, response: inResponse(shortOffsets)},
 
-	// Refuse the following requests if they name a namespace. They show the internals of a broker, and need no support
-	// for namespaces: only mqadmin sends them, and mqadmin cannot set one.
+	// Refuse the following requests if they name a namespace. They show the internals of a broker. Only mqadmin sends
+	// them, and it cannot set a namespace.
 	protocol.GetBrokerConsumeStats: nil,
 	protocol.QueryConsumeQueue:     nil,
 	protocol.GetBrokerLiteInfo:     nil,

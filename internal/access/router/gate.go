@@ -23,9 +23,8 @@ type Caller auth.Caller
 // ClusterKey is the secret that the servers of a cluster share, to authenticate each other. *clusterkey.Key
 // implements it.
 type ClusterKey interface {
-	// In is a method that reports whether these TLS certificates prove that the peer knows the cluster key. The peer
-	// may be another server or the command-line tool. Both derive their TLS key pair from the cluster key. The method
-	// looks for that pair's public key in the certificates.
+	// In reports whether a peer's TLS certificates prove that it knows the cluster key. Servers and the command-line
+	// tool derive their TLS key pair from the cluster key, so In looks for that pair's public key in certs.
 	In(certs []*x509.Certificate) bool
 	// Retired reports whether the certificates belong to a cluster key that has been replaced since the TLS
 	// handshake.
@@ -45,8 +44,8 @@ type Gate struct {
 	// CertUser returns the user that a client's verified TLS certificates identify, or "" if they identify none.
 	// The function may be nil.
 	CertUser func([]*x509.Certificate) string
-	// Decorate wraps a request handler with additional code. It gets a Route, which maps a request code to its handler,
-	// and returns the changed Route. The function New applies Decorate to every Route of a router. Decorate may be nil.
+	// Decorate wraps the handler of a Route, for example to apply quotas or to write the audit log. New calls it for
+	// every Route of a router. It may be nil.
 	//
 	// The code that Decorate adds runs only for requests that the Gate has authorized. If a request is forwarded to
 	// another broker, the code runs only at the broker that finally serves the request.
@@ -62,17 +61,17 @@ type Gate struct {
 	OpenQueries bool
 	// AllowLocalAdmin is true if clients on this machine may read and change secret keys while access control is off.
 	AllowLocalAdmin bool
-	// OnRefusal is called for each request that is refused because the caller lacks the servers' shared secret (see
-	// ClusterKey). All other refusals are reported by auth.Guard, which checks users and their rights. OnRefusal may be
-	// nil, and must not block.
+	// OnRefusal is called when the Gate refuses a request because the caller lacks the cluster key, or because a
+	// server-to-server request has come through a listener (a port for clients). Refusals that concern users and their
+	// rights are reported by Guard instead. OnRefusal may be nil, and must not block.
 	OnRefusal func(auth.Refusal)
 }
 
 // Check returns an error if an already authenticated caller lacks the given permission. The last argument is the name
 // of the request, for the error text.
 //
-// Check gets no name of a topic or group. So it accepts only a permission that covers all topics, or all groups. Rights
-// on single topics and groups are checked when a Router passes the whole request to the Gate.
+// For an action on topics or groups, the caller's permission must cover all topics or all groups, because Check does
+// not know which ones the request names. A Router checks permissions on single topics and groups, see Route.Rights.
 //
 // Check does not block. It allocates memory only if it refuses the request.
 func (g Gate) Check(c Caller, a Access, what string) error {
@@ -120,8 +119,8 @@ func (g Gate) CheckSecretKeys(c Caller, local bool, what string) error {
 			"start the servers with --auth, or give servers and commands a cluster key", what))
 }
 
-// guards is a method that reports whether g.Guard must check the caller of a request. The argument describes what the
-// request does. The check is needed except in these cases:
+// guards reports whether g.Guard must check the caller of a request with the given Access. It returns false only in
+// these cases:
 //   - Access control is off.
 //   - The request is open to everybody.
 //   - The request only reads, and g.OpenQueries is true.
@@ -157,10 +156,10 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	}
 	k := g.Guard.Begin(auth.Caller(c), r.codeName)
 	k.Signed(fields, req.Body)
-	// If the request itself names no user, identify the user by the client's TLS certificate.
+	// If the request names no user, take the user from the client's TLS certificate. Skip this if the peer has the
+	// cluster key or has only forwarded the request.
 	//
-	// The condition k.User() == "" is only an optimization. It skips the lookup of the certificate for a request that
-	// already has a user, because the certificate would be ignored in that case.
+	// The test of k.User() only saves the lookup. Certified never replaces a user that the request has named.
 	if !c.HasKey && !carried && !forwarded && k.User() == "" {
 		if user, ok := g.certUser(x.Conn); ok {
 			k.Certified(user)
@@ -180,10 +179,10 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	// the user loses a needed right in that time, the Guard ends the request by closing the connection.
 	//
 	// A request that a replica has forwarded need not be watched, because the master limits its long polling to one
-	// second. A request counts as forwarded in two cases:
+	// second. Either of these signs identifies such a request:
 	//   - A server with the cluster key has named the original client in the header ("carried").
-	//   - The request has ForwardedMark ("forwarded"), and is of a kind that replicas forward. They do not forward the
-	//     kinds that any server can serve.
+	//   - The request has ForwardedMark. The mark does not count if any server can serve the request, because replicas
+	//     never forward those requests.
 	if r.Rights.Lasts && !carried && !(forwarded && r.Access.ServedBy != AnyServer) {
 		k.Lasts(x.Conn)
 	}

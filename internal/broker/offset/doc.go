@@ -3,7 +3,7 @@
 
 // Package offset stores the progress of consumer groups. For each group and queue, it keeps three offsets:
 //
-//   - The committed offset is the next message that the group has to process.
+//   - The committed offset is the position of the next message that the group has to process.
 //   - The pulled offset says how far the members of the group have read.
 //   - A pending reset is an offset that an administrator has set, and that the consumer has not received yet.
 //

@@ -5,9 +5,8 @@
 // planned switch makes the replica or mirror the new master. A mirror is a broker that copies a master in another
 // cluster.
 //
-// Before the switch, the broker calls the function Compare of every registered state.Table. To be called at that
-// moment, this package provides a state.Table whose Compare checks the messages. That table has no data and no other
-// callback.
+// The check is registered as the Compare function of a state.Table, because the broker calls Compare on every
+// registered table before the switch. This table has no data and no other callback.
 //
 // The master may be a Java broker or run an earlier release of Goddard. The check sends only requests that these
 // brokers also serve.

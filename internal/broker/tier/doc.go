@@ -15,18 +15,18 @@
 //     that cluster uploads and deletes objects there.
 //
 // Messages are uploaded to the archive in these steps:
-//  1. The master builds an object (a file for the archive) from the messages in its log.
+//  1. The master builds an object from the messages in its log.
 //  2. The master uploads the object to the archive, and reads it back.
 //  3. The master appends a record to its log that announces the new object.
-//  4. When that record is committed, the master and each replica add the object to their catalog of archived objects.
+//  4. When that record is committed, the master and each replica add the object to their catalog.
 //
-// Brokers use an object in the archive only after it has been added to the catalog, their replicated list of these
-// objects. This rule protects against an old master that keeps uploading because it has not noticed a failover yet. The
-// old master can no longer commit changes to the catalog. So its objects stay unused, and the next master deletes them.
+// Brokers use only objects that are in the catalog. This makes it harmless if an old master has not noticed a failover
+// and keeps uploading. It can no longer commit changes to the catalog, so its new objects stay unused, and the next
+// master deletes them.
 //
 // A broker removes a log file only when all messages of tiered topics in that file are safe in the archive. It checks
 // two conditions:
-//   - The archived files (objects) that hold these messages are listed in the catalog on the broker's own disk.
+//   - The objects that hold these messages are listed in the catalog on the broker's own disk.
 //   - The archive reports none of those objects as missing.
 //
 // The lock order is: Tier.saving, Tier.committing, Tier.mu, the locks of the log. presence.mu is locked before

@@ -32,15 +32,14 @@ type settings struct {
 	extras    extras
 	proxyFile proxyFile
 	java      config.JavaOptions
-	// targets lists the configuration structs into which the settings are loaded. The structs of the broker and the
-	// name server come first. The remaining ones, such as those for TLS and access control, follow.
+	// targets lists the configuration structs into which the settings are loaded: first those of the broker and the
+	// name server, then others, such as those for TLS and access control.
 	targets  []config.Target
 	loaded   *config.Loaded
 	warnings []string
 	data     string // data is the absolute path of the data directory.
 
-	// firstKey is true if the server must make sure that an administrator exists. If there is none yet, the server
-	// creates one and gives it a secret key.
+	// firstKey is true if the server must create an administrator with a secret key, unless an administrator exists.
 	firstKey bool
 	// accessFault is the reason why access control cannot be enforced, or nil.
 	//
@@ -161,9 +160,8 @@ func (f *serverFlags) setRoleDefaults(s *settings, r roles) {
 //   - "below" holds the sources with a lower priority than those changes, such as the configuration file.
 //   - "above" holds the sources with a higher priority: the environment and the flags.
 //
-// The user's settings describe one broker, for which the argument "own" is empty. A server may start additional brokers
-// for other broker groups. For such a broker, "own" holds the settings that must differ, such as its port. These
-// settings override all other sources.
+// The argument "own" is empty for a server's first broker. For each further broker, it holds the settings that differ
+// from those of the first, such as the port. They become the last layer of "above", and so override all other sources.
 func (f *serverFlags) layers(
 	s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, own []config.KV,
 ) (below, above []config.Layer, err error) {
@@ -243,9 +241,11 @@ func (f *serverFlags) completeNode(s *settings, flags *pflag.FlagSet, r roles, e
 	return nil
 }
 
-// completeBroker sets the parts of the broker's configuration that depend on the loaded settings. For example, it lists
-// in s.node.Pinned the settings that came from flags or the environment, and in s.node.InFile those that came from the
-// configuration file.
+// completeBroker sets the parts of the broker's configuration that depend on the loaded settings. It also records where
+// settings came from:
+//   - s.node.Pinned names those from flags or the environment. Cluster-wide values do not override them.
+//   - s.node.InFile names those from the configuration file or Java options. A slave does not inherit them from its
+//     master.
 func (s *settings) completeBroker() {
 	b := s.node.Broker
 	// The type of the metrics exporter is loaded into two structs, the broker's and the exporter's. Use the broker's
@@ -262,16 +262,15 @@ func (s *settings) completeBroker() {
 	}
 	source, _ := s.loaded.Source(config.Target{Config: b}, "mappedHost")
 	if source == config.FromRequest && slices.Contains(s.node.Pinned, "brokerIP1") {
-		// Ignore mappedHost, so that clients get the address in brokerIP1. A flag (--advertise) or the environment has
-		// set brokerIP1, and an admin request must not override such a value. The mappedHost from the request would do
-		// that: whenever mappedHost is set, clients get it instead of brokerIP1.
+		// An admin request must not override the address that a flag (--advertise) or the environment has put in
+		// brokerIP1. Clients would get the request's mappedHost instead of that address, so clear mappedHost.
 		b.Identity.MappedHost = ""
 	}
 	s.node.MetadataDir = filepath.Join(s.data, "metadata")
 	if b.Store.Root != filepath.Join(s.data, "store") {
-		// The user has set storePathRootDir to a place other than the default under --data. So several brokers may run
-		// with the same --data, and differ only in storePathRootDir. Each needs its own copy of the cluster's metadata
-		// (topics, groups, settings and users). Keep that copy under storePathRootDir.
+		// The user has chosen another storePathRootDir, so keep the metadata (topics, groups, settings and users)
+		// there, too. Brokers with different stores may share one --data directory, and each needs its own copy of the
+		// metadata.
 		s.node.MetadataDir = filepath.Join(b.Store.Root, "metadata")
 	}
 }
@@ -434,8 +433,8 @@ func (f *serverFlags) layersAbove(
 
 // setHTTP sets the address of the HTTP port, which serves the console, the health checks and the metrics.
 //
-// The default port, 8080, is often taken by another server or application on the machine. In that case, the server
-// starts without HTTP. But the start fails if the user has set --http-listen, or has explicitly asked for the console.
+// If the port is taken, the server normally starts without HTTP, because other programs often use the default port,
+// 8080. If the user has set --http-listen or has explicitly asked for the console, a taken port makes the start fail.
 func (f *serverFlags) setHTTP(s *settings, flags *pflag.FlagSet) error {
 	askedForConsole := s.node.Console != nil && (s.node.Broker == nil || flags.Changed("console"))
 	asked := flags.Changed("http-listen") || askedForConsole

@@ -4,8 +4,8 @@
 // Package resolve connects to servers by host name. It caches addresses, so that a slow or failed DNS server does not
 // prevent connections between servers that have reached each other before.
 //
-// A DNS lookup runs in the background, and continues even if the connection attempt times out. This makes it possible
-// to connect while the first of two DNS servers is down:
+// A DNS lookup runs in the background and continues after the connection attempt has timed out, so the next attempt can
+// use a late answer. For example, if the first of two DNS servers is down:
 //  1. The operating system waits five seconds for the first DNS server.
 //  2. Meanwhile, the connection attempt times out.
 //  3. The operating system asks the second DNS server, and the answer goes into the cache.

@@ -5,14 +5,14 @@
 // one process, in the virtual time of testing/synctest. Their disks, network and object store are in memory (see
 // package virtual).
 //
+// A feature is anything that a simulation run can turn on: a setting, a kind of client traffic, a fault or an
+// operation. An operation is a task of an operator, such as deleting a topic. It can target any topic or consumer
+// group.
+//
 // A run has three steps:
 //  1. A random seed selects the layout of the cluster and the features to test.
-//  2. For about a minute, the run injects faults and runs operations. Any topic or consumer group can be the target of
-//     an operation.
+//  2. For about a minute, the run injects faults and performs operations.
 //  3. The run repairs all faults.
-//
-// An operation is a task of an operator, such as deleting a topic. A feature is anything that a run can turn on: a
-// setting, a kind of client traffic, an operation or a fault.
 //
 // The simulated brokers auto-create topics and consumer groups. They may also remove unexpired messages when a disk is
 // full.
@@ -41,9 +41,9 @@
 // The user manual in docs/ allows exceptions to these guarantees. For each exception, model_rules_test.go has a rule
 // that quotes the manual. The checker accepts a broken guarantee only if a rule explains it.
 //
-// Each rule is about an event, such as a compaction or a power cut. A rule "explains" a lost, repeated or reordered
-// message if that event could have been the cause. For example, compaction explains a missing message only if a later
-// message with the same key existed at that time.
+// A rule "explains" a lost, repeated or reordered message by finding an event that could have been the cause, such as a
+// compaction or a power cut. For example, a compaction explains a missing message only if a later message with the same
+// key existed at that time.
 //
 // Each run keeps a log of its events, called the history. The last line shows how many messages each rule has
 // explained.
