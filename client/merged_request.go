@@ -24,10 +24,9 @@ type mergedRequest struct {
 	box    *outbox
 	addr   string
 	header multisend.Header
-	// sends is a list with one element for each message of the request. An element becomes nil when its message has an
-	// outcome. Three events can set the outcome: the broker responds, the caller's context ends, or the message times
-	// out. Only the first may take effect. So each event calls Swap(nil), and does nothing if the element was already
-	// nil.
+	// sends holds the sends that still wait for an outcome, each at the index of its message in the request. Three
+	// events race to set the outcome: the broker responds, the caller's context ends, or the message times out. The
+	// earliest event takes the send with Swap(nil). Later events find nil, and do nothing.
 	sends []atomic.Pointer[asyncSend]
 }
 

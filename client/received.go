@@ -17,8 +17,8 @@ import (
 
 // Received is a message that was read from a broker.
 //
-// To get the message's keys, its properties or its offset id, which RocketMQ calls offsetMsgId, use the methods of
-// Received. They decode the value again on each call.
+// The keys, the properties and the offset id (RocketMQ's offsetMsgId) are not fields. Get them from [Received.Keys],
+// [Received.Properties] and [Received.OffsetID]. These methods compute their result again on each call.
 type Received struct {
 	// Topic is the topic of the message. When a [Consumer] receives a retried message, this is the topic to which the
 	// message was first sent, not the retry topic.

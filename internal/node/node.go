@@ -60,8 +60,8 @@ const (
 )
 
 // finishTime limits how long requests in progress may take when the node stops. Requests that are still running after
-// this time are cut off. That loses no acknowledged message, because such messages are already stored. Long polls do
-// not delay the stop, because they are answered at once.
+// this time are cut off. No acknowledged message is lost, because the broker stores a message before it acknowledges
+// the send. Long polls do not delay the stop, because they are answered at once.
 const finishTime = 700 * time.Millisecond
 
 // furtherRetry is how long a running server waits before it tries again, after one of these steps has failed:
@@ -148,18 +148,17 @@ type node struct {
 	// grow passes the join requests of other servers to Run, while this server runs alone. When Run receives a request,
 	// it turns this server into a member of a cluster.
 	grow chan protocol.ControllerJoinRequest
-	// grown is a map from request codes to the handlers of a controller that was started late. A single server runs
-	// without a controller until a second server asks to join it. It then starts a controller, and the two servers form
-	// a cluster. The pointer is nil until then.
+	// grown lets the running name server pass requests to a controller that starts later. A single server starts its
+	// controller only when a second server asks to join it. Until then, grown is nil. Afterwards it holds the
+	// controller's handlers, by request code.
 	grown atomic.Pointer[map[int32]router.HandlerFunc]
 	// ownID identifies this server to the other servers. It is the id of the server's controller. If the server runs no
 	// controller, it is a random number.
 	ownID  int64
 	member bool // the server already belonged to a cluster when it started
-	// joinedEarlier is true if the server had joined a cluster before this start. It differs from the field "member" if
-	// the controller's files are damaged:
-	//   - joinedEarlier is true, because the cluster still has a copy of this server's metadata.
-	//   - member is false, because the controller has to join the cluster again.
+	// joinedEarlier is true if the server had joined a cluster before this start, so that the cluster has a copy of its
+	// metadata. It is also true if the controller's state file is damaged. The field "member" is false in that case,
+	// because the controller has to join the cluster again.
 	joinedEarlier bool
 	// unjoined is a rate limiter for the log lines that say that another server could not join this one.
 	unjoined faultlog.Fault
@@ -178,9 +177,8 @@ type node struct {
 	// entrances holds the parts that pass clients' requests on to the brokers: the gRPC endpoint and the listeners. A
 	// listener lets a client reach all brokers at one port. These parts are stopped together.
 	entrances []*part
-	// restored is the name of the broker group whose store was restored from a backup into storePathRootDir. It is ""
-	// if that directory holds no restored store. The field says nothing about the server's other groups, which have
-	// directories of their own.
+	// restored is the name of the broker group whose store was restored from a backup into storePathRootDir, or "" if
+	// there is none. That group then uses this directory, which normally belongs to the cluster's first group.
 	restored     string
 	brokerPort   int32          // the configured main port of the first broker
 	slavesPort   int32          // the configured replication port of the first broker
@@ -512,12 +510,13 @@ func (n *node) start(name string, r role, listeners ...net.Listener) {
 	n.stops = append(n.stops, func() error { return n.stopParts(p) })
 }
 
-// part is a running server within the process, such as a broker or the name server, with what is needed to stop it.
+// part is a role that the node has started, such as a broker or the name server, with what is needed to stop it.
 type part struct {
 	role
 	name   string
 	cancel context.CancelFunc // ends the role's Run method
-	// dropped is true if this part is being stopped while the node keeps running. Its errors are then only logged.
+	// dropped is true if this part is being stopped while the node keeps running. An error from its Run method is then
+	// only logged, and does not stop the node.
 	dropped atomic.Bool
 }
 
@@ -543,9 +542,8 @@ func (n *node) run(name string, r role, listeners ...net.Listener) *part {
 	return p
 }
 
-// stopParts stops several roles (such as brokers) in parallel, and lets their requests in progress finish. The time
-// limit for these requests, finishTime, applies to the stop of the whole node and not to each call. For example, if the
-// roles that were stopped earlier have used 500 ms of the 700 ms, the given roles get 200 ms.
+// stopParts stops several parts, such as brokers, in parallel. They first pass their work to other servers, and then
+// finish their requests in progress. All calls share one time limit for these requests, finishTime.
 func (n *node) stopParts(parts ...*part) error {
 	n.leaveParts(parts)
 	return n.finishParts(parts)
@@ -560,9 +558,8 @@ func (n *node) leaveParts(parts []*part) {
 	})
 }
 
-// finishParts shuts down several roles (such as brokers) in parallel. The whole node has one time budget for finishing
-// its requests in progress, n.finish. The roles may use what is left of that budget, and the time that they take is
-// subtracted from it.
+// finishParts shuts down several parts, such as brokers, in parallel. Their requests in progress get what is left of
+// finishTime. For example, if the parts that stopped earlier have used 500 ms of the 700 ms, these parts get 200 ms.
 func (n *node) finishParts(parts []*part) error {
 	began := time.Now()
 	err := shutdownParts(parts, n.finish)
@@ -570,8 +567,8 @@ func (n *node) finishParts(parts []*part) error {
 	return err
 }
 
-// shutdownParts shuts down several roles, such as brokers, in parallel. The timeout limits how long they wait for
-// running requests to finish.
+// shutdownParts shuts down several parts, such as brokers, in parallel. The timeout limits how long they wait for
+// requests in progress to finish.
 func shutdownParts(parts []*part, timeout time.Duration) error {
 	finish, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()

@@ -18,8 +18,9 @@
 //  2. The journal appends these changes to the commit log, in an internal record called a state record.
 //  3. The client gets its response when the log has committed that record.
 //
-// The group's consumer offset in a queue is the lowest offset that is not acknowledged yet. Requests that wait for a
-// message are held by the type "polls".
+// A pop request that has to wait for a message (a long poll) is held by the type "polls".
+//
+// A group's consumer offset in a queue is not its cursor, but the lowest offset that is not acknowledged yet.
 //
 // The type "table" holds the cursors and leases of all consumer groups. It is a pure state machine: it uses no clock,
 // no lock and no store. Its code is in table.go, queue.go, leases.go and change.go.
@@ -27,14 +28,13 @@
 // After a restart, the broker rebuilds the cursors and leases in two steps. It loads a saved snapshot of them, and then
 // replays their changes from the commit log, in order.
 //
-// Pops may continue while a snapshot is taken. The snapshot may then contain some of their changes, which the replay
-// applies a second time. That is harmless, because each change sets or removes a value without reading the previous
-// value. The replay only must not miss a change. For example, if the log ended at offset 1000 when the snapshot began,
-// the replay may start at 1000 or earlier.
+// Pops may continue while a snapshot is taken. To miss none of their changes, the replay must start at or before the
+// offset at which the log ended when the snapshot began. The replay may then repeat changes that the snapshot already
+// contains. That is harmless, because each change sets or removes a value without reading the previous value.
 //
 // Idle queues cost almost nothing. The file ready.go tracks which queues have new messages, so that a pop can skip the
-// others. The file idle.go frees the in-memory POP state of a lite topic when nobody pops that topic and none of its
-// messages waits for an acknowledgement.
+// others. The file idle.go frees the in-memory POP state of idle lite topics (lightweight topics inside an ordinary
+// topic). A lite topic is idle if nobody pops it and none of its messages waits for an acknowledgement.
 //
 // Lock order: queue.reading, then Service.mu, then the locks of the offset table and of the log. Under polls.mu, only
 // the lock of broadcast.Service is taken. No lock is acquired while readySets.mu is held.

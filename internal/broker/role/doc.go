@@ -8,6 +8,7 @@
 //
 // # Terms
 //
+//   - A slave, also called a follower, is a broker that copies the master's log.
 //   - The status says whether a broker is the master. It is "following" (not the master), "promoting" (becoming the
 //     master), "leading" (the master) or "resigned" (no longer the master). All other parts of the broker ask Role for
 //     the status.
@@ -26,8 +27,8 @@
 // # Keeping topics, offsets and other state when the master changes
 //
 // Besides its log, a broker has tables, such as its topics and consumer offsets. The type State of package state
-// manages them. A slave copies the complete tables once, when it connects to its master. After that, the master writes
-// each change to the log as a "state record", and the slave reads the change from there.
+// manages them. A slave copies the complete tables when it connects to its master. After that, the master writes each
+// change to the log as a "state record", and the slave reads the change from there.
 //
 // A slave copies all of the master's tables (topics, offsets and so on) again whenever it may have missed a change, for
 // example in these cases:
@@ -42,15 +43,17 @@
 // A new master also finds out which delayed and timed messages the old master has already delivered, so that it does
 // not deliver them again. State.Lead and redelivery.FindDelivered implement this step.
 //
-// A master delivers a delayed message by appending a copy of the message to the log. It saves its delivery progress in
-// a separate file, but only after the followers have confirmed the copy. Saving earlier could lose the message:
+// A master saves its progress in delivering delayed messages only after the slaves have confirmed the deliveries. A
+// delivery appends a copy of the message to the log, but the progress is in a separate file. Saving that file earlier
+// could lose a message:
 //  1. The master appends the copy, and saves progress that counts the message as delivered.
-//  2. Another broker is elected before the followers have the copy.
+//  2. Another broker is elected before the slaves have the copy.
 //  3. The former master truncates the unconfirmed end of its log, which removes the copy.
 //  4. The former master's file still counts the message as delivered. If that broker becomes the master again with this
 //     file, it skips the message.
 //
-// The same rule applies to timed messages and transactions. State.Tasks and redelivery.Deliverer implement it.
+// For timed messages and transactions, too, the master saves only the progress that the slaves have confirmed. The code
+// is in State.Tasks and redelivery.Deliverer.
 //
 // With asynchronous replication, truncating the log after an election can remove the commit or rollback of a
 // transaction. Before the log is truncated, transaction.Manager.Rewind therefore marks such transactions as pending
@@ -61,8 +64,8 @@
 // Only a master can serve some requests, such as sends. Another broker that receives such a request can forward it to
 // the master. The code is in forward.go.
 //
-// Forwarding is restricted on a master that has just been replaced. As long as that broker still counts as an in-sync
-// replica, it forwards only oneway requests, which need no response.
+// A master that has just been replaced forwards only oneway requests, which need no response. This restriction lasts as
+// long as that broker still counts as an in-sync replica.
 //
 // If the replaced master forwarded a request that needs a response, that request would hang. For example, the new
 // master answers a send only when all in-sync replicas have copied the message. The replaced master is one of these
@@ -78,10 +81,10 @@
 //   - When a broker reads a damaged record, it replaces only that record, with a copy from another broker. Reason:
 //     truncating the log there would also remove intact records, and the other broker's copies of those may be damaged.
 //
-//   - The exception is a damaged record that the store finds at startup, when recovery replays the newest part of the
-//     log. The broker truncates its log at that record, and copies the rest again from the master. Reason: recovery has
-//     built the queues and tables without the damaged message. Replacing the record would not add the message to its
-//     queue. The code is in failover.repair and failover.unusable.
+//   - If recovery finds a damaged record at startup, while it replays the newest part of the log, the broker does
+//     truncate its log at that record. It then copies the rest again from the master. Reason: recovery has built the
+//     queues and tables without the damaged message. Replacing only the record would not add the message to its queue.
+//     The code is in failover.repair and failover.unusable.
 //
 //   - A broker takes the replacement for a damaged record from another broker only if both logs have the same epoch
 //     (the term of one master) at that offset (Role.LogPart). Reason: if the epochs differ, different masters have
@@ -106,10 +109,10 @@
 //     (failover.callControllers). Reason: a frozen controller then delays nothing. Every controller passes the request
 //     on to the controllers' leader, which accepts it only once.
 //
-//   - A replica that fails to apply a change to its tables registers with the controllers again, with the flag
-//     "suspect" (failover.watchTables). Reason: this replica must not be elected. A suspect broker is elected only if
-//     an operator forces it, or if the group has no other broker. The flag normally means that messages may be lost. It
-//     is reused here because controllers of earlier releases would not understand a new flag.
+//   - A slave that fails to apply a change to its tables reports itself to the controllers as suspect
+//     (failover.watchTables). Reason: its tables are out of date, so it must not be elected. A suspect broker is
+//     elected only if an operator forces it, or if the group has no other broker. The flag "suspect" normally means
+//     that messages may be lost. It is reused because controllers of earlier releases would not understand a new flag.
 //
 //   - A slave keeps track of the pending transactions (transaction/follow.go). Reason: as a new master, it must accept
 //     commits and rollbacks at once.

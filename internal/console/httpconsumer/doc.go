@@ -9,10 +9,12 @@
 // broker's POP receipt handle. So all state is at the brokers, and any server can serve any HTTP request. The code is
 // in pop.go and receipt.go.
 //
-// POP ignores how the pull consumers of a consumer group have divided the queues among themselves. If a group used POP
-// and pull together, it would get the same messages twice. So while a group has pull consumers, this server does not
-// use POP, but joins the group as one more pull consumer. The server also pulls from Java brokers, from brokers of
-// earlier releases, and from topics with batch queues. The code for pulling is in pull.go.
+// While a consumer group has pull consumers, the server that gets the HTTP request uses pull instead of POP. It joins
+// the group as one more pull consumer. POP would deliver messages twice, because it ignores how the pull consumers have
+// divided the queues among themselves.
+//
+// A server also uses pull for Java brokers, for brokers of earlier releases, and for topics with batch queues. The code
+// for pulling is in pull.go.
 //
 // When a server uses pull instead of POP for an HTTP client, that server, and not the broker, records which messages
 // are acknowledged. So the client must send its acknowledgement to the same server from which it received the message.

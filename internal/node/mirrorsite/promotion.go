@@ -27,9 +27,9 @@ type promotion struct {
 	request    protocol.LeadMirrorHeader
 }
 
-// run promotes the mirrored broker group g, so that it stops copying and serves clients itself. It blocks until the
-// group has a master. It chooses the server that becomes the first master, and stores that choice in the controllers'
-// state.
+// run promotes the mirrored broker group g, so that it stops copying and serves clients itself. run chooses the server
+// that becomes the first master, and stores that choice in the controllers' state. It then blocks until the group has a
+// master that serves clients.
 //
 // If an earlier promotion has already stored a choice, this method only waits for the master. But with 'goddard mirror
 // promote --force', it chooses again if the group still has no master, because the server that was chosen earlier may
@@ -98,8 +98,8 @@ func (p *promotion) leads(ctx context.Context) bool {
 const lastServerWait = 300 * time.Millisecond
 
 // chooseFirst asks all servers of the mirror to finish copying the source, and returns the broker that will become the
-// group's first master. Normally that broker has all data of the source. In a promotion with --force, it is the broker
-// that has copied the most.
+// group's first master. Normally that broker has all data of the source. With --force it may lack some. Brokers that
+// have copied the source's topics, groups and offsets then rank first, and among them the one with the longest log.
 func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 	timeout := finishTimeout + reportTimeout
 	if p.request.Force {
@@ -148,16 +148,16 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 			rank[a.Server == self]-rank[b.Server == self],
 		)
 	})
-	// Make the local server the first master if possible, because clients are already connected to it. In a planned
-	// move, clients get the mirror's routes before the promotion. These routes lead to the local server, because it
-	// runs the leader of the controllers.
+	// Prefer the local server as the first master, because clients are already connected to it. Before a planned
+	// promotion, clients are routed to the server that runs the leader of the mirror's controllers. This code always
+	// runs on that server.
 	//
 	// So if another server was chosen above, send FinishMirror to the local server again. Without --force, this request
 	// succeeds only if the server has all messages, topics, consumer groups and offsets of the source. If it succeeds,
 	// choose the local server instead.
 	//
-	// Another server may have a longer log, but its extra records are not messages. They only describe state such as
-	// topics and offsets, which the request has just checked.
+	// Choosing the local server loses nothing, even if another server has a longer log. The extra records are not
+	// messages. They describe state such as topics and offsets, and FinishMirror checks that the local server has it.
 	if first.Server != self && !p.request.Force {
 		again, cancel := context.WithTimeout(ctx, lastServerWait)
 		defer cancel()

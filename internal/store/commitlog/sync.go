@@ -118,9 +118,9 @@ type delivery struct {
 // next sync at once.
 const largeGroup = 256
 
-// passOn is called after a batch of records has been synced. The next step is Log.settled, which makes the records
-// readable and notifies their senders. If the followers must confirm the records first, Log.settled puts the batch on a
-// waiting list instead. passOn chooses the goroutine for this step:
+// passOn runs Log.settled for a batch that has just been synced, or leaves that call to another goroutine. Log.settled
+// makes the records readable and notifies their senders, or puts the batch on a waiting list if the followers must
+// confirm it first. The goroutine is chosen as follows:
 //
 //   - Usually the calling goroutine runs Log.settled, so the next sync must wait until that work is done. This short
 //     wait is useful: more records arrive meanwhile, and share the next sync.
@@ -209,11 +209,11 @@ var errNotWritten = errors.New("the disk is too slow: the message was not writte
 //
 //   - If the record is written but not synced, the sender gets FlushDiskTimeout. The record is in the log, and
 //     consumers will receive it.
-//   - If the record is not written yet, the sender gets an error, because the write may still fail.
+//   - If the record is not written yet, the sender gets errNotWritten, because the write may still fail.
 //
-// Some code inside the broker retries after any error. After this error, both the slow write and the retry could
-// succeed, which would store the message twice. Such code therefore embeds the type [Patient] in its Waiter. That
-// Waiter does not get the error, and waits until the write ends.
+// A sender whose Waiter embeds [Patient] never gets errNotWritten, and waits until the write ends. This is for code
+// inside the broker that retries after any error. If both the slow write and the retry succeeded, the message would be
+// stored twice.
 func (l *Log) expire() {
 	select {
 	case <-l.done:

@@ -154,8 +154,8 @@ func (p *parser) tooDeep() error {
 	return p.fault(p.tok.start, p.tok.end, fmt.Sprintf("at most %d levels", MaxDepth), "")
 }
 
-// put completes a new node n of the syntax tree by computing its depth and cost. The children of n must already be set.
-// put returns an error if the expression now exceeds MaxDepth or MaxCost.
+// put completes a new node n of the syntax tree, whose children must already be set. It computes the depth of n, and
+// adds the cost of n's operator to p.cost. It returns an error if the expression now exceeds MaxDepth or MaxCost.
 //
 // The returned operand holds the node and its range in the source text. The range begins at the given position, and
 // ends with the last token that the parser has consumed.
