@@ -81,8 +81,8 @@ func (p *Producer) report(c *asyncCall) {
 	asyncCalls.Put(c)
 }
 
-// firstAttempt describes the first attempt to send a message with SendAsync. SendAsync starts only this attempt
-// itself. If the attempt fails, the code that Send uses takes over: it handles the error and makes any retries.
+// firstAttempt passes the outcome of a failed attempt from SendAsync to the retry code of Send. SendAsync itself makes
+// only the first attempt to send a message. If that attempt fails, the retry code handles the error.
 type firstAttempt struct {
 	queue Queue
 	// trip describes the round trip to the broker: the connection that was used, and the response or error. trip.conn
@@ -108,7 +108,7 @@ type asyncSend struct {
 	result          SendResult
 	noWait          bool // a copy of Message.NoWait
 	alone           bool // whether the message must not be merged with others
-	declined        bool // whether the broker has just declined the message in a merged request
+	declined        bool // whether asyncSend.leave must send the message again, in a request of its own
 	// timer makes the attempt fail at attemptDeadline. It is needed only if this message shares a request with other
 	// messages, and has an earlier deadline than that request. Otherwise the request's own timeout is enough, and this
 	// field is nil.
@@ -282,12 +282,11 @@ func (a *asyncSend) succeed(resp *remoting.Command, h *protocol.SendResponse, no
 	return true
 }
 
-// decline arranges for the message to be written again, in a request of its own. It is called if the broker has refused
-// to take the message in a merged request. The broker has not stored the message, so the second write belongs to the
-// same attempt and uses up no retry.
+// decline arranges for the message to be written again, in a request of its own. It is called if the broker has
+// declined to take the message as part of a merged request. The broker has not stored the message, so the second write
+// uses up no retry.
 //
-// Do not also call asyncSend.answered for the refused message. Both methods decrement a.users, which must happen
-// exactly once for the outcome of each write.
+// For each write, call either decline or asyncSend.answered, never both: they release the same reference in a.users.
 func (a *asyncSend) decline() {
 	a.declined = true
 	a.leave()

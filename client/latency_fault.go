@@ -56,8 +56,8 @@ var penalties = []struct{ took, out time.Duration }{
 	{550 * time.Millisecond, 2 * time.Second},
 }
 
-// failureLatency decides how long a broker is avoided after a failed send. In the table above, a failure counts as a
-// response that took at least failureLatency.
+// failureLatency is the latency that is looked up in the penalties table after a failed send. If the send really took
+// longer, its real latency is used.
 const failureLatency = 10 * time.Second
 
 func newFaults() *faults {

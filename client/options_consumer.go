@@ -60,9 +60,9 @@ func Orderly(retryDelay time.Duration) ConsumerOption {
 // Broadcast delivers each message to every consumer of the group, instead of to only one consumer. RocketMQ calls this
 // mode MessageModel.BROADCASTING.
 //
-// Each consumer stores its own progress in a local file, see [OffsetDir]. The path of the file contains the client id,
-// and the client id contains the [Instance] name. With Broadcast, that name defaults to DEFAULT, so the path stays the
-// same after a restart. If several consumers of a group run on one machine, give each a different Instance.
+// Each consumer stores its own progress in a local file, see [OffsetDir]. If several consumers of a group run on one
+// machine, give each a different [Instance] name, or they would use the same file. The name is part of the client id,
+// and so of the file's path. With Broadcast, the name defaults to DEFAULT, so that a restarted consumer finds its file.
 //
 // A message whose handler fails is logged and not delivered again, unless the consumer is [Orderly].
 func Broadcast() ConsumerOption {

@@ -45,8 +45,8 @@ const (
 	traceGroup = "_INNER_TRACE_PRODUCER"
 	// traceBuffer is the maximum number of waiting events. Further events are dropped.
 	traceBuffer = 2048
-	// Several events share one message to the trace topic. It is sent when one of four limits is reached:
-	// the number of events, the size of the body, the size of the keys, or the waiting time of the first event.
+	// Events are sent when traceBatch of them are waiting, or when the first has waited for traceInterval. They share
+	// one trace message until its body reaches traceBytes or its keys reach traceKeyBytes. Then a new message begins.
 	traceBatch    = 64
 	traceBytes    = 64 << 10
 	traceKeyBytes = 16 << 10 // total size of ids and keys

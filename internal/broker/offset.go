@@ -51,11 +51,12 @@ type offsetHandler struct {
 // exists and was stored recently (see store.Store.Recent). This rule does not apply if SetZeroIfNotFound is false in
 // the request.
 //
-// If the group has no committed offset and is a lane, it starts at the physical offset that the master saved when the
-// lane was created. (A lane is a consumer group that takes over some messages of another group, to test a new release.)
+// A different rule applies to a lane, which is a consumer group that takes over some messages of another group to test
+// a new release. A lane without a committed offset starts at the commit log position that the master saved when the
+// lane was created.
 //
-// Finding the queue offset at which a lane starts may need a read from disk. If "inline" is true, query must not block,
-// so it returns router.ErrWouldBlock instead. The router then runs the request again on a worker goroutine.
+// Converting that position to a queue offset may need a read from disk. If "inline" is true, query must not block, so
+// it returns router.ErrWouldBlock instead. The router then runs the request again on a worker goroutine.
 func (h *offsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Command, error) {
 	var req protocol.QueryOffsetHeader
 	if err := req.Decode(x.Request.Fields); err != nil {
@@ -140,7 +141,7 @@ func (h *offsetHandler) update(x *remoting.Exchange) (*remoting.Command, error) 
 	case req.Kept && protocol.IsMemberGroup(string(req.ConsumerGroup)):
 		return nil, protocol.CheckGroup(string(req.ConsumerGroup))
 	case req.Kept && h.role.FollowsElectedMaster():
-		return nil, role.ErrFollower // the sender keeps the offset for the real master
+		return nil, role.ErrFollower // the slave that forwarded this offset keeps it for the real master
 	case req.Kept && req.HasQueueID && req.HasOffset:
 		h.state.CommitKept(&offset.Kept{
 			Topic:      string(req.Topic),
@@ -199,7 +200,7 @@ func hasAmbiguousKey(topic string, group []byte) bool {
 //
 // Not every master writes offset changes to the commit log. A master begins to do so when either of these happens:
 //   - A slave asks for the master's tables, such as the consumer offsets.
-//   - A feature such as POP or purging needs the log to make its own changes durable (see State.StartRecording).
+//   - Another feature, such as POP, starts to save its state in the commit log (see State.StartRecording).
 func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 	if h.role.FollowsElectedMaster() && !x.ReplyTo().Oneway() {
 		h.state.WhenMasterHasKept(answerUnless(x, okEmpty))

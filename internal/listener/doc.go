@@ -42,9 +42,9 @@
 //   - If a port leads to several broker groups and a request names no broker, the request code decides what happens.
 //     Some requests, such as heartbeats and changes of topics, go to all broker groups (all_groups.go). For a few
 //     others, the listener finds the broker group elsewhere, for example in the request's body. The rest are refused.
-//   - In responses, the listener replaces the broker's address in messages and offset ids with its own (store_host.go).
-//     An offset id is the message id that the broker assigns. RocketMQ's tools connect to the address in it, and must
-//     not bypass the listener. The message on disk is not changed.
+//   - Messages and offset ids (the message ids that a broker assigns) contain the broker's address. RocketMQ's tools
+//     connect to that address, and would bypass the listener. So in responses, the listener replaces it with the
+//     listener's address (store_host.go). The message on disk is not changed.
 //   - The port in that replacement address is the broker's group port, or the main port if it has no group port.
 //   - The listener holds no lock while it calls a method of a peer or of a network connection.
 package listener

@@ -64,9 +64,9 @@ func namespaceOf(ctx context.Context, req any) (name, other string) {
 // enterNamespace adds the client's namespace to each topic and group name in a request. For example, "orders" becomes
 // "test%orders".
 //
-// It returns the namespace that the caller must remove from the names in the responses. The result is "" if the request
-// has no namespace, or if namespaces are disabled. It is also "" if the client itself wrote a name such as
-// "test%orders", because that client expects the same form in the responses.
+// The result toRemove is the namespace to remove from the names in the responses. It is "" if the request has no
+// namespace, or if namespaces are disabled. It is also "" if the client itself wrote a full name such as "test%orders",
+// because that client expects full names in the responses.
 func (s *service) enterNamespace(ctx context.Context, req any) (toRemove string, err error) {
 	name, other := namespaceOf(ctx, req)
 	if name == "" {
@@ -124,8 +124,8 @@ func leaveNamespace(name string, resp any) any {
 		return resp
 	}
 	if command, ok := resp.(*pb.TelemetryCommand); ok {
-		// Change a copy. The send queue (outbox) has added the command's size to its byte count, and measures the
-		// command again after the send to subtract that size.
+		// Change a copy, because the original must keep its size. The send queue (outbox) adds that size to its byte
+		// count before the send, and measures the command again afterwards to subtract it.
 		resp = proto.CloneOf(command)
 	}
 	eachResource(resp, func(r **pb.Resource, _ resourceKind) {
@@ -225,8 +225,8 @@ func (c *cluster) namespacesAtNameServer(ctx context.Context) (bool, error) {
 // checkHandleNamespace keeps a client from reaching a message of another namespace with a forged receipt handle. The
 // handle contains an offset in the commit log, which could point to any message.
 //
-// The check applies only if the request's topic is in a namespace. It reads the message at the handle's offset, and
-// returns an error if the message is outside that namespace.
+// The check applies only if namespaces are enabled and the request's topic is in a namespace. It reads the message at
+// the handle's offset, and returns an error if the message is outside that namespace.
 func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d delivery) error {
 	name := namespace.OfName(d.topic)
 	if name == "" {

@@ -101,9 +101,8 @@
 // A queue offset is final only when Waiter.Appended reports success. If the write fails because the disk is full, the
 // message is not stored, and a later message gets its offset.
 //
-// Reads stop at the confirm offset. Only Store.ReadLog reads further, to the end of what is written to the files.
-// Besides these two positions, the log tracks how far its records are flushed (synced to disk) and delivered (their
-// senders are notified).
+// Reads stop at the confirm offset. Only Store.ReadLog reads further, to the end of what is written to the files. A
+// written record may not be synced yet, and its sender may still wait for the result.
 //
 // Call Reset or Close on a commitlog.Scanner when you have finished reading. The log keeps its tail in chunks of
 // memory, and cannot reuse a chunk while a Scanner is reading it.
@@ -161,9 +160,8 @@
 //	checkpointer.mu, Log.writing, Repairer.restoring > checksums.frame.mu > checksums.Table.mu > segment.Handles.mu
 //	checkpointer.mu, Log.writing > checksums.Table.saving > checksums.frame.mu
 //
-// In this order, releaser.releasing comes directly after Log.writing, before all the other locks that follow
-// Log.writing. For example, a goroutine that needs both releaser.releasing and dispatched.mu must take
-// releaser.releasing first.
+// One rule is not in the list: take releaser.releasing before any other lock that comes after Log.writing, such as
+// dispatched.mu.
 //
 // # Decisions
 //
@@ -171,9 +169,9 @@
 // large sync would keep the disk busy, and would delay the next sync of the commit log. For the same reason, the
 // background sync of the key index pauses between pieces.
 //
-// Each piece costs a system call, even if it has not changed. So the frequent syncs of the key index go through only
-// the pieces with new entries (keyindex.Index.SyncEntries). A checkpoint of the index also changes the hash table at
-// the start of the file, so its sync begins with the first piece.
+// Syncing a piece costs a system call, even if the piece has not changed. So the frequent syncs of the key index cover
+// only the pieces with new entries (keyindex.Index.SyncEntries). After the hash table at the start of an index file has
+// been written, the sync begins with the first piece (keyindex.Index.Sync).
 //
 // One goroutine adds keys to the key index, and another syncs the index to disk, so that indexing continues during a
 // sync. This matters because the store slows down senders when the index falls far behind the log.
@@ -204,9 +202,9 @@
 // exist. The likely cause is a disk that is not mounted, and the broker would otherwise run without the messages on
 // that disk.
 //
-// After a crash, recovery adds all records after the last checkpoint to their queues again. If records of a deleted
-// topic were among them, they could get into a new topic with the same name. To prevent that, Deleter.DeleteTopic waits
-// until the topic's pending messages are written, and then writes a checkpoint.
+// Deleter.DeleteTopic waits until the topic's pending messages are written, and then writes a checkpoint. After a
+// crash, recovery dispatches all records that follow the last checkpoint. If the deleted topic's records were among
+// them, they could get into a new topic with the same name.
 //
 // After a replicated store restarts, it does not know whether the followers have its newest records. So it must hide
 // these records from consumers until the followers confirm them:

@@ -34,12 +34,14 @@
 //
 // An adoption may repeat messages, but it never skips any, even if the broker has mistaken another process on the same
 // host for a restart. To ensure this, the broker moves the member's offsets back to the time of the new client's first
-// request. It goes back no further than the group's MemberExpiry. For example:
-//  1. The new client first asks for messages at 10:00.
-//  2. The old client receives a message that was stored at 10:01, and then stops.
-//  3. The new client adopts the member. The broker moves the member's offsets back to 10:00.
-//  4. The new client gets the message from 10:01. If it has already received that message before the adoption, it now
-//     has a duplicate.
+// request. For example:
+//  1. The old client asks for messages just before 10:00:00. Its request waits at the broker.
+//  2. The new client first asks for messages at 10:00:00.
+//  3. A message is stored at 10:00:05. The old client receives it, and then stops.
+//  4. The new client adopts the member. The broker moves the member's offsets back to 10:00:00.
+//  5. The new client gets the message. This is a duplicate if it also received the message before the adoption.
+//
+// The offsets move back by at most the group's MemberExpiry, the time for which a departed member is kept.
 //
 // # Retries
 //
@@ -55,8 +57,8 @@
 // members are left out, so that they cannot keep the group's offsets from advancing.
 //
 // If a group has unread messages in a topic when an operator sets deliver.to=all, only the first member that reads the
-// topic gets them. That member starts at the group's offsets, which stay unchanged until then. So the broker needs no
-// extra state to remember these messages.
+// topic gets them. The group's offsets do not move until that member arrives, and the member starts at them. So the
+// broker needs no extra state to remember these messages.
 //
 // # Failover
 //

@@ -13,9 +13,10 @@
 // it logs the fault once, and logs again when the fault is resolved. In between, the fault is counted in a metric and
 // returned by the request CHECK_CONSUMER_GROUPS.
 //
-// The checks cover only what the broker can know. Some groups store their progress themselves: broadcasting groups, and
-// pull consumers that never commit. The broker does not know their offsets, so it cannot check whether they advance. A
-// queue without unread messages is never reported, because its offset has no reason to advance.
+// The broker cannot check the progress of groups that store their offsets themselves: broadcasting groups, and pull
+// consumers that never commit.
+//
+// A queue without unread messages is never reported, because its offset has no reason to advance.
 //
 // RocketMQ does not detect misconfigured or stuck consumer groups. Its tools only show offsets.
 package groupcheck

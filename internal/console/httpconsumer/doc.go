@@ -9,9 +9,8 @@
 // broker's POP receipt handle. So all state is at the brokers, and any server can serve any HTTP request. The code is
 // in pop.go and receipt.go.
 //
-// While a consumer group has pull consumers, the server that gets the HTTP request uses pull instead of POP. It joins
-// the group as one more pull consumer. POP would deliver messages twice, because it ignores how the pull consumers have
-// divided the queues among themselves.
+// While other members of the consumer group use pull, the server that gets the HTTP request joins the group and pulls
+// too. POP would deliver messages twice, because it ignores how these members have divided the queues among themselves.
 //
 // A server also uses pull for Java brokers, for brokers of earlier releases, and for topics with batch queues. The code
 // for pulling is in pull.go.

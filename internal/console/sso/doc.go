@@ -21,8 +21,8 @@
 // console authenticates itself to the provider. If the two were the same, anybody who can read the client secret at the
 // provider could forge a session cookie for any person.
 //
-// Service.Run fetches the identity provider's endpoints and signing keys in the background. So a provider that is down
-// delays neither the start of a server, nor the requests of users whose accounts are stored in Goddard.
+// Service.Run fetches the provider's endpoints and signing keys in the background. So a provider that is down delays
+// neither the start of a server, nor the requests of local users.
 //
 // RocketMQ has no counterpart to this package. docs/operate/single-sign-on.md describes single sign-on for operators.
 package sso
