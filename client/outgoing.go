@@ -30,8 +30,8 @@ type outgoing struct {
 	// to a pool, so that later batches can reuse them.
 	memory *batchMemory
 	async  bool // whether SendAsync sends the message
-	// first passes an unsuccessful first attempt of SendAsync on to Producer.sendOnce, which finishes the attempt and
-	// sets the field back to nil:
+	// first holds SendAsync's first attempt to send the message, if that attempt did not succeed. Producer.sendOnce
+	// finishes the attempt, and sets the field back to nil:
 	//   - If the request was not sent, sendOnce sends it to the queue that SendAsync chose.
 	//   - If the request was sent, sendOnce processes the saved response or error.
 	first *firstAttempt
@@ -129,7 +129,7 @@ func illegal(m *Message, format string, a ...any) error {
 	return &Error{Code: CodeMessageIllegal, Op: opSend(m), Err: fmt.Errorf(format, a...)}
 }
 
-// outgoing is a method that returns m in encoded form, ready to send. It validates m, and compresses a large body.
+// outgoing returns m in encoded form, ready to send. It validates m, and compresses a large body.
 func (c *producerConfig) outgoing(m *Message, now time.Time) (*outgoing, error) {
 	o := new(outgoing)
 	if err := c.encode(o, m, now); err != nil {

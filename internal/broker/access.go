@@ -3,8 +3,9 @@
 
 package broker
 
-// This file tells access control which fields of each request contain the names of topics and consumer groups. Without
-// this information, the caller needs the request's right (such as Sub) on all topics or all consumer groups.
+// This file tells access control which fields of each request contain the names of topics and consumer groups. For
+// example, a pull then needs the right Sub only on the topic and the group that it names. Without this information,
+// access control would require the right on all topics or all consumer groups.
 
 import (
 	"bytes"
@@ -119,8 +120,9 @@ func requestRights() map[int32]router.Rights {
 	return all
 }
 
-// noteLane is the manual's note on the extra right needed to change a consumer lane. A lane is a consumer group that
-// takes a share of the messages of another group, its base group: for example, 5 percent in a canary release.
+// noteLane is text for the generated documentation of rights. It is added to requests that can change a consumer lane.
+// A lane is a consumer group that takes a share of the messages of another group, its base group: for example, 5
+// percent in a canary release.
 //
 // Changing a lane affects the base group, so laneChanges.checkRights requires Create on the base group.
 const noteLane = "a consumer lane also needs Create on its base group"
@@ -136,15 +138,13 @@ type needs struct {
 func (n needs) topic(name string) { n.check.Need(n.actions, auth.Topic, []byte(name)) }
 func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(name)) }
 
-// both requires one of the rights in n.actions on a topic, and likewise on a consumer group.
+// both requires one of the rights in n.actions on a topic, and likewise on a consumer group. Use it only for requests
+// that cannot return another group's retry messages, such as an acknowledgement. For other requests, call n.topic and
+// n.group.
 //
-// Calling n.both(topic, group) is usually the same as calling n.topic(topic) and n.group(group). The difference matters
-// if two groups share a retry topic. For example, %RETRY%a_b holds the retries of group "a_b", and also the POP retries
-// of group "a" in topic "b". For a request of group "a_b", choose by the kind of request:
-//   - If the request cannot return messages of group "a", call n.both(). An acknowledgement is an example. The client
-//     then needs no rights on group "a".
-//   - If the request might return messages of group "a", call n.topic() and n.group(). The client then needs rights on
-//     group "a" too.
+// The choice matters if two groups share a retry topic. For example, %RETRY%a_b holds the retries of group "a_b", and
+// also the POP retries of group "a" in topic "b". If group "a_b" sends a request for this retry topic, n.topic requires
+// rights on group "a" too, but n.both does not.
 func (n needs) both(topic, group string) {
 	n.check.AsMember([]byte(group))
 	n.topic(topic)
@@ -171,8 +171,9 @@ func inBody[T any](find func(needs, *T)) func(*auth.Check, auth.Actions, *remoti
 // needSend builds the access check (router.Rights.Find) for a send. The string parameters are the names of the header
 // fields that hold the topic, the properties and the batch flag.
 //
-// A message can list light message queues (LMQ) that also receive it. The sender needs the right to send to those
-// queues too. If the list is inside the body of a batch, the sender needs that right on all topics.
+// A message can list light message queues (LMQs) that also receive it. The sender needs the right to send to each of
+// these LMQs too. This check does not decode the messages of a batch. So if one of them lists LMQs, the sender needs
+// the right to send to all topics.
 func needSend(
 	topics *topic.Table, topicField, propertiesField, batchField string,
 ) func(*auth.Check, auth.Actions, *remoting.Command) {

@@ -43,17 +43,16 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	if !req.Resume {
-		// Refuse the pause if the cluster has not finished its upgrade to a release that supports pausing. To find that
-		// out, build temporary group settings in which the member is paused. The function h.check returns an error for
-		// settings that the cluster does not support yet.
+		// Refuse the pause if the cluster has not finished its upgrade to a release that supports pausing. h.check
+		// rejects group settings that the cluster does not support yet, so pass it sample settings with a paused
+		// member.
 		if err := h.check(protocol.NewSubscriptionGroupConfig(req.Group).WithPausedList(req.Member)); err != nil {
 			return nil, err
 		}
 	}
 	pause := func(before *group.Config) (*group.Config, error) {
-		// One request can pause or resume the member on several brokers. The argument "before" holds the settings of
-		// the consumer group on one of them. If that broker lacks the group, "before" is nil, so start from the local
-		// settings instead.
+		// If "before" is nil, start from this broker's settings of the consumer group. One request can change several
+		// brokers, and "before" is nil for a broker that lacks the group.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,

@@ -20,15 +20,14 @@ import (
 const (
 	// reportLifetime is how long the controller uses the health report from a broker's last heartbeat.
 	//
-	// The value is longer than the heartbeat timeout (masterTimeout), because a slow server may often miss that
-	// timeout. If its report expired with each late heartbeat, the health check would lack the data to see that the
-	// server is slow.
+	// The value is longer than the heartbeat timeout (masterTimeout), because a slow server's heartbeats are often
+	// late. The health check needs that server's last report to see that the server is slow.
 	reportLifetime = 3 * time.Second
 	// verdictLifetime is how long the result of a health check stays valid. An older result is not sent to brokers.
 	//
-	// The limit keeps a former leader of the controllers from contradicting the new leader. Liveness.Judge normally
-	// runs several times a second, so an expired result means that this controller was blocked, probably by its disk.
-	// The other controllers may have elected a new leader in that time.
+	// Liveness.Judge normally runs several times a second. So an older result means that this controller was blocked,
+	// probably by its disk. The other controllers may have elected a new leader in that time, and the old result could
+	// contradict what that leader tells the brokers.
 	verdictLifetime = time.Second
 )
 
@@ -56,8 +55,8 @@ func (l *Liveness) Judge(now time.Time, s *State) bool {
 			}
 			b := health.Broker{ID: r.ID, Server: serverOf(r), Master: r.ID == g.Master, Report: new(c.Health)}
 			if b.Master {
-				// If the followers cannot connect to the master, report the duration of that outage as their lag.
-				// Without new messages, the measured lag would not show the problem.
+				// A master measures lag as the time that a new message takes to reach a follower. Without new messages,
+				// this would not show that the followers are cut off. So count the duration of such an outage as lag.
 				stalled := l.stalled(now, g).Milliseconds()
 				b.LagMillis = max(b.LagMillis, stalled)
 				b.LagFloorMillis = max(b.LagFloorMillis, stalled)
@@ -109,9 +108,9 @@ func (l *Liveness) healthier(now time.Time, g *Group, to, from *Replica) bool {
 	if next != old || next == disabled {
 		return next < old
 	}
-	// Both brokers have the same rating, so compare their disk usage. A server with a nearly full disk can still be
-	// rated healthy, because health.Judge always rates fewer than half of the servers as impaired. For example, if two
-	// of three servers lack space, at most one is rated impaired.
+	// Both brokers have the same rating, so compare their disk usage. The rating alone can hide a nearly full disk,
+	// because health.Judge can rate only a minority of the servers as impaired. For example, if two of three servers
+	// lack space, at most one is rated impaired.
 	return health.LacksRoom(&l.contactOf(now, g, from).Health) && health.HasRoom(&l.contactOf(now, g, to).Health)
 }
 
@@ -138,7 +137,7 @@ func (l *Liveness) electable(now time.Time, g *Group) []*Replica {
 // more free space than the master.
 //
 // The master is replaced without this wait in two cases:
-//   - The health check has already watched the master's problem for long enough to confirm it (health.Record.Acute).
+//   - The health check has confirmed that the master's server has a lasting problem (health.Record.Acute).
 //   - No follower can copy from the master.
 const reliefWait = 1500 * time.Millisecond
 

@@ -18,8 +18,8 @@
 //   - A broker name is the name that a master (id 0) and its slaves share. Each of these brokers has its own address.
 //   - A registration is the entry of one broker address in one cluster. It ends when it expires, when its connection
 //     closes, or when the broker unregisters.
-//   - The acting master is the slave with the smallest id. Clients may read from it while its broker name has no
-//     master.
+//   - The acting master is the slave that clients may read from while a broker name has no master. It is the slave with
+//     the smallest id.
 //
 // The package corresponds to RocketMQ's namesrv. There, RouteInfoManager is the route table, KVConfigManager holds the
 // key-value settings, and BatchUnregistrationService is the queue of unregistrations.

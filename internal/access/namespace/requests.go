@@ -74,8 +74,10 @@ var (
 )
 
 // requests maps a request code to a description of where that request and its response contain topic and group names.
-// A nil value means that the request is refused if it names a namespace. The same holds for a request that is not
-// listed, if it concerns topics, groups or messages.
+//
+// A request that is sent with a namespace is refused in two cases:
+//   - Its code maps to nil.
+//   - Its code is not in the map, and the request concerns topics, groups or messages.
 var requests = map[int32]*entry{
 	// These are the requests of producers. The handle for recalling a timed message contains the topic's name with its
 	// namespace. The handle needs no translation, because clients only pass it back to the broker.

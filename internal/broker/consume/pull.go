@@ -156,8 +156,8 @@ func (h *Reader) serve(p *pulling) error {
 	// Store the consumer offset that the pull request carries, if any. The system group GroupSysTrans is excluded,
 	// because only the broker may change its offsets.
 	//
-	// As in RocketMQ, CommitOffset is stored even if the response is "offset moved". That does no harm, because the
-	// client then commits the offset that the response names.
+	// As in RocketMQ, CommitOffset is stored even if the response tells the consumer to continue at another offset
+	// ("offset moved"). The client then commits that other offset, which replaces the one stored here.
 	if p.req.SysFlag&protocol.PullCommit != 0 && p.group.GroupName != protocol.GroupSysTrans {
 		h.d.Offsets.CommitBytes(p.req.Topic, p.req.Group, p.req.QueueID, p.req.CommitOffset)
 	}
@@ -185,8 +185,8 @@ func (h *Reader) serve(p *pulling) error {
 	wait := p.req.SysFlag&protocol.PullSuspend != 0 && pullCode(p.result.Status, p.read.Offset) == protocol.PullNotFound
 	if err := h.d.Role.Isolation(); wait && err != nil {
 		// This master is cut off from the cluster and may have been replaced. New messages would then arrive at the new
-		// master, so the pull would wait here in vain. Refuse the pull. After an error, the consumer looks up the
-		// master's address again in the topic's route.
+		// master, so the pull would wait here in vain. Refuse the pull, so that the consumer looks up the master's
+		// address again in the topic's route.
 		p.refuse(&pullRefusal{Error: *err})
 		return nil
 	}
@@ -321,8 +321,8 @@ func (h *Reader) setMoved(p *pulling, offset int64) {
 // setNoMessage sets p.result to "no new message", without reading the queue. A consumer that gets this result pulls
 // again from the same offset.
 //
-// One use is to save memory when a consumer does not read its responses fast enough. They pile up in the broker, and
-// thousands of the consumer's held pulls may still need a response. Empty responses keep that pile small.
+// For example, a consumer gets this result if it reads its connection too slowly. Its unsent responses pile up in the
+// broker's memory, and it may have thousands more pulls waiting. Answering those without messages saves memory.
 func (h *Reader) setNoMessage(p *pulling) {
 	first, end := h.d.Store.QueueRange(p.topic.TopicName, p.req.QueueID)
 	p.body = p.body[:0]

@@ -188,8 +188,8 @@ func groupOffline() *pullRefusal {
 	return refusePull(protocol.SubscriptionNotExist, "the consumer's group info not exist%s", protocol.HelpSuffix)
 }
 
-// subscription is the step that sets the filter of a pull. If the request carries a subscription, the filter comes from
-// the request. Otherwise the filter comes from the heartbeats of the consumer group's members.
+// subscription sets p.filter, or returns a refusal. If the request carries a subscription, the filter comes from the
+// request. Otherwise the filter comes from the heartbeats of the consumer group's members.
 //
 // Members of a group may have different subscriptions for a while, for example during a deployment. A pull is then
 // filtered by the subscription of the member that sent it. With another member's subscription, the pull could skip
@@ -239,12 +239,11 @@ func (h *Reader) subscription(p *pulling, consumers *group.Consumers) *pullRefus
 // them. RocketMQ's clients do so because the broker filters only by the hash of the tag, and two tags can have the same
 // hash.
 //
-// The result matters if the broker does not know the client's current filter. For example, the pull has subscription
-// version 8, but the client's last heartbeat had version 7. There are two cases:
-//   - If the client filters messages itself, the broker can safely send it all messages.
-//   - Otherwise the broker serves the pull only if some member of the group has reported version 8 or newer.
+// The broker can serve such a client without knowing its current filter, by sending it all messages. For example, it
+// does so if a pull has subscription version 8, but the client's last heartbeat had version 7. If the client does not
+// filter, that pull is refused until some member of the group has reported version 8 or newer.
 //
-// If the broker always required the current version, a Java 5.x consumer would stall in about one of ten starts:
+// If the broker refused all such pulls, a Java 5.x consumer would stall in about one of ten starts:
 //  1. The client gives its subscription a new version in its first rebalance.
 //  2. The client tries to report that version in a heartbeat. It gives up if it is already sending a heartbeat.
 //  3. The broker refuses the client's pulls for 30 s, until the next periodic heartbeat.

@@ -16,5 +16,5 @@
 //   - A stale request still uses the offset of a message in the tail. The mirror reuses those queue offsets and
 //     physical offsets for its own new messages, so the request may refer to the wrong message. See stale.go.
 //
-// RocketMQ has no cut-over feature like this package.
+// RocketMQ has no equivalent of this package.
 package cutover

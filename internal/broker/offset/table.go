@@ -52,15 +52,16 @@ type Options struct {
 
 	// ReadsLite reports whether a consumer group reads lite topics, which are small streams inside a parent topic.
 	//
-	// The table does not remember such a group when a lite topic is deleted, because the group's clients hold no
-	// offsets. Other groups that have read a deleted topic are normally remembered, so that their clients do not
-	// continue at old offsets if the topic is created again.
+	// When a topic is deleted, the table normally remembers the groups that have read it. This keeps their clients from
+	// continuing at old offsets if the topic is created again. For a deleted lite topic, the table skips this step if
+	// ReadsLite returns true, because the clients of such a group hold no offsets.
 	//
 	// ReadsLite is called with locks held, and must not block. A nil function means false.
 	ReadsLite func(group string) bool
 
-	// AllowJournal is called before the table starts a journal, which is a file that holds only the changes to the
-	// offset file. If it returns an error, the table rewrites the whole offset file instead. It may be nil.
+	// AllowJournal returns nil if the table may start a journal, a file that holds only the changes to the offset file.
+	// Older releases do not read journals. If AllowJournal returns an error, the table rewrites the whole offset file
+	// instead. A nil function always allows a journal.
 	AllowJournal func() error
 
 	// Since returns the position in the log (a physical offset) at which a topic was created, or 0 if that is unknown.
@@ -103,10 +104,10 @@ type Table struct {
 	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
 	byTopic, byGroup index
 	deleted          deletedTopics
-	// unsavedMarks holds the names of the topics whose mark (their entry in t.deleted) has an unsaved change.
+	// unsavedMarks holds the names of the topics whose entry in t.deleted has an unsaved change.
 	//
-	// A mark lists the consumer groups that have read a deleted topic. If the topic is created again, these groups must
-	// start at offset 0, and not at their old offsets.
+	// Such an entry is called a mark. It lists the consumer groups that have read the deleted topic. If the topic is
+	// created again, these groups must start at offset 0, and not at their old offsets.
 	unsavedMarks map[string]struct{}
 	version      protocol.DataVersion
 
@@ -266,8 +267,8 @@ func (t *Table) count() {
 	}
 }
 
-// Query returns the offset at which a consumer group continues in a queue. Usually that is the committed offset. After
-// an operator has reset the offset, Query returns the target of the reset until a consumer has received that reset.
+// Query returns the offset at which a consumer group continues in a queue. Usually that is the committed offset. If an
+// operator has reset the offset and no consumer has been told yet, Query returns the offset that the operator chose.
 //
 // Query returns false if there is no offset, or if the committed offset is negative.
 func (t *Table) Query(topic, group string, queue int32) (int64, bool) {
@@ -360,9 +361,8 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 // RemoveGroup removes all offsets of a consumer group, and reports whether there were any. The removal is on disk after
 // the next Flush.
 //
-// Set hasMembers if consumers of the group are still connected. The table then keeps one fact about the group: it must
-// start at offset 0 in topics that were deleted and created again. Without this fact, the consumers could skip
-// messages:
+// Set hasMembers if consumers of the group are still connected. The table then remembers to start the group at offset 0
+// in topics that were deleted and created again. Without that, the consumers could skip messages:
 //  1. A topic is deleted and created again. The consumers still have offsets of the old topic in memory.
 //  2. The group is removed, and the connected consumers auto-create it again.
 //  3. The consumers continue at the old offsets, and miss the first messages of the new topic.

@@ -118,9 +118,9 @@ func (t *Table) accepts(e *Entry) bool {
 //  2. Server B joins later with a newer copy. B offers the same topic for import, with the Origin.Revision 9.
 //  3. Both numbers are revisions of the lost cluster, so they can be compared. B's version replaces A's.
 //
-// An Origin makes an entry larger. So in a nearly full table, some topics and consumer groups may get no Origin:
-//  1. SetOrigin first handles all other entries, such as users and settings, whatever the table's size is.
-//  2. It then handles topics and consumer groups, and stops when the table's size exceeds MaxTable.
+// An Origin makes an entry larger. Once the table's size exceeds MaxTable, SetOrigin skips the remaining topics and
+// consumer groups. Other entries, such as users and settings, are handled first and are never skipped for lack of
+// space.
 //
 // An import never replaces an entry that has no Origin, because the table cannot tell which version is newer.
 func (t *Table) SetOrigin(source string, keep bool) {

@@ -9,8 +9,7 @@
 // after its call has ended. So the response must count against the memory budget until package grpc has written or
 // discarded it.
 //
-// To learn when a response has been written or discarded, this package uses gRPC's buffer pools, because package grpc
-// has no callback for that event. When package grpc has finished with a buffer, it calls Put on the buffer's pool. So
-// Codec gives the last buffer of each response a special pool, whose Put method releases the memory that was reserved
-// for the response.
+// Package grpc has no callback for a written or discarded response. But when it has finished with a buffer, it calls
+// Put on the buffer's pool. So Codec gives the last buffer of each response a special pool, whose Put method returns
+// the response's memory to the budget.
 package outlet

@@ -17,8 +17,8 @@
 // The simulated brokers auto-create topics and consumer groups. They may also remove unexpired messages when a disk is
 // full.
 //
-// A checker, called the model, records the results that the clients and the simulated operator have received. It
-// verifies these guarantees:
+// A checker (the model, in model_*_test.go) records the results that the clients and the simulated operator have
+// received. It verifies these guarantees:
 //
 //   - Each message whose send was acknowledged reaches each consumer group, and keeps its queue and offset. No message
 //     is stored or handled twice.
@@ -39,11 +39,11 @@
 //   - In a rolling restart, no send fails and no delivery takes more than 5 s. The check is in rolling_restart_test.go.
 //
 // The user manual in docs/ allows exceptions to these guarantees. For each exception, model_rules_test.go has a rule
-// that quotes the manual. The checker accepts a broken guarantee only if a rule explains it.
+// that quotes the manual.
 //
-// A rule "explains" a lost, repeated or reordered message by finding an event that could have been the cause, such as a
-// compaction or a power cut. For example, a compaction explains a missing message only if a later message with the same
-// key existed at that time.
+// The checker accepts a broken guarantee only if a rule explains it: the rule must find an event that could have been
+// the cause, such as a compaction or a power cut. For example, a compaction explains a missing message only if a later
+// message with the same key existed at that time.
 //
 // Each run keeps a log of its events, called the history. The last line shows how many messages each rule has
 // explained.
