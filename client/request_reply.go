@@ -57,8 +57,8 @@ func (p *Producer) request(ctx context.Context, m *Message) (reply *Received, re
 	} {
 		o.header.Properties = message.AppendProperty(o.header.Properties, property[0], property[1])
 	}
-	// A broker can forward the reply only to a client that it knows from a heartbeat. So before sending m, first look
-	// up the topic's brokers. Then ensureHeartbeats makes sure that this producer has sent them a heartbeat.
+	// Make sure that the topic's brokers have had a heartbeat from this producer, because they cannot forward the reply
+	// otherwise. Look up the route first, so that ensureHeartbeats knows these brokers.
 	if _, failed := p.route(ctx, deadline, o.topic); failed != nil {
 		return nil, res, failed
 	}

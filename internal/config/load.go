@@ -17,8 +17,9 @@ import (
 // Target is a Config struct that Load fills.
 type Target struct {
 	Config any // a pointer to the Config of a package, which holds the default values
-	// Except is a list of keys that Load skips for this Config struct. For example, a broker and a name server in one
-	// process cannot share a port. So the name server's list contains listenPort, and only the broker gets that value.
+	// Except lists the keys that Load skips for this Config struct. For example, a broker and a name server in one
+	// process cannot share a port. So the name server's Target has listenPort in Except, and only the broker gets that
+	// setting.
 	Except []string
 	// Extra is true if the settings belong to the whole process, and not to one role such as the broker. Loaded.Print
 	// omits such a setting if the user has not set it anywhere.
@@ -148,7 +149,7 @@ func (l *Loaded) Lay(layers ...Layer) error {
 			// Remember the setting if it asks for a safety feature that Goddard lacks. The server then refuses to
 			// start, unless the operator gives a flag such as --ignore-setting. Two kinds of settings skip this check:
 			//   - Those from admin requests, because a request must not make the next start fail.
-			//   - Those that a process-wide Config struct (Target.Extra) has accepted.
+			//   - Those that Goddard handles in a process-wide Config struct (Target.Extra).
 			protects := layer.Source != FromRequest && !extra && l.protects(layer.Source, s)
 			if err == nil && !protects && !taken && !l.warned[s.Key] {
 				l.warned[s.Key] = true
@@ -314,8 +315,8 @@ func (l *Loaded) nameMisread(err error) error {
 	return fmt.Errorf("%w (%s)", err, strings.Join(causes, "; "))
 }
 
-// Unused returns a warning for each setting that the user has set, but that has little or no effect because of another
-// setting. Settings with their default value get no warning.
+// Unused returns a warning for each setting that the user has changed from its default, but that has little or no
+// effect because of another setting.
 //
 // A Config struct reports its ineffective settings through a method `Unused() map[string]string`, which maps each key
 // to a reason. The warning is "KEY=VALUE" followed by the reason. So a reason must read like "has no effect without

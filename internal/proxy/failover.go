@@ -39,8 +39,8 @@ var errFormerMaster = protocol.Errorf(protocol.ServiceNotAvailable,
 // are any, the proxy checks regularly whether this master hangs and has been replaced.
 type masterCalls struct {
 	count atomic.Int32
-	// last holds the broker name and the topic of the latest request. checkMaster looks up the route of that topic
-	// to learn whether this broker is still the master.
+	// last holds the broker name, address and topic of the latest request. checkMaster looks up the route of that topic
+	// to learn whether the master is still at that address.
 	last atomic.Pointer[remote]
 	// abandoned is the number of times that checkMaster has closed the connections to this master. checkMaster does
 	// that when the master hangs and has been replaced. If the number changes during a request that fails, the proxy

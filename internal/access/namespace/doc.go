@@ -21,9 +21,9 @@
 //
 // # Rules
 //
-// A table in requests.go says which parts of each request and response contain names. A request about topics, groups or
-// messages must be in the table. Otherwise the server refuses that request from clients with a namespace. So a request
-// code that was forgotten in the table cannot reach the data of another namespace.
+// A table in requests.go says which parts of each request and response contain names. If a client with a namespace
+// sends a request about topics, groups or messages that the table does not list, the server refuses it. So a forgotten
+// table entry cannot expose the data of another namespace.
 //
 // The server adds the namespace to every name except TBW102, the template for auto-created topics. It does so even for
 // the names of system topics. That keeps a client with a namespace out of the real system topics, which hold the

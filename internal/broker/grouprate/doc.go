@@ -6,14 +6,13 @@
 //
 // The package uses these terms:
 //   - The rate is the number of messages per second that a consumer group's quota allows in the whole cluster.
-//   - A share is the part of the rate that one broker group may deliver.
-//   - A round is the period after which the brokers compute their shares again.
-//   - The demand is the number of messages that one broker could have delivered to the consumer group in the last
-//     round, if there were no limit.
+//   - A share is the part of the rate that one master may deliver.
+//   - A round is the period after which the masters compute their shares again.
+//   - A master's demand is the number of messages that it could have delivered to the consumer group in the last round,
+//     if there were no limit.
 //
-// The masters divide a consumer group's rate limit among themselves, according to how many messages each of them could
-// deliver (its demand). Each master periodically asks the other masters for their demand. All masters compute their
-// shares by the same rule, so they need no coordinator, and nothing is stored.
+// The masters divide the rate among themselves according to their demand. Each master periodically asks the others for
+// their demand. All masters compute their shares by the same rule, so they need no coordinator, and nothing is stored.
 //
 // If a master does not answer, its share of the rate stays reserved for it. That master may still be delivering
 // messages. If the others used its share too, the consumer group would receive more than its rate.

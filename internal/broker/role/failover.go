@@ -45,7 +45,8 @@ type failover struct {
 	vitals   vitals
 	// instance is the id of this start of the broker. The broker chooses it at random, and saves it on its disk.
 	instance string
-	// previous lists the ids of earlier starts (see instance) that the broker has found on its disk.
+	// previous holds the ids of earlier starts (see instance), separated by commas. The broker reads them from its
+	// disk.
 	//
 	// The controllers use this list of start ids to detect a broker that runs on an old copy of its data. For example,
 	// the controllers have seen the starts A and B, and the disk is then restored from a copy made before B. The broker
@@ -113,8 +114,8 @@ type failover struct {
 	leaving bool
 	// failed is the error that failover.run has to return, or nil.
 	failed error
-	// settled is the offset up to which a new master's log must be readable before the master serves requests such as
-	// pops and send-backs (see failover.settling). It is the end of the log at the time of the election.
+	// settled is the offset at which the log ended when the broker took its current role. A new master serves requests
+	// such as pops and send-backs only once its log is readable up to this offset. See failover.settling.
 	//
 	// The last messages of the log become readable only when the other replicas confirm them. A consumer may already
 	// have received such a message from the old master, and may send it back for a retry. The new master cannot create
@@ -168,9 +169,8 @@ func (f *failover) open(
 		return err
 	}
 	f.savedLog.Store(new(f.identity.Log))
-	// d.Reopened is set if the broker was just closed and is now opened again in the same process. It can say that the
-	// log must be truncated, or that confirmed messages may be lost. Save these facts first, so that the broker still
-	// knows them after a crash.
+	// If the broker is reopening, d.Reopened may say that the log must be truncated, or that confirmed messages may be
+	// lost. Save that to disk before acting on it, so that the broker still knows it after a crash.
 	if e := d.Reopened; e != nil && (e.truncate || e.suspect != "") {
 		if err := f.saveReopening(e); err != nil {
 			return err
@@ -280,12 +280,11 @@ func (f *failover) logOpened() error {
 		return err
 	}
 	newest := f.identity.Epoch
-	// Check whether a Java broker has run on this store. Two files record the newest epoch (term of a master):
-	//   - Goddard writes each new epoch first to config/replica.json, and then to the epoch file (f.epochs).
-	//   - A Java broker writes only the epoch file.
+	// If a Java broker has run on this store, assume that messages may be lost, because a Java broker records no losses
+	// in config/replica.json.
 	//
-	// So a higher epoch in the epoch file shows that config/replica.json is out of date, and would not mention a recent
-	// loss of messages. Assume that the broker may have lost some.
+	// The sign of such a run is that the epoch file (f.epochs) has a newer epoch than config/replica.json. Goddard
+	// writes each new epoch to config/replica.json first, whereas a Java broker writes only the epoch file.
 	if e := f.epochs.All(); len(e) > 0 && e[len(e)-1].Number > newest {
 		newest = e[len(e)-1].Number
 		f.suspect = cmp.Or(f.suspect, "its newest epoch is not known to it")
@@ -535,11 +534,11 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	// Refuse to become the master if this broker has failed to apply a change to its tables (topics, offsets and so
 	// on). The other brokers copy the master's tables, so the whole group would lose that change.
 	//
-	// There is one exception: the controllers have knowingly elected a broker that lacks data. They do so only if an
-	// operator demands it, or if the group has no other broker. The exception has two conditions:
-	//   - At its registration, the broker warned the controllers that it may lack data (f.suspect is set).
-	//   - The broker has not copied all tables from a master since then (WasComplete is false). Such a copy repairs the
-	//     tables. If they lack a change again afterwards, the old warning does not cover that change.
+	// Become the master anyway if the controllers knew that this broker may lack data. They elect such a broker only if
+	// an operator demands it, or if the group has no other broker. They knew if both of these are true:
+	//   - The broker warned them when it registered (f.suspect is set).
+	//   - The broker has not copied all tables from a master since then (WasComplete is false). A full copy repairs the
+	//     tables, so a change that is missing after it is a new loss.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}
@@ -598,8 +597,8 @@ func (f *failover) unready() string {
 	return ""
 }
 
-// refusalOfGroup returns the reason why the replica group would now refuse a message that is sent to this broker. It
-// returns nil if this broker accepts the message, or can forward it to the master.
+// refusalOfGroup returns the reason why this broker can neither accept a message now nor forward it to the master. It
+// returns nil if the broker can do either, or is a mirror. It implements store.Group.Refusal.
 func (f *failover) refusalOfGroup() error {
 	if f.mirroring.Load() {
 		// This broker is a mirror: it copies a broker of another cluster, and refuses all sends from clients. That is

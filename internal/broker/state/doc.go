@@ -43,8 +43,9 @@
 // Deletions:
 //   - What must be removed with a topic or a consumer group (Dependents, RemoveTopic, RemoveGroup)? See
 //     State.RemoveTopics and State.RemoveGroup.
-//   - A broker group may learn late that the cluster has deleted a topic. Messages that were sent after the deletion
-//     must stay. How does the table drop only the earlier messages (RemoveBefore)? See State.RemoveBefore.
+//   - How does the table drop only a topic's messages below a given log offset (RemoveBefore)? This is needed when a
+//     replica group learns late that the cluster has deleted the topic. The messages that the group has accepted since
+//     the deletion must stay. See State.RemoveBefore.
 //
 // The order of the calls of State.Add matters. State handles the tables in that order when it copies them, when the
 // broker becomes the master, and when it closes them. In these three operations, a table may assume that all tables

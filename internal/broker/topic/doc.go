@@ -6,9 +6,10 @@
 //
 // A [Config] holds the settings of one topic, and is never modified.
 //
-// A topic whose permission has the inherit bit is a template for auto-created topics. A send request names a template,
-// usually TBW102. If the topic of the send does not exist, it is created with the permission of that template, minus
-// the inherit bit. It gets the number of queues that the request asks for, but no more than the template has.
+// An auto-created topic is made from a template, which is a topic whose permission has the inherit bit. A send request
+// names both its destination topic and a template, usually TBW102. If the destination does not exist, it is created
+// with the template's permission, minus the inherit bit. It gets the number of queues that the request asks for, but no
+// more than the template has.
 //
 // The corresponding classes of RocketMQ are TopicConfigManager, TopicConfig and TopicAttributes. The topics are stored
 // in config/topics.json.

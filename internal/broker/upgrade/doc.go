@@ -4,9 +4,8 @@
 // Package upgrade decides when the upgrade of a broker group is finished, which means that the group may write new data
 // formats and can no longer be rolled back.
 //
-// Until its upgrade is finished, a broker group can be rolled back to the previous version. To keep its data readable
-// for that version, the group uses no data format newer than dataformat.LastAutomatic. After the upgrade is finished, a
-// rollback is no longer possible.
+// Until then, the group uses no data format newer than dataformat.LastAutomatic, so that the previous version can still
+// read its data.
 //
 // When an upgrade counts as finished depends on how the broker group was created:
 //
@@ -17,15 +16,15 @@
 //     controller.
 //
 //   - The upgrade of a new broker group without controllers is also finished from the beginning. Such a group is new if
-//     its master starts on an unused data directory. Java slaves can still copy this master's log at first, because the
-//     directory changes to a newer data format only when the master writes a record that needs it.
+//     its master starts on an unused data directory. Even so, the master switches to a newer data format only when it
+//     writes a record that needs it. Until then, Java slaves can copy its log.
 //
 //   - Copied data keeps its upgrade status (finished or unfinished). A slave gets the status from its master. A mirror
 //     gets it from the source cluster. A restored store gets it from the backup.
 //
-//   - A cluster does not count as new if an operator has made it by adding controllers to an existing broker group. If
-//     that group's upgrade is already finished, the cluster's upgrade finishes without waiting for Config.Delay. A
-//     group that joins the cluster later does not shorten the wait, even if its own upgrade is finished.
+//   - A cluster that was made by adding controllers to an existing broker group does not count as new. It skips
+//     Config.Delay if that first group has already finished its upgrade. Groups that join later never shorten the
+//     delay.
 //
 // In a cluster with controllers, the controllers finish the upgrade for all broker groups at once. Each master then
 // allows its group to write the data format of the new version.

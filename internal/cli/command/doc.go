@@ -12,6 +12,6 @@
 //     queues away from them.
 //   - CheckArgs sets up argument checks and shell completion for a whole command tree.
 //   - ParseValues makes all flags of a command tree parse durations and numbers with package textvalue.
-//   - The types Attempt and UsageError distinguish invalid arguments from other errors. The program exits with code 2
-//     if the arguments were invalid.
+//   - Attempt decides whether a command has failed because of invalid arguments. If so, the program exits with
+//     code 2. A command can mark an error as an invalid argument by returning a UsageError.
 package command

@@ -4,8 +4,8 @@
 // Package metadata stores what all servers of a cluster share: topics, consumer groups, settings and users.
 //
 // Each server keeps the metadata in a Store on its own disk. A Store works in one of two ways:
-//   - If the server's process runs a controller, the Store is a copy of the Table in the controllers' raft log. The
-//     server reads this copy without waiting for the controllers.
+//   - If the server's process runs a controller, the Store is a copy of the cluster's metadata, which the controllers
+//     keep in their raft log. The server reads this copy without waiting for the controllers.
 //   - Otherwise the Store holds only this server's own metadata, and the server changes it directly. Such a Store is
 //     not shared, even if controllers run in other processes.
 //

@@ -29,9 +29,9 @@ const (
 	// maxUsualEntries is the maximum number of keys that decodeUsualSend accepts in a message, and also the maximum
 	// number of user properties.
 	//
-	// For every request, the proxy reserves 4 KiB of memory in addition to the request's size. That is enough for
-	// maxUsualEntries keys and properties. So decodeUsualSend can skip the scan that normally estimates how much memory
-	// decoding will need.
+	// This limit lets decodeUsualSend skip the pass that estimates how much memory decoding will need. The proxy
+	// reserves 4 KiB for every request in addition to the request's size, and that is enough for this many keys and
+	// properties.
 	maxUsualEntries = 24
 )
 

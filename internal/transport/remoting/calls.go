@@ -24,8 +24,8 @@ type callTable struct {
 
 	retired bool // new calls are refused, and the connection closes when the pending calls have ended
 
-	// single is a counter that detects a client that sends one request at a time. When a call ends, the counter grows
-	// by one if no other call is pending. Otherwise it goes back to zero.
+	// single counts how many calls in a row have ended while no other call was pending. A high count shows that the
+	// client sends one request at a time.
 	//
 	// Once the counter has reached callsBeforePause (8), the reader goroutine may pause. Each caller then reads its own
 	// response, which saves the cost of waking that goroutine. See readTurn.
@@ -34,7 +34,7 @@ type callTable struct {
 	single atomic.Int64
 }
 
-// call is a request that was sent and waits for its response. Its callback runs exactly once, because only the
+// call is a request that was sent and waits for its response. Its callback runs at most once, because only the
 // goroutine that removes the call from the callTable may run the callback.
 type call struct {
 	done func(*Command, error)
@@ -272,7 +272,8 @@ func (c *Conn) Retire() {
 // answer delivers a received response to the caller that sent the request. If that caller no longer waits, for example
 // after a timeout, the response is dropped.
 //
-// A server also uses a response to announce that it is stopping. In that case, answer retires the connection.
+// A server announces that it is stopping with a special response that belongs to no request. For that response, answer
+// calls Retire, which closes the connection once the pending calls have ended.
 func (c *Conn) answer(resp *Command) {
 	if resp.announcesStop() {
 		c.leaving.Store(true)

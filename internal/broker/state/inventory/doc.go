@@ -13,9 +13,8 @@
 // keep RocketMQ's format.
 //
 // The type Inventory wraps the file system, and the broker writes its state files through it. When the broker replaces
-// topics.json, for example, the wrapper also updates the duplicate and the checksum line of topics.json. This takes
-// three steps, and the broker may crash after any of them. The right column shows which content of topics.json the next
-// start then accepts:
+// topics.json, for example, Inventory also updates that file's duplicate and checksum. This takes three steps. If the
+// broker crashes after a step, the right column shows what it accepts as an intact topics.json when it restarts:
 //
 //	step                                                       accepted after a crash
 //	replace the checksum in "inventory" with "changing", sync  any content
