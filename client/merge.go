@@ -36,9 +36,8 @@ type merger struct {
 	outboxes map[string]*outbox // by topic
 	ready    []*outbox          // the outboxes that have sends
 	running  bool               // whether a goroutine executes merger.run
-	// written is closed to wake the callers of awaitWritten, once the messages now waiting have been written.
-	// awaitWritten creates the channel. merger.run takes it along with those messages, and leaves nil here, so that
-	// later callers get a new channel.
+	// written is the channel on which awaitWritten blocks, and is nil until awaitWritten needs it. merger.run takes the
+	// channel together with the waiting messages, sets this field to nil, and closes the channel after writing them.
 	written chan struct{}
 }
 
@@ -62,9 +61,8 @@ type outbox struct {
 // maxOutboxes limits the number of topics that have an outbox (a list of messages that wait to be merged). Without a
 // limit, a producer that keeps sending to new topics would use more and more memory.
 //
-// The producer checks the limit each time it adds an outbox. If the limit is reached, it first deletes all outboxes.
-// But it deletes nothing while merger.run is running, because the outboxes may then hold messages. So the number of
-// outboxes can exceed the limit.
+// At the limit, noteOffer deletes all outboxes before it adds a new one. The exception is while merger.run is running:
+// the outboxes may then hold messages, so they stay, and their number can exceed the limit.
 const maxOutboxes = 4096
 
 // noteOffer remembers that a broker accepts merged requests, if resp has the header field multisend.FieldOffer. resp is

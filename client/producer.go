@@ -44,8 +44,8 @@ type Producer struct {
 	merger    merger
 	flusher   flusher
 	callbacks callbackQueue
-	// blocked is the number of Send calls that are waiting for their result. With many such calls, the producer may
-	// combine their messages into one request, as it does for SendAsync. The threshold is the constant mergeSendsFrom.
+	// blocked counts the calls of Send and SendTo that are waiting for their result, except those in a Linger batch.
+	// When the count reaches mergeSendsFrom, Send may combine messages into one request, as SendAsync does.
 	blocked atomic.Int32
 
 	// mu guards the field "closed". Each send holds mu for reading while it adds itself to the WaitGroup below. So no
@@ -83,11 +83,9 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 	role := roles{producer: cfg.group, handler: producerRequests{c, waiting}, allBrokers: c != nil}
 	// Use binary request headers if possible, because JSON headers would take a fifth of the CPU time of a send.
 	//
-	// Binary headers work only if a template topic is set. (Auto-created topics copy their settings from the template.)
-	// Without a template, sends would fail:
-	//  1. The send request has an empty header field for the name of the template.
-	//  2. The binary encoding leaves out empty fields.
-	//  3. The broker refuses the request, because the field is missing.
+	// Binary headers need cfg.template, the name of the topic from which auto-created topics copy their settings. Every
+	// send request must have a header field for that name. The binary encoding leaves out empty fields, so with an
+	// empty name the broker would refuse the request.
 	if cfg.template != "" {
 		role.headers = remoting.Binary
 	}
@@ -501,8 +499,7 @@ func (p *Producer) updatedRoute(r *route.Route) *route.Route {
 
 // sendOnce makes one attempt to send the encoded message o to the queue q.
 //
-// SendAsync makes its first attempt without sendOnce, and saves an unsuccessful attempt in o.first. The next call of
-// sendOnce completes that attempt:
+// If o.first is set, sendOnce takes over the attempt that SendAsync has begun, instead of starting a new one:
 //   - If SendAsync has sent the request, sendOnce processes the saved response or error.
 //   - If SendAsync could not send the request, sendOnce sends it now.
 func (p *Producer) sendOnce(
@@ -543,11 +540,9 @@ func (p *Producer) sendOnce(
 // attempted is called after each attempt to send to a broker. It records the outcome, so that later messages avoid a
 // broker that has failed.
 func (p *Producer) attempted(topic, broker, addr string, took time.Duration, failed *Error) {
-	// Do not record a failure of a master that has been replaced in the meantime. Failures are recorded under the name
-	// of the broker group. Recording this failure would make the producer avoid the group's healthy new master.
-	//
-	// The producer leaves out such a failure only if it uses the built-in LatencyFaultTolerance. If the application has
-	// supplied its own implementation, the producer reports the outcome of every attempt to that implementation.
+	// Do not tell the built-in LatencyFaultTolerance about the failure of a master that has since been replaced. It
+	// records failures by broker group, so the producer would avoid the group's healthy new master. An application's
+	// own LatencyFaultTolerance is told about every attempt.
 	_, isDefault := p.cfg.faults.(*faults)
 	outdated := isDefault && failed != nil && p.replaced(topic, broker, addr)
 	if p.cfg.faults != nil && !outdated {

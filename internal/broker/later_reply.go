@@ -52,7 +52,8 @@ func (r *laterReply) Queue(code int32, remark string) {
 
 // Flush writes the queued response to the connection, and returns r to the pool. It implements redelivery.Reply.
 //
-// A caller that has many more responses to write passes true. The write is then left to another goroutine.
+// The argument "many" is true if the caller has many more responses to write. Flush then leaves the write to another
+// goroutine, to save the caller a system call.
 func (r *laterReply) Flush(many bool) {
 	flush(r.to, many)
 	r.release()

@@ -35,8 +35,8 @@ type names struct {
 	// ToTopic is true if the operation resends dead letters to their original topics.
 	ToTopic bool `json:"toTopic"`
 
-	// everyTopic is the topic name to check when the operation needs a right on all topics. It is "", or the prefix of
-	// the user's namespace if a right on all topics of that namespace is enough; see call.everyTopic.
+	// everyTopic is the name that stands for "all topics" in an access check. Normally it is "". For a user who is
+	// confined to a namespace, it can be the prefix of that namespace; call.everyTopic decides.
 	everyTopic string
 	confinedTo string // the namespace to which the user is confined, or ""
 }
@@ -132,8 +132,8 @@ func (o *operation) require(k *auth.Check, n names) {
 // caller returns what is needed to check the user's ACL entries:
 //   - guard makes the check.
 //   - caller holds the user's name and address.
-//   - restricted is true if the check is needed. Otherwise the user may do everything that the user's console role
-//     allows.
+//   - restricted is true if the check is needed: the user has authenticated with a secret key, or access control is on
+//     and the user has a "deny" entry. Otherwise the user's console role alone decides.
 func (c *call) caller() (guard *auth.Guard, caller auth.Caller, restricted bool) {
 	stored, _ := c.users.directory.Find(c.user.Name)
 	guard = c.users.directory.Guard()
@@ -163,9 +163,9 @@ func (c *call) checkRights(o *operation, in any) error {
 	o.require(k, n)
 	holdsCopies := protocol.IsRetryTopic(n.Topic) || protocol.IsDeadLetterTopic(n.Topic)
 	if c.user.byKey && strings.HasSuffix(o.path, "/messages") && holdsCopies {
-		// Sending to a retry or dead-letter topic requires the right to send to all topics. A message there names its
-		// original topic in a property, and consumers treat it as a message of that topic. So without this rule, a
-		// sender could use the property to bring a message into any topic.
+		// To send to a retry or dead-letter topic, a user who has authenticated with a secret key needs Pub on all
+		// topics. Consumers treat a message there as a message of its original topic, which a property names. The
+		// sender could set that property to any topic.
 		k.Need(auth.Pub, auth.Topic, nil)
 	}
 	if e, ok := errors.AsType[*protocol.Error](k.End()); ok {

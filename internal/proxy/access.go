@@ -197,8 +197,8 @@ func (s *service) admit(ctx context.Context, method string, req any, lasting aut
 	if err := k.End(); err != nil {
 		return "", unauthorized(err)
 	}
-	// The client id in the request selects a session. Refuse the call if that session belongs to another user.
-	// Otherwise one user could get access to the receipt handles and the telemetry stream of another.
+	// Refuse a client id that another user is using, except in log-only mode. The proxy finds a client's session by
+	// that id, so the caller would get access to the other user's receipt handles and telemetry stream.
 	session := s.sessions.find(headerOf(ctx, headerClientID))
 	if session != nil && session.client().user != user && !s.guard.LogOnly() {
 		return "", refuse(pb.Code_UNAUTHORIZED, "another user has a client with this id")

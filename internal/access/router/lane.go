@@ -107,8 +107,8 @@ func (l *Lane) Name() string {
 // x by refusing the newest requests of the busiest connection. That is the connection with the most waiting requests,
 // or with the most waiting bytes if only MaxBytes is exceeded.
 //
-// submit refuses x instead, and returns an error, if the connection of x already has its fair share of the full lane
-// (see jobQueue.popLargest). It also returns an error if there is no memory for the copy.
+// If the lane is full and the connection of x is itself one of the busier ones, submit refuses x by returning an error.
+// jobQueue.popLargest has the exact rule. submit also returns an error if there is no memory for the copy.
 func (l *Lane) submit(r *Router, route *route, x *remoting.Exchange) error {
 	memory, ok := x.ReserveCopy()
 	if !ok {

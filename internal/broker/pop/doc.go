@@ -28,9 +28,10 @@
 // After a restart, the broker rebuilds the cursors and leases in two steps. It loads a saved snapshot of them, and then
 // replays their changes from the commit log, in order.
 //
-// Pops may continue while a snapshot is taken. To miss none of their changes, the replay must start at or before the
-// offset at which the log ended when the snapshot began. The replay may then repeat changes that the snapshot already
-// contains. That is harmless, because each change sets or removes a value without reading the previous value.
+// Pops may continue while a snapshot is taken, so the snapshot may lack some of their changes. The replay must
+// therefore cover everything that was appended to the log since the snapshot began. It may repeat changes that the
+// snapshot already contains. That is harmless, because each change sets or removes a value without reading the previous
+// value.
 //
 // Idle queues cost almost nothing. The file ready.go tracks which queues have new messages, so that a pop can skip the
 // others. The file idle.go frees the in-memory POP state of idle lite topics (lightweight topics inside an ordinary

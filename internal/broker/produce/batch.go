@@ -19,9 +19,9 @@ var errBatchTooLarge = errors.New("batch is too large")
 
 // prepareBatch checks a batch of messages, and prepares s.message for storing it.
 //
-// As in RocketMQ, the broker ignores the delay levels and transaction flags of the individual messages. It adds no
-// properties of its own to them. It only copies some properties from the request's header to each message, for example
-// the producer's trace context (see sharedProperties).
+// As in RocketMQ, the broker ignores the delay levels and transaction flags of the individual messages. The only
+// properties that it adds to the messages come from the request's header, for example the producer's trace context (see
+// sharedProperties).
 //
 // Usually each message of a batch is stored as its own record. The exception is an inner batch: a single record that
 // holds the whole batch, and that the consumer's client splits into messages again. A batch is stored in this way if

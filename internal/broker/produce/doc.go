@@ -11,8 +11,8 @@
 // system topic, where it waits. This applies to messages with a delay level or a delivery time, and to the half
 // messages of transactions.
 //
-// Sender.Start does these steps without waiting for the write, and the store reports the result through a callback.
-// Sender.Send does the same work, but blocks until the result is known.
+// There are two ways to store a message. Sender.Start does not wait for the write, and the store reports the result
+// through a callback. Sender.Send blocks until the result is known.
 //
 // Not supported: static topics.
 //

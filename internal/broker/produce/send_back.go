@@ -101,9 +101,9 @@ const deadLetterExists = 10 * time.Minute
 // duplicateTime returns how long the broker ignores repeats of a send-back request, instead of storing another copy of
 // the message. For a dead letter, that is deadLetterExists.
 //
-// For a retry, repeats are ignored only until the first copy is due, because a repeat may report a new failure. A
-// consumer can receive the same message twice, for example after a rebalance, and send it back both times. While the
-// first copy waits, it serves as the retry for both failures. Afterwards, the second failure needs a copy of its own.
+// For a retry, the time ends when the stored copy is due for delivery. A later repeat may report a new failure, which
+// needs a new retry: a consumer can receive the original message twice, for example after a rebalance, and fail both
+// times. An earlier repeat needs no new retry, because the stored copy is still to be delivered.
 //
 // The result for a retry is the delay minus 1 ms. Store times are rounded down to whole milliseconds, so a copy can be
 // due up to 1 ms before its full delay has passed.

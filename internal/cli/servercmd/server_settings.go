@@ -262,15 +262,14 @@ func (s *settings) completeBroker() {
 	}
 	source, _ := s.loaded.Source(config.Target{Config: b}, "mappedHost")
 	if source == config.FromRequest && slices.Contains(s.node.Pinned, "brokerIP1") {
-		// An admin request must not override the address that a flag (--advertise) or the environment has put in
-		// brokerIP1. Clients would get the request's mappedHost instead of that address, so clear mappedHost.
+		// Clients must get the address that --advertise or the environment has set in brokerIP1. The setting mappedHost
+		// would replace that address for clients, so ignore a mappedHost that an admin request has set.
 		b.Identity.MappedHost = ""
 	}
 	s.node.MetadataDir = filepath.Join(s.data, "metadata")
 	if b.Store.Root != filepath.Join(s.data, "store") {
-		// The user has chosen another storePathRootDir, so keep the metadata (topics, groups, settings and users)
-		// there, too. Brokers with different stores may share one --data directory, and each needs its own copy of the
-		// metadata.
+		// storePathRootDir is not the default, so keep the metadata (topics, groups, settings and users) inside that
+		// store. Brokers with different stores may share one --data directory, and each needs its own metadata.
 		s.node.MetadataDir = filepath.Join(b.Store.Root, "metadata")
 	}
 }
@@ -391,8 +390,8 @@ func (f *serverFlags) layersAbove(
 	if err != nil {
 		return nil, err
 	}
-	// Normally --listen becomes the setting bindAddress. Skip that for the command "controller", which takes the
-	// address of its port from the flag --controller-listen.
+	// For the command "controller", --listen does not become the setting bindAddress. The controller takes its address
+	// from --controller-listen.
 	if r.controller {
 		listen.Settings = nil
 	}
@@ -415,9 +414,9 @@ func (f *serverFlags) layersAbove(
 	}
 	layers := []config.Layer{listen, env, namedByEnv, set, named}
 	if r.nameServer && r.broker {
-		// A broker and a name server share this process. Both have the settings bindAddress and listenPort, and the
-		// values collected so far are meant for the broker. So give the name server its own address: append the values
-		// of --listen and --nameserver-listen as overrides that apply only to the name server.
+		// Give the name server its own address, from --listen and --nameserver-listen. The name server and the broker
+		// both have the settings bindAddress and listenPort, so the name server would otherwise get the broker's
+		// values.
 		listen.Only = s.node.NameServer
 		nameServer := config.Layer{Source: config.FromDefault, Only: s.node.NameServer}
 		if flags.Changed("nameserver-listen") {

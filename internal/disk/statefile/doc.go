@@ -19,9 +19,9 @@
 // JournaledFile and Table use the same format for their journals. Both write the complete file through a small buffer,
 // so they need not hold its whole encoded content in memory.
 //
-// JournaledFile and Table use the same rule for when to rewrite the whole state file. A file below 64 KiB (SmallBytes)
-// is written after each change. A larger file is written only when its journal has become as large as the file. So a
-// small change does not cause a large write.
+// JournaledFile and Table both avoid a large write for a small change. If the state file is below 64 KiB (SmallBytes),
+// they rewrite it each time they save changes. They rewrite a larger file only when its journal has become as large as
+// the file.
 //
 // A Sealed file contains its own checksum, and its backup holds the current content, not the previous content. So
 // damage to one copy is noticed and loses nothing. Sealed is used outside the message store, for example for the
