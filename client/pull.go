@@ -100,10 +100,11 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	deadline := time.Now().Add(cfg.hold + pullExtraTimeout)
 	req := &remoting.Command{Code: protocol.PullMessage, Header: cfg.header(r, slave)}
 	t := trip{addr: addr}
-	// With a backlog, expect a big response. pullInto reads it into a reused buffer, to save allocations.
+	// With a backlog, expect a big response. So send the request with pullInto, which saves allocations by copying the
+	// response into a reused buffer. finishTrip then sends the request only if it is still unsent or must be repeated.
 	//
-	// Small pulls are left to finishTrip, where several requests can share one system call. pullInto would be slower
-	// for them, because it makes a system call for each request.
+	// Without a backlog, let finishTrip send the request. That is faster for small pulls: several requests can share
+	// one system call, while pullInto makes one for each request.
 	if r.large > cfg.batch {
 		var buffer *pullBuffer
 		t, buffer = s.pullInto(ctx, deadline, addr, req)

@@ -16,14 +16,13 @@ func (r *pullRequest) grow(a *pullResult) {
 	r.large = int(min(2*max(a.max-r.offset, 0), maxLargePull))
 }
 
-// pullRoom returns the most messages that a large pull of this queue may ask for. That is 0 if the application has set
-// a pull interval. Otherwise it is the room left under two limits on the messages that are pulled but not yet handled:
-//   - how many of them there are;
-//   - how far apart their offsets are.
+// pullRoom returns how many more messages of this queue the consumer has room for. Two options limit the pulled
+// messages that it keeps in memory: CachedMessages limits their number, and CachedSpan how far apart their offsets are.
+// If the application has set a pull interval, pullRoom returns 0, which turns large pulls off.
 //
-// The result never makes a pull smaller than the usual batch size. For example, if the batch size is 32 and pullRoom
-// returns 10, the pull still asks for 32 messages. So a pull can exceed the two limits. The consumer then stops pulling
-// until there is room again, see groupQueue.full.
+// The result limits only large pulls. If the usual batch size is 32 and pullRoom returns 10, the pull still asks for 32
+// messages, and so can exceed the two limits. groupQueue.full then decides whether the consumer must stop pulling until
+// there is room again.
 func (q *groupQueue) pullRoom() int {
 	cfg := &q.c.cfg
 	if cfg.pullInterval > 0 { // the application limits its rate by the number of pulls

@@ -24,9 +24,9 @@ type State struct {
 	// DefaultGroup is the name of the broker group with which the cluster begins, usually "broker-a". All servers use
 	// this name as the default of the setting brokerName.
 	DefaultGroup string `json:"defaultGroup"`
-	// GroupCount is the number of broker groups that have a broker on every server. With the value 2, each server runs
-	// one broker of broker-a and one of broker-b (see ServerGroups). In a new cluster, the value is 0 until a server
-	// with a broker has reported the number.
+	// GroupCount is the number of broker groups in a cluster where every server runs every group (Placement is nil).
+	// With the value 2, each server runs one broker of broker-a and one of broker-b (see ServerGroups). In a new
+	// cluster, the value is 0 until a server with a broker has reported the number.
 	GroupCount int `json:"groupCount"`
 	// Groups lists the broker groups, sorted by name.
 	Groups []*Group `json:"groups"`
@@ -94,15 +94,15 @@ type Group struct {
 	NextID int64 `json:"nextId"`
 	// Replicas lists the brokers of the group, sorted by id.
 	Replicas []*Replica `json:"replicas"`
-	// Origin is the id of the server that created the cluster, if that server already had messages of this group. The
-	// group's first election waits for that server's broker, so that these messages are not lost. Origin is "" if the
-	// server had no messages or was removed. The id has the same form as Replica.Server.
+	// Origin is the id of the server that created the cluster, if that server already had messages of this group. It is
+	// "" if the server had no messages or was removed. The id has the same form as Replica.Server.
+	//
+	// The group's first election waits for the broker of this server, so that its messages are not lost. Holders does
+	// the same for several servers, but earlier releases read only Origin.
 	Origin string `json:"origin,omitempty"`
 	// Holders lists the ids of the servers that brought messages of this group into the new cluster. For example, a
 	// server may have run alone before the cluster was created. The first election waits until the brokers of these
 	// servers have registered, so that their messages are not overlooked.
-	//
-	// Earlier releases ignore Holders. They read only the field Origin, which names a single such server.
 	Holders []string `json:"holders,omitempty"`
 }
 
@@ -129,11 +129,11 @@ type Replica struct {
 	// Lease is true if the broker, as master, needs a lease: a permission from the controllers to acknowledge messages
 	// for a limited time. Brokers that run with allAckInSyncStateSet=false need a lease.
 	Lease bool `json:"lease"`
-	// Since keeps a broker that may have lost data from becoming master again in the same epoch. With the value 5, the
-	// broker may be a follower from epoch 5 on, but the master only from epoch 6 on.
+	// Since is the last epoch in which this broker must not be the master. With the value 5, the broker may be a
+	// follower from epoch 5 on, but the master only from epoch 6 on.
 	//
-	// The broker may have been the master of epoch 5, and now lack messages that it wrote then. It must not write
-	// different messages with the same epoch and offsets.
+	// The broker may have been the master of epoch 5 before, and have lost messages that it wrote then. If it continued
+	// as master in epoch 5, it would write different messages with the same epoch and offsets.
 	//
 	// Since is set to the group's present epoch in two cases:
 	//   - The broker is added to the group. It could be a former member that has lost its disk.
@@ -150,11 +150,11 @@ type Node struct {
 	NameServer bool `json:"nameServer"`
 }
 
-// MaxGroups is the maximum number of broker groups that have a broker on every server (State.GroupCount).
+// MaxGroups is the maximum of State.GroupCount, the number of broker groups if every server runs every group.
 const MaxGroups = 16
 
-// ServerGroups returns the names of the broker groups that have a broker on every server of the cluster. The list
-// begins with State.DefaultGroup. Usually the names are broker-a, broker-b, broker-c and so on.
+// ServerGroups returns the names of the broker groups that every server runs if State.Placement is nil. The list begins
+// with State.DefaultGroup. Usually the names are broker-a, broker-b, broker-c and so on.
 func (s *State) ServerGroups() []string {
 	return s.groupNames(max(s.GroupCount, s.Mirror.count(), 1))
 }
@@ -269,7 +269,7 @@ const (
 	maxReplicas = 1000
 	// maxText is the greatest length of a name, an address or another text, in bytes.
 	maxText = 400
-	// maxPrevious limits the length of Register.Previous, in which a broker lists the ids of its earlier runs.
+	// maxPrevious is the highest number of entries in Register.Previous, which lists a broker's earlier starts.
 	maxPrevious = 1000
 )
 
@@ -465,7 +465,7 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	return g, r, nil
 }
 
-// registerJava stores the address of a RocketMQ broker. The broker must already have obtained its id with the request
+// registerJava stores the address of a Java broker. The broker must already have obtained its id with the request
 // CONTROLLER_APPLY_BROKER_ID.
 func (s *State) registerJava(e *Register) (*Group, *Replica, error) {
 	if len(e.Addr) > maxText {
@@ -496,15 +496,15 @@ func (g *Group) withInstance(instance string) *Replica {
 	return nil
 }
 
-// ApplyID is the event that records a RocketMQ broker's request for a broker id (CONTROLLER_APPLY_BROKER_ID, 1013).
+// ApplyID is the event that records a Java broker's request for a broker id (CONTROLLER_APPLY_BROKER_ID, 1013).
 type ApplyID struct {
 	Cluster, Group string
 	ID             int64
 	CheckCode      string
 }
 
-// applyID adds a RocketMQ broker to its group under the id that the broker has requested. That id must be the next free
-// id of the group. If the broker repeats the request, it succeeds again.
+// applyID adds a Java broker to its group under the id that the broker has requested. That id must be the next free id
+// of the group. If the broker repeats the request, it succeeds again.
 func (s *State) applyID(e *ApplyID) error {
 	if e.Group == "" || len(e.Group) > maxText || len(e.Cluster) > maxText || len(e.CheckCode) > maxText {
 		return protocol.Errorf(protocol.ControllerInvalidRequest,
@@ -549,9 +549,9 @@ type Alter struct {
 // alter replaces the in-sync set of a broker group. The request must come from the present master, and must name the
 // present version of the set.
 //
-// A delayed duplicate of a refused request must be refused too, or the in-sync set would change without the master's
-// knowledge. This holds because e.Epoch, e.SetEpoch and e.Registrations are compared with counters that only grow: an
-// outdated request stays outdated.
+// A request that was refused as outdated must never succeed later. Otherwise a delayed duplicate could change the
+// in-sync set without the master's knowledge. To ensure this, alter compares e.Epoch, e.SetEpoch and e.Registrations
+// with counters that only grow.
 func (s *State) alter(e *Alter) (*Group, error) {
 	g := s.Group(e.Group)
 	if g == nil {

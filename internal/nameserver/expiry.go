@@ -106,7 +106,8 @@ func (s *Server) connClosed(conn *remoting.Conn, err error) {
 // includes:
 //   - removing brokers that have unregistered or timed out from the route table
 //   - telling a broker group when its smallest broker id has changed, if notifyMinBrokerIdChanged is set
-//   - sending clients to another name server while the routes here are outdated
+//   - closing the connections of clients while this name server's routes may be outdated, so that the clients ask
+//     another name server
 func (s *Server) Run(ctx context.Context) error {
 	var others sync.WaitGroup
 	others.Go(func() { s.push(ctx) })

@@ -63,8 +63,9 @@ func (a *appender) Append(m *Message, w Waiter) {
 	w.Flush()
 }
 
-// Commit writes the messages that were appended so far to the log. The broker calls it once after it has handled all
-// requests in a connection's read buffer, so that one write stores the messages of many requests.
+// Commit starts writing the appended messages to the log, and may return before they are written. The broker calls it
+// once after it has handled all requests in a connection's read buffer, so that one write stores the messages of many
+// requests.
 func (a *appender) Commit() { a.log.Commit() }
 
 // Sync blocks until all data written to the log is synced to disk, even with ASYNC_FLUSH. So every message whose append
@@ -264,8 +265,8 @@ func (a *appender) draft(d *commitlog.Draft, q *queue, m *Message, body, propert
 type draftList struct {
 	list       []commitlog.Draft
 	properties []byte
-	// ordered puts a message's properties in the order of a Java HashMap, so that Goddard stores the same bytes as a
-	// Java broker. The method lmqProperties reuses this map, to avoid an allocation for each message.
+	// ordered is a scratch map that lmqProperties reuses, to avoid an allocation for each message. The map orders a
+	// message's properties as a Java HashMap does, so that Goddard stores the same bytes as a Java broker.
 	ordered message.PropertyMap
 }
 

@@ -118,9 +118,8 @@ func (p *Pending) Many() bool { return p.many }
 
 // Send stores a message or a batch, and blocks until the outcome is known. req.Inline must not be set.
 //
-// If the send fails, the error is a *protocol.Error. The Result depends on the kind of failure:
-//   - The broker accepts no messages at all now, for example because it is not the master. The Result is nil.
-//   - This particular send has failed. The Result is not nil.
+// If the send fails, the error is a *protocol.Error. The Result is nil if the broker is refusing all messages, for
+// example because it is not the master. If only this send has failed, Send returns both a Result and the error.
 //
 // Result.Header.MaybeStored is true if the message may be stored despite the error. For example, the message can be in
 // the log although the replicas have not confirmed it.

@@ -9,8 +9,8 @@
 //
 //   - Site: one of the two clusters, the source or its mirror.
 //   - Promotion: the mirror stops copying the source, and begins to serve clients.
-//   - Leftover flag, or kept flag: a --mirror flag that is still set on a promoted site. The flag names the same source
-//     as at the server's previous start. The operator may simply have forgotten to remove it.
+//   - Leftover flag, or kept flag: a --mirror flag that is still set on a promoted site, and names the same source as
+//     at the server's previous start. The operator may simply have forgotten to remove it.
 //   - Demotion: a site stops serving clients, renames its old files, and becomes a mirror (package oldsite).
 //   - Conflict: both sites accept messages for the same broker group. Only an operator can end a conflict, because two
 //     sites cannot form a majority that decides which site is right.

@@ -137,9 +137,9 @@ func (c *Cache) fetchOrTemplate(ctx context.Context, topic, template string, que
 	if templateErr != nil {
 		return nil, templateErr
 	}
-	// Ask for the topic once more, because a broker that has it may have registered since the first request. The
-	// template's route could then list queues that the real topic lacks. Sends to these queues would fail until the
-	// next route refresh.
+	// Before using the template's route, check that the topic is still missing. A broker that has the topic may have
+	// registered since the first request. The real topic may have fewer queues than the template's route lists, and
+	// sends to the extra queues would fail until the next route refresh.
 	if r, err := c.fetch(ctx, topic); protocol.CodeOf(err) != protocol.TopicNotExist {
 		return r, err
 	}

@@ -49,8 +49,8 @@ func (l *Log) writeLoop() {
 			} else {
 				l.writePending()
 			}
-			// With followers, schedule a pause before the next write. More records then share one write, and one round
-			// trip to the followers.
+			// If records must wait for followers, set how long groups.Wait may pause before the next write. The pause
+			// lets more records share one write, and one round trip to the followers.
 			if l.releaser.waits() {
 				groups.Done(began, took, max(waiting, l.waitingRequests()))
 			}
@@ -118,9 +118,9 @@ type delivery struct {
 // next sync at once.
 const largeGroup = 256
 
-// passOn runs Log.settled for a batch that has just been synced, or leaves that call to another goroutine. Log.settled
-// makes the records readable and notifies their senders, or puts the batch on a waiting list if the followers must
-// confirm it first. The goroutine is chosen as follows:
+// passOn chooses the goroutine that finishes a batch after its sync. That goroutine calls Log.settled, which makes the
+// records readable and notifies their senders, or puts the batch on a waiting list if the followers must confirm it
+// first. There are three cases:
 //
 //   - Usually the calling goroutine runs Log.settled, so the next sync must wait until that work is done. This short
 //     wait is useful: more records arrive meanwhile, and share the next sync.
@@ -211,9 +211,9 @@ var errNotWritten = errors.New("the disk is too slow: the message was not writte
 //     consumers will receive it.
 //   - If the record is not written yet, the sender gets errNotWritten, because the write may still fail.
 //
-// A sender whose Waiter embeds [Patient] never gets errNotWritten, and waits until the write ends. This is for code
-// inside the broker that retries after any error. If both the slow write and the retry succeeded, the message would be
-// stored twice.
+// Some senders inside the broker retry after any error. After errNotWritten, both the slow write and the retry could
+// succeed, and the message would be stored twice. Such a sender embeds [Patient] in its Waiter. It then never gets
+// errNotWritten, and waits until the write ends.
 func (l *Log) expire() {
 	select {
 	case <-l.done:

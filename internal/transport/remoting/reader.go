@@ -206,12 +206,13 @@ const (
 	// quietTime is how long a stopping server waits for another request on a connection. If none arrives, the server
 	// assumes that the client has stopped sending.
 	quietTime = 30 * time.Millisecond
-	// holdLimit is the longest time that a stopping server delays its responses to a client, unless Config.FullHold
-	// applies. The delay is for clients that do not support the response code GO_AWAY ("use another connection"). It
-	// ensures that no request is in transit when the connection closes:
+	// holdLimit is how long a stopping server may delay its responses to make a client stop sending. This is needed for
+	// clients that do not support the response code GO_AWAY ("use another connection"):
 	//  1. The server executes the client's requests, but keeps the responses.
 	//  2. The client's threads wait for the responses, and so stop sending.
-	//  3. The server sends the responses and closes the connection.
+	//  3. The server sends the responses and closes the connection, with no request in transit.
+	//
+	// If Config.FullHold is set, it replaces holdLimit for clients that have sent a request within activeTime.
 	holdLimit = 200 * time.Millisecond
 	// leaveLimit is how long a stopping server waits for a client to stop sending. It applies to clients that support
 	// the response code GO_AWAY, which tells them to use another connection.
@@ -220,8 +221,9 @@ const (
 	// After that time, the server closes the connection itself.
 	lingerTime = 200 * time.Millisecond
 	// activeTime is how long a client counts as active after its last request. An active client may send again just as
-	// a stopping server closes the connection. Conn.drain takes two precautions only for active clients: it applies
-	// Config.FullHold, and it makes Java clients repeat their unanswered requests at another broker.
+	// a stopping server closes the connection. So Conn.drain takes two precautions, only for active clients:
+	//   - If the client does not support GO_AWAY, drain delays the responses for the time set in Config.FullHold.
+	//   - If it is a Java client, drain makes it repeat its unanswered requests at another broker.
 	activeTime = 5 * time.Second
 )
 
@@ -299,10 +301,11 @@ func (c *Conn) drain() error {
 // and the connection has been silent for some time. The argument "quiet" is the length of that silence.
 //
 // A busy client may never be silent for that long, so the method stops waiting for silence after the duration "limit".
-// What it does then depends on "holds", which says whether the caller is delaying all responses:
-//   - If so, the method returns even if requests are unanswered or arriving. The client needs its responses soon.
-//   - If not, the method returns as soon as all requests are answered and one read finds the socket empty. That can
-//     take any length of time, unless the connection is closed.
+// What it does then depends on "holds":
+//   - If holds is true, the caller is delaying all responses, and the client needs them soon. The method returns even
+//     if requests are unanswered or still arriving.
+//   - If holds is false, the method continues until all requests are answered and one read finds the socket empty, or
+//     until the connection is closed. This wait has no time limit.
 func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holds bool) error {
 	began := time.Now()
 	for {

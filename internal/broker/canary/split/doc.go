@@ -8,10 +8,10 @@
 // A rule says which messages a lane takes. This package only applies the rules. Package canary stores and changes them,
 // and its documentation defines the other terms used in the code, such as "base", "family" and "period".
 //
-// All readers agree on which consumer group gets a message, without knowing each other's progress. That group is called
-// the message's owner. Each rule, such as "the lane gets 5 percent", applies to a range of physical offsets (positions
-// in the commit log). So the owner depends only on the rules, the message and its physical offset. That is true even in
-// topics that did not exist when a rule was made.
+// The consumer group that gets a message is called the message's owner. Each rule, such as "the lane gets 5 percent",
+// applies to a range of physical offsets (positions in the commit log). So the owner depends only on the rules, the
+// message and its physical offset, and all sides agree on it without knowing each other's progress. All topics share
+// the commit log, so this works even for a topic that is created after the rule.
 //
 // In this example, the consumer group "billing-canary" is a lane of the group "billing":
 //
