@@ -63,13 +63,13 @@ func (a *Admin) Grant(ctx context.Context, user string, rights ...Right) error {
 	return err
 }
 
-// Revoke takes rights away from a user. For each right that you pass, the user must have at least one of its actions.
-// For example, to revoke ActionPub and ActionSub on a topic, it is enough that the user has ActionPub there. If the
-// user has neither, the whole call changes nothing, and the error has the code [CodeNotFound].
+// Revoke takes rights away from a user. It removes only the actions that you list, and only from rights with exactly
+// the same [Right.Resource]. For example, revoking [ActionPub] on "Topic:orders" does not change a right on
+// "Topic:ord*". That right, or the user's role, may still allow the user to send to the topic.
 //
-// Only the listed actions are removed, and only from rights with exactly the same [Right.Resource]. The client
-// addresses in [Right.Sources] are not compared. For example, revoking [ActionPub] on "Topic:orders" does not change a
-// right on "Topic:ord*". That right, or the user's role, may still allow the user to send to the topic.
+// Each right that you pass must match a right that the user has. Two rights match if they have the same Resource, the
+// same [Right.Deny], and at least one action in common. [Right.Sources] is not compared. If any right has no match,
+// Revoke changes nothing, and returns an error with the code [CodeNotFound].
 func (a *Admin) Revoke(ctx context.Context, user string, rights ...Right) error {
 	op := "revoke rights of user " + user
 	entries, err := a.entriesOf(rights)

@@ -28,7 +28,7 @@ type Message struct {
 	// their order there, as long as the number of queues does not change.
 	//
 	// If a broker disappears from the topic's route, all keys keep their queues for one [RouteRefresh] interval, 30
-	// seconds by default. Meanwhile, a send fails if its key selects an unreachable broker, at the latest after
+	// seconds by default. During that interval, a send whose key selects an unreachable broker fails within
 	// [SendTimeout]. After the interval, the keys select among the remaining queues.
 	ShardingKey string
 	// Properties are the application's own key-value pairs. Names that RocketMQ reserves are refused. Names and

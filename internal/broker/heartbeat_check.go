@@ -19,9 +19,9 @@ import (
 const (
 	maxHeartbeatGroups = 10_000  // the maximum number of producer and consumer groups of one client
 	maxClientID        = 1 << 10 // the longest client id, in bytes
-	// maxProducerGroup is the maximum length of the name of a producer group, in bytes. It is higher than the 255 bytes
-	// that client libraries allow to applications. The reason is that a library's internal producer for message traces
-	// uses a longer name, which contains the application's group name.
+	// maxProducerGroup is the maximum length of the name of a producer group, in bytes. Client libraries limit an
+	// application's group name to 255 bytes, but the broker must accept more. A library sends message traces through a
+	// producer group of its own, whose name contains the application's group name.
 	maxProducerGroup = 1 << 10
 	// maxSubscriptionBytes limits the size, in bytes, of the subscriptions that one heartbeat lists for one consumer
 	// group. The size includes an overhead for each topic and tag.

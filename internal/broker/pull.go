@@ -96,9 +96,10 @@ func (h *pullHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 		Lite:    x.Request.Code == protocol.LitePullMessage,
 		Inline:  inline,
 	}
-	// SendsFiles lets the broker send messages straight from the log files to the socket. Turn it off for a client with
-	// a namespace. The stored topic names include the namespace, and the broker must remove it from each message before
-	// sending.
+	// SendsFiles lets the broker send messages straight from the log files to the socket. Even if the connection
+	// supports this, two kinds of pulls cannot use it:
+	//   - An inline pull must not wait for the disk.
+	//   - For a client with a namespace, the broker must first remove the namespace from each message's topic name.
 	req.SendsFiles = !inline && x.Conn.SendsFiles() && namespace.Of(x) == ""
 	if err := req.Decode(x.Request.Fields); err != nil {
 		return nil, err

@@ -6,9 +6,10 @@ package proxy
 // This file lets a push consumer keep its unacknowledged messages when its proxy restarts, or when it connects to
 // another proxy. Otherwise other consumers would get these messages.
 //
-// The broker hides a delivered message from other consumers for a limited time. This is called a lease. The proxy
-// renews the lease while the consumer works, and normally uses the message's receipt handle to do so. But a restarted
-// proxy has lost the handles, and another proxy never had them.
+// The broker hides a delivered message from other consumers for a limited time, the invisible time. It records this in
+// a lease. While the consumer works, the proxy renews the lease, which extends the invisible time. Normally the proxy
+// uses the message's receipt handle for that. But a restarted proxy has lost the handles, and another proxy never had
+// them.
 //
 // So a proxy can also renew a lease with the consumer's client id:
 //  1. Each renewal stores the client id in the lease, on the broker.
@@ -25,8 +26,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// handOverTime limits how long a stopping proxy spends on its last renewal of leases (service.handOver). That renewal
-// gives the push consumers time to connect to another proxy.
+// handOverTime is the timeout of service.handOver, in which a stopping proxy extends the invisible time of its push
+// consumers' messages one last time.
 const handOverTime = 2 * time.Second
 
 // noteRenewing records that a client reads a topic as a push consumer. The proxy then keeps the client's

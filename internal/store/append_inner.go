@@ -21,8 +21,9 @@ const maxInner = math.MaxInt16
 // innerFlags are the system flags of an inner batch, which is a batch that is stored as one record.
 const innerFlags = message.FlagInnerBatch | message.FlagNeedUnwrap
 
-// draftInner prepares m for the commit log as an inner batch: one record that contains several messages, and takes one
-// queue offset for each of them. It adds the prepared record, which has no offsets yet, to the list b.
+// draftInner prepares m for the commit log as an inner batch, and adds it to the list b. An inner batch is one record
+// that contains several messages, and takes one queue offset for each of them. The commit log assigns these offsets
+// later. If seal is true, the record gets a property for its checksum.
 func (a *appender) draftInner(b *draftList, q *queue, m *Message, seal bool) (Status, error) {
 	if q.Layout() != consumequeue.Batch {
 		return MessageIllegal, fmt.Errorf("inner batch for topic %s, which has no batch queues (attribute "+

@@ -42,9 +42,9 @@
 // state with what the user has configured, and moves each lane to its next state. All progress is stored in that table
 // and in the consumer offsets, so a new master continues where the previous master has stopped.
 //
-// The rules of a deleted lane stay stored, so that the base still skips the messages that the lane took. When the base
-// is deleted together with its offsets, Service.RemoveGroup drops the rules of its deleted lanes. Its other lanes keep
-// their rules.
+// The base must keep skipping the messages that a lane took, even after the lane is deleted. So the rules of a deleted
+// lane stay stored. Service.RemoveGroup drops them when the base itself is deleted together with its offsets. It does
+// not drop the rules of lanes that still exist.
 //
 // A single background goroutine changes the state of the lanes. The only exception is RemoveGroup, which runs on the
 // goroutine of the request.
@@ -55,9 +55,10 @@
 //  2. The master fails. The new master has the message, but not the new rule.
 //  3. The message belongs to the base again, but the base has already moved past it.
 //
-// A lane cannot return its unread messages if any group of its family consumes in order, because the retry topic of the
-// base would deliver them out of order. The messages wait until a consumer of the lane reads them, or an operator skips
-// them. Until then, the lane can neither fall back nor be retired.
+// The master cannot return a lane's unread messages if any group of the family consumes in order, because the base's
+// retry topic would deliver them out of order. It also cannot return them if the base's consumers read no retry topic,
+// as with lite pull or broadcasting. The messages then wait until a consumer of the lane reads them, or an operator
+// skips them. Until then, the lane can neither fall back nor be retired.
 //
 // When a lane is added, or its filter or percentage changes, the later messages of a key may go to a different group
 // than the earlier ones. Groups that consume in order must still process the earlier messages first. So for such

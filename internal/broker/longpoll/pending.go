@@ -21,9 +21,9 @@ var (
 	ErrClosed = errors.New("the broker is stopping and holds no more pulls")
 )
 
-// DefaultMissDelay is the longest time that a pull stays held after the arrival of a message that its tag filter
-// rejects. The response to the pull moves the consumer's offset past the message, so that the message no longer counts
-// as lag. In RocketMQ this takes 2.5 s on average, because its broker checks held pulls every 5 s.
+// DefaultMissDelay is the longest time that a pull stays held after a miss. A miss is the arrival of a message that
+// does not match the pull's tag filter. That message counts as lag until the response to the pull moves the consumer's
+// offset past it. RocketMQ responds after 2.5 s on average, because its broker checks held pulls every 5 s.
 const DefaultMissDelay = 3 * time.Second
 
 // tick is the precision of deadlines, in nanoseconds. All pulls that are due within one tick are resumed together.

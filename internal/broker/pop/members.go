@@ -62,8 +62,8 @@ const (
 	// A waiting request occupies one of the worker goroutines that serve the pulls and pops of all groups. By default
 	// there are at least 18 workers, so the limit leaves some for other requests.
 	maxStarting = 8
-	// startPause keeps a new member of a group with deliver.to=all from retrying in a busy loop. If the member's
-	// offsets cannot be set up yet, the broker waits this long and then responds without messages.
+	// startPause is how long the broker waits before it sends an empty response to a new member whose start offsets
+	// cannot be set yet (see errNotStarted). The pause keeps the member from retrying in a busy loop.
 	startPause = 100 * time.Millisecond
 )
 
@@ -227,9 +227,9 @@ func groupOfHandle(group string, reviveQueue int32) (string, error) {
 // maxMemberProperty is an upper bound for the bytes of the property ORIGIN_MEMBER, with its name and separators.
 const maxMemberProperty = 100
 
-// nameMember adds the property ORIGIN_MEMBER to m, which is a retry or dead letter, and reports whether it could. The
-// value is the given label, which identifies the group member that did not process the message. Groups with
-// deliver.to=all need the property, because their members share the retry and dead-letter topics.
+// nameMember records which group member has failed to process m, a retry message or a dead letter. It stores the
+// member's label in the property ORIGIN_MEMBER. Groups with deliver.to=all need this property, because their members
+// share the retry and dead-letter topics.
 //
 // All properties of m together must fit in "limit" bytes. To make room, nameMember may remove properties that the
 // broker or a client library has added. If that is not enough, it returns false and leaves m unchanged.

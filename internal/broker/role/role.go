@@ -56,7 +56,7 @@ type Deps struct {
 	// groups, and all of them report this id to the controllers.
 	Server string
 	// Groups is the number of broker groups for which this server is configured to run a broker. The broker reports it
-	// to the controllers, which take it as the minimum for every server of the cluster.
+	// to the controllers, which raise the cluster's number of groups per server to at least this value.
 	Groups int
 	// Copying is a function that reports whether a replica of the broker group is being moved to this server. Such a
 	// replica must first copy the master's log. The second result limits the speed of that copy, in bytes per second,
@@ -122,8 +122,8 @@ type member struct {
 	// handedOver is true after this broker, which is about to stop, has passed the master role to another broker in
 	// Role.HandOver.
 	handedOver atomic.Bool
-	// mastering stops the master's background tasks that write to the log. Role.HandOver cancels this context after it
-	// has passed the master role to another broker.
+	// mastering is canceled when Role.HandOver has passed the master role to another broker. The background tasks that
+	// write to the log then stop.
 	mastering     context.Context
 	stopMastering context.CancelFunc
 	// forwarded is the number of client requests that this broker is forwarding to its master at the moment.
@@ -178,8 +178,8 @@ type mode interface {
 	// have delivered. These messages are already in its log, but they become readable only when the other replicas have
 	// confirmed them.
 	settling() bool
-	// inSync reports whether the follower with the given id counts as in sync. The second argument is the follower's
-	// lag in bytes.
+	// inSync reports whether the slave with the given id counts as in sync. The second argument is the slave's lag in
+	// bytes.
 	inSync(id, behind int64) bool
 	// unready returns the reason why the broker is not ready, for example that it is not in sync with its master. It
 	// returns "" if the broker is ready.
@@ -187,8 +187,8 @@ type mode interface {
 	// beginDrain tells the controllers that this broker will stop soon. If the broker is the master, beginDrain tries
 	// to pass the master role to another broker, and reports whether that has succeeded. See Role.HandOver.
 	beginDrain() (handedOver bool)
-	// leave is called before this broker stops. If the broker is the master and has controllers, the method passes the
-	// master role to another broker.
+	// leave is called before this broker stops. If the broker is the master and has controllers, leave tries to pass
+	// the master role to another broker. See Role.Leave.
 	leave()
 
 	forwarding
@@ -279,11 +279,11 @@ func (r *Role) Run(ctx context.Context) error {
 // Clients stay connected during the promotion. The slave may still hold client requests that it could not forward to
 // the old master. It serves these requests itself as soon as it is the master.
 //
-// promote calls "ready" when the broker's tables (topics, offsets and so on) are complete. The two results of that call
-// decide how the promotion ends:
-//   - If the *protocol.Error is not nil, the broker becomes the master, but refuses sends with that error. For example,
-//     too few replicas are in sync. A background task of the master checks again regularly, and ends the refusal.
-//   - If the plain error is not nil, the promotion fails.
+// When the broker's tables (topics, offsets and so on) are complete, promote calls "ready" to ask whether the broker
+// can accept sends:
+//   - If the first result is not nil, the broker becomes the master, but refuses sends with that error. For example,
+//     too few replicas are in sync. A background task checks regularly whether the refusal can end.
+//   - If the second result is not nil, the promotion fails.
 func (m *member) promote(kind Kind, ready func() (*protocol.Error, error)) error {
 	m.advance(following, promoting, ErrFollower)
 	if err := m.d.Assign(Identity{kind, protocol.MasterID}); err != nil {
@@ -346,7 +346,8 @@ func reopenForQueueType(err error) error {
 func (r *Role) Settling() bool { return r.mode.settling() }
 
 // LacksTables reports whether the broker is a slave that has not copied the master's tables (topics, offsets and so on)
-// since it was opened. It is always false in a group without controllers.
+// since it was opened. It is always false in a group without controllers. It is also false in a mirror (a standby
+// cluster) that has completed its first copy of the tables.
 //
 // The tables of such a slave may be wrong, so it must refuse requests that need them, with ErrFollower. Otherwise:
 //  1. A master loses its disk, and restarts as a slave with empty tables.
@@ -416,10 +417,10 @@ func (r *Role) Leave() { r.mode.leave() }
 // log.
 type ReopenError struct {
 	Reason string
-	// UseEdits tells the reopened broker to load state files that an operator has edited. A broker accepts such an edit
-	// only after it has asked the other brokers of its group:
+	// UseEdits tells the reopened broker to load state files that an operator has edited. A broker alone cannot tell an
+	// edit from damage, so it first asks the other brokers of its group:
 	//  1. An operator stops the brokers of a group, and edits a state file on each of them.
-	//  2. A broker cannot tell the edit from damage, so it starts with its unchanged second copy of the file.
+	//  2. Each broker keeps a second copy of the file. It starts with that copy, which is unchanged.
 	//  3. The broker asks the other brokers whether their file has changed too. The changes need not be the same.
 	//  4. If one of them reports an unchanged file, the broker rejects the edit.
 	//  5. Otherwise the broker reopens with UseEdits once a majority of the group, counting itself, has answered.

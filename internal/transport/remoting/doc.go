@@ -61,8 +61,9 @@
 // Server.Shutdown sends Goddard's own clients a notice that asks them to close their connections. It then waits until
 // all requests are answered. The code is in go_away.go.
 //
-// RocketMQ's clients do not understand Goddard's shutdown notice. So the server calls Conn.drain, which makes such a
-// client stop sending and then closes its connection.
+// RocketMQ's clients do not understand the shutdown notice. So Conn.drain first makes such a client stop sending, and
+// then closes its connection. To stop the client, the server answers its next requests with the code GO_AWAY. If the
+// client is too old for GO_AWAY, the server delays the responses instead, because a waiting thread sends nothing.
 //
 // A stopping server deliberately sends an invalid frame to each Java client that was active in the last 5 s (see
 // outgoing.failPending). The frame makes the client repeat its unanswered requests at another broker at once. Without
