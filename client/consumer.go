@@ -400,9 +400,9 @@ func (c *Consumer) commitLoop() {
 	}
 }
 
-// commitAll stores the consumer offsets of this member's queues. It normally skips offsets that have not changed. Close
-// sets "last" to store those again too, because a broker may have lost them in a crash. See groupQueue.commit for the
-// exceptions.
+// commitAll stores the consumer offsets of this member's queues. It normally skips unchanged offsets. If "last" is
+// true, as in Close, it stores unchanged offsets too, because a broker may have lost them in a crash. See
+// groupQueue.commit for the exceptions.
 //
 // After a network error at a broker, commitAll skips the remaining queues of that broker. Their requests would probably
 // fail too, and each could take as long as CallTimeout.

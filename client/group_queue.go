@@ -16,9 +16,9 @@ import (
 // groupQueue is a queue that is assigned to a consumer. It pulls messages, passes them to the worker pool and tracks
 // which of them are done. This type corresponds to RocketMQ's class ProcessQueue.
 //
-// The progress is the offset of the first message that is not done. Handlers finish in any order, so one slow message
-// holds the progress back. For example, if message 5 is still running and messages 6 to 9 are done, the progress is 5.
-// After a crash, messages 5 to 9 are then all delivered again.
+// The progress is the consumer offset: the offset of the first message that is not done. Handlers finish in any order,
+// so one slow message holds the progress back. For example, if message 5 is still running and messages 6 to 9 are done,
+// the progress is 5. After a crash, messages 5 to 9 are then all delivered again.
 //
 // An orderly consumer cannot give up a queue at once. It must keep the queue locked at the broker until the running
 // handler has returned, so that no other member handles the queue at the same time. Giving up a queue therefore has two
@@ -34,8 +34,8 @@ type groupQueue struct {
 	start        int64
 	// found is true if the consumer group already had a stored offset when this member got the queue.
 	found bool
-	// This channel wakes the goroutine that pulls this queue. That goroutine pauses while too many messages wait
-	// for handlers, and the channel gets a signal when enough of these messages are done.
+	// room wakes pullLoop, which pauses while too many messages wait for handlers. room gets a signal when enough of
+	// these messages are done.
 	room  chan struct{}
 	tasks *taskQueue      // the messages that wait for a worker of the pool
 	ctx   context.Context // the context of the pull requests
@@ -50,8 +50,8 @@ type groupQueue struct {
 	// could reach the broker after a newer one, and move the progress backwards. The mutex guards the fields "waiting"
 	// and "stored".
 	committing vsync.QueuedMutex
-	// waiting is true just after a rebalance, while this member gives the queue's previous consumer time to store its
-	// last consumer offset. It becomes false when this member has loaded that offset.
+	// waiting is true just after a rebalance, while this member gives the queue's previous owner time to store its
+	// progress. During that time, this member neither pulls from the queue nor stores the progress.
 	waiting bool
 	stored  int64 // the progress that was last stored, or -1 if that is unknown
 
@@ -188,9 +188,8 @@ func (q *groupQueue) finalizeLocked() {
 // finalize freezes the consumer offset, so that handlers that finish later do not advance it. In an orderly consumer,
 // it also cancels the queue's handlers.
 //
-// finalize returns false if the consumer has lost its lock on the queue at the broker. The caller must then not unlock
-// the queue, because another member may hold the lock now. For a consumer that uses no locks, the result is always
-// true.
+// finalize returns true unless the consumer has lost the queue's lock at the broker. After a result of false, the
+// caller must not unlock the queue, because another member may hold the lock now.
 func (q *groupQueue) finalize() (locked bool) {
 	q.cancelHandlers()
 	q.mu.Lock()
@@ -338,10 +337,11 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	return true
 }
 
-// skipTo skips the messages that the broker has already deleted, if a new consumer group starts at offset 0. It sets
-// q.next to oldest, the offset of the first remaining message, and reports whether it did.
+// skipTo moves a new consumer group from offset 0 to oldest, the offset of the first message that the broker has not
+// yet deleted.
 //
-// skipTo changes nothing if the group had a stored offset in the queue, or if this consumer is already past offset 0.
+// It returns false and changes nothing if the group had a stored offset in the queue, if this consumer is already past
+// offset 0, or if the progress is frozen (q.final).
 func (q *groupQueue) skipTo(oldest int64) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -496,7 +496,8 @@ func (q *groupQueue) progress() int64 {
 // commit stores the progress (the consumer offset) if it has changed. It stores nothing if the queue's lock at the
 // broker is lost, or while this member waits for the queue's previous owner.
 //
-// The argument "last" is true when the consumer is giving up the queue.
+// The caller sets "last" when it is giving up the queue. commit then stores even an unchanged progress, provided that
+// the group already had a stored offset when this member got the queue.
 func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	q.committing.Lock()
 	defer q.committing.Unlock()
@@ -504,8 +505,8 @@ func (q *groupQueue) commit(ctx context.Context, last bool) error {
 	lost := q.lost
 	q.mu.Unlock()
 	p := q.progress()
-	// If the group already had a stored offset when this member got the queue, the last commit stores even an unchanged
-	// offset. The broker may have lost that offset in a crash.
+	// The broker may have crashed and lost the offset that this member loaded when it got the queue. So store the
+	// offset again before giving up the queue, even if it has not changed.
 	storeAgain := last && q.found
 	if lost || q.waiting || (p == q.stored && !storeAgain) {
 		return nil

@@ -41,18 +41,18 @@ func (c *SimpleConsumer) call(ctx context.Context, op, broker string, code int32
 	return resp, err
 }
 
-// member returns the header fields that hold this consumer's client id and the time of its first receive. They tell a
-// Goddard broker which consumer sends a request, even before that consumer's first heartbeat.
+// member returns the header fields that tell a Goddard broker which consumer sends a request, even before that
+// consumer's first heartbeat. They hold the client id and the time of the first call of Receive.
 func (c *SimpleConsumer) member() protocol.MemberFields {
 	return protocol.NewMemberFields(c.s.id, c.firstReceive(), time.Now())
 }
 
-// awaitMessages sends a NOTIFICATION request to a broker. It blocks until the broker may have messages, or until the
-// time set by the option PullHold has passed.
+// awaitMessages waits for messages at a broker, with a NOTIFICATION request. The broker holds the request until it sees
+// messages, but at most for the time set by the option PullHold.
 //
-// It returns true if the broker has responded, even with an error. The consumer then sends a POP request to that
-// broker. If the cause of the error remains, such as a missing topic, the POP request fails too. Receive can then
-// report the error.
+// awaitMessages returns true if the broker has responded. The consumer then sends it a POP request. An error response
+// counts too, so that a lasting error, such as a missing topic, also fails the POP request and reaches the caller of
+// Receive.
 func (c *SimpleConsumer) awaitMessages(ctx context.Context, broker, attempt string) bool {
 	resp, err := c.call(ctx, "wait for messages of topic "+c.topic, broker, protocol.Notification, header.Of(&protocol.NotificationHeader{
 		ConsumerGroup: c.group, Topic: c.topic, QueueID: protocol.AnyQueue, PollTime: c.cfg.pull.hold.Milliseconds(),

@@ -22,8 +22,9 @@ import (
 // the topic has queues. The methods may be called concurrently. A SimpleConsumer requires Goddard or RocketMQ 5,
 // because it uses POP consumption, like RocketMQ's class of the same name.
 //
-// The brokers store the group's settings, which decide after how many attempts a message becomes a dead letter. A group
-// must not read the same topic with both a SimpleConsumer and a [Consumer].
+// The number of attempts before a message becomes a dead letter is a setting of the group, stored at the brokers.
+//
+// A group must not read the same topic with both a SimpleConsumer and a [Consumer].
 type SimpleConsumer struct {
 	cfg          simpleConfig
 	group, topic string // the names as brokers know them, including the namespace

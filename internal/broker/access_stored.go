@@ -25,8 +25,8 @@ import (
 
 // storedAccess describes how a request refers to a stored message.
 type storedAccess struct {
-	// actions is the permission that the caller needs on the topic of the stored message. For example, a request that
-	// returns or copies the message needs auth.Sub, the permission to consume.
+	// actions is the right that the caller needs on the topic of the stored message. For example, a request that
+	// returns or copies the message needs auth.Sub, the right to consume.
 	actions auth.Actions
 	// offset returns the physical offset of the message. It decodes the request in the same way as the handler.
 	offset func(header.Fields) (int64, error)
@@ -103,8 +103,8 @@ func (b *Broker) withRights(routes []router.Route) []router.Route {
 	return routes
 }
 
-// storedCheck checks that the caller has the needed permission on the topic of the stored message that a request
-// refers to. Each request code has its own storedCheck.
+// storedCheck checks the caller's rights on the topic of the stored message that a request refers to. Each request code
+// has its own storedCheck.
 type storedCheck struct {
 	storedAccess
 	gate  router.Gate
@@ -127,8 +127,8 @@ func (c *storedCheck) before(handle router.HandlerFunc, inline bool) router.Hand
 func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	guard := c.gate.Guard
 	caller := auth.Caller(c.gate.Caller(x))
-	// mustBeQueued is true if a consume queue must point to the requested offset, which proves that a record starts
-	// there. Without this proof, a client could read other topics:
+	// If mustBeQueued is true, the requested offset needs proof that a real record starts there: a consume queue must
+	// point to it. Without this proof, a client could read other topics:
 	//  1. The client sends a message whose body looks like the header of a long record.
 	//  2. The client asks for the record at the offset of that body.
 	//  3. The broker returns this fake record. It includes the next messages in the log, whatever their topics.

@@ -364,11 +364,11 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 // startRole brings the broker's tables (topics, offsets and so on) up to date, by replaying the changes that are
 // recorded in the log. It then starts the broker in its initial replication role, such as master or slave.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// Notify the offset table of each topic that b.state.Open creates while it replays the log. The topic table has no
-	// hook for new topics yet, so set a temporary one.
+	// When a topic is deleted and created again, its consumer groups must be reset to the new topic's first message.
+	// b.offsets.TopicCreated does that. The replay in b.state.Open can create topics before the normal hooks are set,
+	// so set a temporary hook.
 	//
-	// When a deleted topic is created again, b.offsets.TopicCreated resets the old topic's consumer groups to the new
-	// topic's first message. Without the hook, that reset would come one start too late:
+	// Without this hook, the reset would be delayed until the broker's next start:
 	//  1. The replay deletes a topic and creates it again. The offset table still lists the topic as deleted.
 	//  2. The groups read the new topic.
 	//  3. At the next start, openTables finds that the deleted topic exists again, and resets the groups.

@@ -20,8 +20,7 @@
 // reservation cannot bypass this queue. Within the queue, a small reservation may pass another owner's large one, but
 // the large one still gets its turn.
 //
-// The reserve is a small amount of memory beyond the capacity. It keeps essential traffic working when the capacity is
-// used up:
+// A small amount of extra memory, called the reserve, keeps essential traffic working when the capacity is used up:
 //   - Heartbeats, acknowledgements and similar requests may use the whole reserve, through Account.TryControl.
 //   - A small connection may use the reserve without waiting. A connection is small while it holds at most SmallBytes
 //     (64 KiB). All small connections together can get at most half the size of the reserve in this way.

@@ -28,11 +28,10 @@ const (
 	lmqSeparator = ","
 )
 
-// These constants identify system topics whose messages are not added to light message queues (LMQs):
+// A message that waits in a system topic is added to its light message queues (LMQs) only later, when it is delivered
+// to its real topic. These constants identify such system topics:
 //   - systemPrefix is the prefix of topics such as rmq_sys_wheel_timer, where timed messages wait.
 //   - halfTopic is the topic where transactional messages wait for their commit.
-//
-// A waiting message is added to its LMQs later, when it is delivered to its real topic.
 const (
 	systemPrefix = "rmq_sys_"
 	halfTopic    = "RMQ_SYS_TRANS_HALF_TOPIC"
@@ -280,9 +279,9 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 	return names[:len(offsets)], offsets
 }
 
-// canBeLMQ reports whether recovery may add a record to q, which the record names as one of its light message queues
-// (LMQs). The arguments are the record's log position and its offset in q. The result is false if q is a batch queue,
-// or if the offset lies further beyond the end of q than lost messages could explain.
+// canBeLMQ reports whether recovery may add a record to the light message queue (LMQ) q at the given queue offset.
+// physicalOffset is the record's position in the log. The result is false if q is a batch queue, or if the queue offset
+// is implausibly far beyond the end of q (see canLack).
 //
 // The check protects against offsets that a sender has made up. The offset comes from a message property, which the
 // store normally sets. But while LMQs are disabled, a sender can set it to any value, such as one billion. If LMQs are

@@ -10,8 +10,10 @@
 // Everything else is simulated. A log is a list in memory. The network delays, repeats and loses requests. Processes
 // and machines fail at any moment.
 //
-// The same seed always produces the same history (sequence of events). The subpackage cluster is a second simulation,
-// which runs whole servers. It therefore tries far fewer histories in the same time.
+// The subpackage cluster is a second simulation. It runs whole servers, so it tries far fewer histories in the same
+// time.
+//
+// These commands run this package's simulation. The same seed always produces the same history.
 //
 //	go test ./test/simulation                                   3,000 histories
 //	go test ./test/simulation -tags testall                     12,000 histories

@@ -52,8 +52,8 @@ type heldPull struct {
 	waiting bool
 }
 
-// newHeld creates the state of a pull request that has to wait for messages. It copies what is needed to run the pull
-// again later, because p and the request's buffer are reused as soon as the first run ends.
+// newHeld creates the state of a pull that has to wait, for example for messages or for memory. It copies what is
+// needed to run the pull again later, because p and the request's buffer are reused as soon as the first run ends.
 func (h *Reader) newHeld(p *pulling) *heldPull {
 	timeout := time.Duration(min(max(p.req.SuspendTimeout, 0), maxHold.Milliseconds())) * time.Millisecond
 	if !p.cfg.LongPolling {
@@ -111,9 +111,9 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 	switch {
 	case held == nil && wait:
 		held = h.newHeld(p)
-		// The consumer may ask for messages that are older than this broker's first message. Another replica may still
-		// have them, so the consumer keeps its offset and asks again later (see Reader.keepOffset). A new message would
-		// not help such a pull, so resume it only when its timeout ends.
+		// If the pull asks for messages older than this broker's first message, a new message does not help it. So
+		// resume it only when its timeout ends. The consumer was not told to skip the old messages, because another
+		// replica may still have them (see Reader.keepOffset).
 		if p.result.Min > p.read.Offset {
 			held.DeadlineOnly = true
 		}

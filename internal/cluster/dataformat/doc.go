@@ -8,8 +8,8 @@
 //
 //   - A format is a number that increases with each new kind of record. This binary understands all formats from the
 //     constant Base up to the constant Current.
-//   - The finished format limits what the broker may write. It is the format of the last finished upgrade. An upgrade
-//     is finished when a rollback to the previous version is no longer allowed; see package broker/upgrade.
+//   - The finished format is the highest format that the broker may write. It rises when an upgrade is finished, that
+//     is, when a rollback to the previous version is no longer allowed; see package broker/upgrade.
 //   - The stored format describes what the data directory already contains. A program must understand this format to
 //     read the directory. The broker raises it just before it writes or copies the first record of a new kind, and
 //     never lowers it.

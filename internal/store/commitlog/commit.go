@@ -111,8 +111,8 @@ func (l *Log) write(g *group) error {
 		s.chunk.readable.Store(int64(s.to))
 	}
 	l.written.Store(g.end)
-	// Remember the store time of the last entry, if it has one. On a follower, an entry may lack a store time if it
-	// stands for a message that was lost in a damaged part of the master's log.
+	// Remember the store time of the batch's last entry. On a follower, that entry may have no store time: it may be a
+	// placeholder for a message that was lost in a damaged part of the master's log.
 	if n := len(g.entries); n > 0 && g.entries[n-1].StoreTimestamp > 0 {
 		l.lastTime.Store(g.entries[n-1].StoreTimestamp)
 	}
@@ -152,9 +152,9 @@ func (l *Log) writeFailed(g *group, err error) {
 	l.mu.Unlock()
 	// Erase the bytes that the failed write may have left in the file.
 	//
-	// Do not erase a batch that ends at or before l.kept: its records were already on disk, and would be lost. After a
-	// restart, a replicated store appends its newest records again at the same offsets, to hide them until the
-	// followers confirm them. l.kept is the end of those records.
+	// Do not erase a batch that ends at or before l.kept. Its records were already on disk before this write, so
+	// erasing would lose them. Such batches occur after a restart: a replicated store appends its newest records again
+	// at the same offsets, to hide them from readers until the followers confirm them.
 	nothingWritten := errors.As(err, new(prepareError))
 	if !nothingWritten && g.end > l.kept {
 		l.rest = g.end

@@ -5,7 +5,7 @@
 //
 // An index file is a hash table that consists of slots and entries. A slot contains the number of the newest entry
 // whose key hashes to that slot. Each entry contains the number of the previous entry in the same slot. The files are
-// filled one after another, and the last file is called the current file. One goroutine adds records, in log order.
+// filled one after another, and the last file is called the current file. One goroutine adds the keys, in log order.
 //
 // The index makes changes to the current file in memory first. It keeps two parts of that file in memory:
 //   - The newest entries.
@@ -14,9 +14,9 @@
 // Checkpoint syncs the entries first, and then the slots that refer to them. So even after a power cut, a slot on disk
 // never refers to a missing entry.
 //
-// After a crash, the index goes back to its last completed checkpoint, and overwrites all later entries. A slot on disk
-// may already refer to a later entry, for example if the crash has interrupted the next checkpoint. That entry is the
-// slot's only link to its older entries. So the index corrects the slot before it overwrites the entry.
+// After a crash, the index goes back to its last completed checkpoint, and overwrites the entries that were added after
+// it. A slot on disk may already refer to such an entry, for example if the crash interrupted a checkpoint. Overwriting
+// that entry would cut the slot off from its older entries, so the index corrects the slot first.
 //
 // Suppose that the completed checkpoint covers the entries up to 100, and a slot refers to entry 120:
 //  1. The index reads entry 120, which is still in the file.
