@@ -34,11 +34,10 @@ func (q *callbackQueue) add(c *asyncCall) {
 	q.unlock()
 }
 
-// unlock releases q.mu. If callbacks are waiting, it also starts a goroutine for them, because the existing goroutines
-// may be blocked in other callbacks.
+// unlock releases q.mu. If callbacks are waiting and there is no spare goroutine, it starts one, because the other
+// goroutines may be blocked in callbacks. A spare goroutine is one that has not looked at the queue yet.
 //
-// q.spare is true while a goroutine has been started but has not taken a callback yet. That goroutine is still free, so
-// no other is started. If more are needed, it starts the next one before it runs its callback.
+// One spare is enough: after taking a callback, it calls unlock too, which starts the next spare if needed.
 func (q *callbackQueue) unlock() {
 	start := q.first != nil && !q.spare
 	q.spare = q.spare || start

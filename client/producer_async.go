@@ -42,9 +42,8 @@ func (p *Producer) SendAsync(ctx context.Context, m *Message, done func(SendResu
 // returns an error, the caller must report that error. Otherwise the send will report its own result, by calling
 // Producer.complete.
 //
-// If Close has already begun, beginAsync refuses the message. Otherwise Close waits for the send in two steps:
-//  1. It waits until beginAsync has returned, with the WaitGroup p.sends.
-//  2. It waits until the callback has returned, with the WaitGroup in c.generation. Flush waits only for this.
+// If Close has already begun, beginAsync refuses the message. A later Close first waits for beginAsync to return
+// (p.sends), and then for the callback to return (c.generation.calls).
 func (p *Producer) beginAsync(c *asyncCall, m *Message) *Error {
 	if !p.register() {
 		return p.closedError(m)

@@ -260,10 +260,13 @@ func (r *Reader) addLocked(placed []*readQueue) {
 // followRoute starts to read the queues that appear in the topic's route after reading has begun. It runs until the
 // reader is closed.
 //
-// Reading in such a queue starts at the position set by StartAt, with two exceptions that avoid skipping new messages:
-//   - AtOffset(n) starts at the queue's first message.
-//   - Latest() starts one hour before the time when the reader started, because the broker's clock may be behind. If
-//     the queue is not new but its broker was down, the reader may return up to an hour of old messages.
+// Such a queue is read from the position set by StartAt. Two positions would skip new messages, and are replaced:
+//   - Instead of AtOffset(n), reading begins at the queue's first message.
+//   - Instead of Latest(), reading begins with the messages stored one hour before the reader started. The hour allows
+//     for a broker whose clock is behind.
+//
+// An old queue also appears in the route when its broker comes back after an outage. With Latest(), the reader may then
+// return up to an hour of old messages.
 func (r *Reader) followRoute() {
 	start := r.cfg.pull.start.ofLaterQueues(time.Now())
 	for {
@@ -304,11 +307,13 @@ func (r *Reader) followRoute() {
 // same queue.
 //
 // Poll returns no messages in these cases:
-//   - If the deadline of ctx passes while Poll waits, the error is nil.
+//   - If the deadline of ctx passes while Poll waits for messages, the error is nil.
 //   - If ctx is canceled, or had already ended before the call, Poll returns the error of ctx.
-//   - If a queue cannot be read, or a message cannot be decompressed ([ErrUnreadable]), Poll returns an error.
-//     Reading continues, so a later call may succeed.
+//   - If a queue cannot be read, or a message cannot be decompressed ([ErrUnreadable]), Poll returns an error. Reading
+//     continues, so a later call may succeed.
 //   - With [UntilEnd], Poll returns io.EOF after the last message.
+//
+// If ctx ends during the wait and a queue still cannot be read, Poll returns the error of that queue.
 func (r *Reader) Poll(ctx context.Context) ([]*Received, error) {
 	d, err := r.poll(ctx)
 	if err == nil && len(d.msgs) > 0 {

@@ -18,9 +18,8 @@ import (
 
 const (
 	sendBackTimeout = 5 * time.Second
-	// firstRetryLevel is the delay level of a message's first retry. Each further retry uses the next level. Normally
-	// the broker copies a failed message to the retry topic, and chooses the level. The constant is needed only when
-	// the consumer must make that copy itself, in Consumer.resend.
+	// firstRetryLevel is the delay level of a message's first retry when the consumer itself sends the message to the
+	// retry topic (Consumer.resend). Each further retry uses the next level.
 	firstRetryLevel = 3
 )
 

@@ -5,8 +5,8 @@
 // Target selects a whole cluster or one broker. The package corresponds to RocketMQ's class DefaultMQAdminExt, on which
 // mqadmin is built.
 //
-// The operations are functions that take a Conn. Each subject has its own subpackage. A subpackage in this list may
-// import the ones to its left, but not the ones to its right:
+// The operations, such as creating a consumer group, are functions that take a Conn. They are in the following
+// subpackages. Each may import the ones to its left, but not the ones to its right:
 //
 //	topicadmin, groupadmin, messageadmin, userrequest, safety, clusteradmin, accessadmin
 //

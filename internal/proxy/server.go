@@ -60,8 +60,8 @@ type service struct {
 // each call. If all of them are busy, a call gets a new goroutine.
 const streamWorkers = 128
 
-// windowBytes is the HTTP/2 flow control window of a connection. A fixed window saves traffic: package grpc need not
-// exchange pings with the client to estimate the bandwidth and adjust the window.
+// windowBytes is the size of a connection's HTTP/2 flow control window. By default, package grpc adapts the window to
+// the bandwidth, which it estimates by sending pings to the client. A fixed size saves those pings.
 const windowBytes = 4 << 20
 
 // New returns a server. The server connects to brokers and name servers only when a call needs them. The caller must

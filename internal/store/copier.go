@@ -77,11 +77,9 @@ const replayBytes = 1 << 20
 // The argument "damaged" lists the physical offsets of the damaged records that recovery has found, in ascending order.
 // appendAgain keeps their bytes in the log, but adds them to no queue.
 //
-// appendAgain needs that list, because the checksum inside a record detects damage only in the body. Without the list,
-// a record with another damaged field would be treated as intact:
-//   - The record would be added to a queue.
-//   - The store keeps a separate checksum of the other fields. It would compute that checksum anew from the damaged
-//     bytes, which would hide the damage.
+// appendAgain cannot find all damage by itself, because the checksum inside a record covers only the body. Without the
+// list, a record with damage in another field would be added to a queue. The damage would also become undetectable: the
+// store keeps a separate checksum for those fields, and would recompute it from the damaged bytes.
 func (c *Copier) appendAgain(from, end int64, damaged []int64) error {
 	files := c.log.Files()
 	limit := int64(replayBytes)
@@ -257,8 +255,8 @@ func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size i
 // startsAgain reports whether a record from the master may be the first message of a re-created queue. That is the case
 // if the record has queue offset 0, and its queue already exists at this follower.
 //
-// If the result is true, the caller must append all earlier records before it handles rec. Otherwise two messages could
-// claim the same queue offset:
+// If the result is true, the caller must append all earlier records before it handles rec. Only then can the follower
+// see whether offset 0 is already used, which is how it detects a re-created queue. Otherwise this could happen:
 //  1. The master stores message A at queue offset 0, re-creates the queue, and stores message B at queue offset 0.
 //  2. The follower gets both in one piece of the log. It parses B before it has appended A.
 //  3. The local queue is still empty, so B looks like its first message, and the follower keeps the queue.
@@ -370,9 +368,9 @@ func (c *Copier) copiedLMQs(rec *message.Record) (*commitlog.LMQs, error) {
 // the log position at which it was deleted. A queue with messages after that position stays, because it belongs to a
 // new topic with the same name.
 //
-// Call RemoveOldQueues even if the master has created the topic again. Without the call, a follower replaces each queue
-// only when a new message for that queue arrives. For example, if nobody sends to queue 3 again, the follower's queue 3
-// would keep the messages of the deleted topic.
+// The call is also needed for a topic that the master has deleted and then created again. AppendReplicated replaces an
+// old queue only when a new message arrives for it. So a queue that gets no new message would keep the messages of the
+// deleted topic.
 func (c *Copier) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	for topics := range slices.Chunk(slices.Collect(maps.Keys(physicalOffsets)), c.deleter.removedTogether()) {
 		if err := c.removeOldQueuesOf(topics, physicalOffsets); err != nil {
@@ -416,8 +414,8 @@ func (c *Copier) removeOldQueuesOf(topics []string, physicalOffsets map[string]i
 // queue offsets if it becomes the master. For example, the master may have removed the messages 0 to 499 of a queue
 // before this follower began to copy. The next message must then get offset 500, not 0.
 //
-// Continue does nothing for a queue that has messages in the local log, and never lowers an offset. It may run
-// concurrently with AppendReplicated, but not with Append.
+// Continue does nothing if the queue has messages in the local log, or if that log still begins at physical offset 0.
+// It never lowers a queue's offset. It may run concurrently with AppendReplicated, but not with Append.
 func (c *Copier) Continue(topic string, queueID int32, next int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -33,11 +33,11 @@ type dispatched struct {
 	saveBytes int
 }
 
-// A queue buffers its new entries in memory. When they reach dispatched.saveBytes bytes, the checkpointer writes them
-// to the queue's file in the background. These constants are the upper and the lower limit of saveBytes.
+// maxSaveBytes and minSaveBytes are the limits of dispatched.saveBytes. That field says how many bytes of new entries a
+// queue buffers in memory before the checkpointer writes them to the queue's file.
 //
-// Between these limits, saveBytes shrinks as more queues buffer entries, to limit the total memory. saveBytes is 8 MiB
-// (maxUnsavedBytes) divided by the number of such queues, for example 4 KiB for 2,048 queues.
+// To limit the total memory, saveBytes is 8 MiB (maxUnsavedBytes) divided by the number of queues that buffer entries.
+// For example, it is 4 KiB for 2,048 queues.
 const (
 	maxSaveBytes = 8 << 10
 	minSaveBytes = 24 * consumequeue.UnitSize
@@ -90,11 +90,10 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	}
 	begin := p.end
 	p.end = end
-	// Remember the position and the store time of the batch's last entry. The checkpoint saves them as a pair, so
-	// change neither if that entry has no store time.
+	// Remember the position and the store time of the batch's last entry. The checkpoint saves them as a pair.
 	//
-	// An entry without a store time stands for a message that was lost in a damaged part of the master's log. A
-	// follower adds the entry so that it never assigns the lost message's queue offset again.
+	// Skip this if the entry is a placeholder, which has no store time. A follower adds a placeholder for a message
+	// that was lost in a damaged part of the master's log, so that it never reuses that message's queue offset.
 	if n := len(entries); n > 0 && entries[n-1].StoreTimestamp > 0 {
 		p.lastRecord = entries[n-1].PhysicalOffset
 		p.lastTime = entries[n-1].StoreTimestamp
@@ -136,8 +135,8 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 // if the message entries[i] is superseded: a later message in the list has the same queue and tag. That later message
 // wakes the same consumers.
 //
-// The method may miss a superseded message, which only causes a needless wake-up. For example, if a queue gets the tags
-// A, B, A, the method misses the first A: it compares each message only with the next one of its queue.
+// The method compares each message only with the next one of its queue. So if a queue gets the tags A, B, A, the first
+// A is not marked as superseded. Such a miss only causes a needless wake-up.
 func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 	d.superseded = slices.Grow(d.superseded[:0], len(entries))[:len(entries)]
 	var following [32]*commitlog.Entry // holds the nearest later entry of each queue, indexed by queue ID % 32

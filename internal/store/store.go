@@ -194,9 +194,9 @@ func (s *Store) open(ctx context.Context) error {
 	}
 	// Discard the checksums of the queue files and key index files if another program may have used the store last. A
 	// Java broker, for example, changes these files without updating the checksums, so intact data would look damaged.
-	// Either of these signs is enough:
-	//   - The checkpoint lacks the flag KeepsChecksums. This store always sets that flag.
-	//   - The file "abort", which a crash leaves behind, has no final newline. This store always writes that newline.
+	// Either of these signs points to another program:
+	//   - The checkpoint lacks the flag KeepsChecksums, which Goddard always sets.
+	//   - A crash has left the file "abort" behind, and the file lacks the final newline that Goddard always writes.
 	keepSums := checkpoint.mark.KeepsChecksums && last != otherCrashed
 	if s.queueSums, err = blocksum.Open(s.deps.FS, cfg.queueChecksumDir(), keepSums, s.deps.Logger); err != nil {
 		return err

@@ -53,8 +53,8 @@ type Gate struct {
 	// Namespaces adds a client's namespace to the topic and group names in its requests, and removes it from the
 	// responses. If it is nil, namespaces are ignored.
 	Namespaces *namespace.Edge
-	// OpenQueries lets anybody make read-only requests, even if access control is on. A request counts as read-only if
-	// its Access.Action is Get, List or Known. The action Known marks requests that every authenticated user may make.
+	// OpenQueries lets anybody make read-only requests, even if access control is on. These are the requests whose
+	// Access.Action is Get, List or Known. (Known normally requires only an authenticated user.)
 	//
 	// OpenQueries is meant for a process without a broker, such as a separate name server. Such a process may not know
 	// the users that are defined at the brokers. Without OpenQueries, it would refuse the queries of those users.
@@ -70,8 +70,8 @@ type Gate struct {
 // Check returns an error if an already authenticated caller lacks the given permission. The last argument is the name
 // of the request, for the error text.
 //
-// For an action on topics or groups, the caller's permission must cover all topics or all groups, because Check does
-// not know which ones the request names. A Router checks permissions on single topics and groups, see Route.Rights.
+// Check does not know which topics or groups the request names. So an action on topics needs the permission for all
+// topics, and an action on groups needs it for all groups. To check individual names, use Route.Rights.
 //
 // Check does not block. It allocates memory only if it refuses the request.
 func (g Gate) Check(c Caller, a Access, what string) error {
@@ -178,11 +178,10 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	// Tell the Guard to watch the connection of a request that runs for a long time, such as a long-polling pull. If
 	// the user loses a needed right in that time, the Guard ends the request by closing the connection.
 	//
-	// A request that a replica has forwarded need not be watched, because the master limits its long polling to one
-	// second. Either of these signs identifies such a request:
+	// Skip this for a request that a replica has forwarded, because the master holds it for at most one second. A
+	// request counts as forwarded in either of these cases:
 	//   - A server with the cluster key has named the original client in the header ("carried").
-	//   - The request has ForwardedMark. The mark does not count if any server can serve the request, because replicas
-	//     never forward those requests.
+	//   - It has ForwardedMark, and is a kind of request that replicas forward (ServedBy is not AnyServer).
 	if r.Rights.Lasts && !carried && !(forwarded && r.Access.ServedBy != AnyServer) {
 		k.Lasts(x.Conn)
 	}
@@ -206,9 +205,8 @@ const (
 	callerRelayedField = "goddardCallerRelayed"
 )
 
-// flagCarried is a bit in the flags of a request that a replica forwards to its master. Such a request has header
-// fields that identify the original caller. The bit confirms that these fields come from the replica, and not from the
-// client.
+// flagCarried is a bit in the flags of a forwarded request. It tells the master that the header fields with the
+// caller's identity were written by the forwarding replica, and not by the client.
 //
 // The flag protects against a forged identity while some replicas still run an earlier release:
 //  1. A client adds the identity fields to its own request.

@@ -113,9 +113,10 @@ func (h *Sender) endAt(
 
 // late reports whether it is too late for a producer to commit or roll back a transaction on its own initiative.
 //
-// Only a half message that sets its own delay before the first transaction check (transaction.Half.Immunity) has such a
-// deadline. It is too late once the message is older than both that delay and the transaction timeout. The producer can
-// then end the transaction only by answering a check from the broker, as in RocketMQ.
+// A half message can set an immunity time, which is the delay before its first check. The producer is too late once
+// the message is older than both its immunity time and the transaction timeout. The producer can then end the
+// transaction only by answering a check from the broker, as in RocketMQ. Without an immunity time, there is no
+// deadline.
 func (h *Sender) late(half *transaction.Half, now time.Time) bool {
 	immunity, ok := half.Immunity()
 	return ok &&
@@ -275,9 +276,9 @@ func (e *ending) begin(half *transaction.Half, d transaction.Decision) (taken bo
 
 var _ store.Waiter = (*ending)(nil)
 
-// Appended is called by the store with the outcome of appending a commit or rollback. It queues the response to the
-// request. The same request may have arrived again during the append. What happens to such duplicates, and to the
-// transaction, depends on the outcome:
+// Appended queues the response to a commit or rollback. The store calls it with the outcome of the append.
+//
+// The outcome also decides what happens to the transaction, and to duplicate requests that arrived during the append:
 //   - The commit or rollback is stored. The transaction ends, and the duplicates get the same response.
 //   - It is not stored. The transaction stays pending, and the duplicates get the same response.
 //   - It is in the log, but the replicas have not confirmed it. The transaction stays pending, and the duplicates wait

@@ -17,10 +17,10 @@
 //	           ^                                     │
 //	           └──────── rolled: due much later ─────┘
 //
-// A message that is due in more than two days is "rolled". The Index puts it into a slot at most two days ahead. When
-// that slot begins, the Scheduler appends the message to rmq_sys_wheel_timer again. Retention can then remove the log
-// file with the old copy. This repeats until the due time is less than two days away. The setting timerRollWindowSlot
-// changes the two days.
+// A message with a long delay would keep retention from removing its log file. So a message that is due in more than
+// two days (the setting timerRollWindowSlot) is "rolled", which means copied to the end of the log. The Index puts it
+// into a slot at most two days ahead. When that slot begins, the Scheduler appends the message to rmq_sys_wheel_timer
+// again. This repeats until the due time is less than two days away.
 //
 // The corresponding classes of RocketMQ are TimerMessageStore, TimerLog, TimerWheel and TimerCheckpoint.
 //

@@ -11,12 +11,11 @@
 //
 // A checksum may cover only the first bytes of a block, for example if the block is not full yet.
 //
-// When data is appended to a block, the checksum is updated from the new bytes in memory. Bytes read back from the disk
-// might already be damaged, and their checksum would make the damage look correct.
+// When data is appended to a block, the checksum is updated from the new bytes in memory, not from the disk. The bytes
+// on the disk might already be damaged, and a checksum computed from them would hide the damage.
 //
-// Bytes without a checksum pass the verification. So the data stays readable if the files of the checksums are damaged
-// or cannot be written. Because a lost checksum is tolerated, the methods that change a Table of checksums return no
-// error.
+// Losing checksums is not an error: bytes without a checksum pass verification. The data stays readable even if the
+// checksum files are damaged or cannot be written. That is why the methods that change a Table return no error.
 //
 // A checksum can also be outdated, for example after a power cut. So ErrMismatch does not prove that a block is
 // damaged. To find out, the caller must compare the block with the data from which it was built, such as the commit
