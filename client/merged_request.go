@@ -24,9 +24,8 @@ type mergedRequest struct {
 	box    *outbox
 	addr   string
 	header multisend.Header
-	// sends holds the sends that still wait for an outcome, each at the index of its message in the request. Three
-	// events race to set the outcome: the broker responds, the caller's context ends, or the message times out. The
-	// earliest event takes the send with Swap(nil). Later events find nil, and do nothing.
+	// sends[i] is the send of the request's message i, or nil once that send has an outcome. The broker's response, a
+	// cancellation and a timeout can race to set the outcome. Each calls Swap(nil), so only the first gets the send.
 	sends []atomic.Pointer[asyncSend]
 }
 

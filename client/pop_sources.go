@@ -14,10 +14,11 @@ import (
 
 // popSources tracks which brokers of a topic may have messages for a SimpleConsumer.
 //
-// The consumer's POP requests ("pops") never use long polling. With long polling, several brokers could together hand
-// out more messages than the application has asked for. They could also hand out messages after Receive has returned.
-// Instead, each broker without messages gets a goroutine called a watcher. The watcher waits with a NOTIFICATION
-// request, which takes no messages.
+// A broker without messages gets no POP requests ("pops"). Instead, a goroutine called a watcher sends it a
+// NOTIFICATION request, which waits for messages but does not fetch them.
+//
+// Pops never use long polling. If pops waited at several brokers, they could fetch more messages in total than the
+// application has asked for, or fetch messages after Receive has returned.
 //
 // A broker that does not respond also gets a watcher instead of pops, so it does not delay the other brokers' messages.
 type popSources struct {
@@ -116,8 +117,8 @@ func (s *popSources) watch(ctx context.Context, broker string, misses int, attem
 	s.signalLocked()
 }
 
-// maxFilteredMisses limits the pause after an empty POP response to 8 ms for a consumer with a filter, where empty
-// responses are normal. It caps popSource.misses, from which popSources.watch computes the pause.
+// maxFilteredMisses caps popSource.misses after an empty POP response if the consumer has a filter. Empty responses are
+// normal for such a consumer, and must not cause long pauses. With 6 misses, popSources.watch pauses for 8 ms.
 const maxFilteredMisses = 6
 
 // popped is called after each POP request, to record the result. The argument "found" is true if the response contained

@@ -91,15 +91,15 @@ type Deps struct {
 	Slaves net.Listener
 	// Server is the id of the server that runs this broker. The broker reports it to the controllers when it registers.
 	Server string
-	// Groups is the number of broker groups that this server is configured to run. The broker only passes it on to the
-	// controllers when it registers. They use the highest number from any server as the number of broker groups that
-	// run on every server (controller.State.GroupCount).
+	// Groups is the number of broker groups that this server is configured to run. The broker only reports it to the
+	// controllers when it registers. If servers report different numbers, the highest wins (see
+	// controller.State.GroupCount).
 	Groups int
 	// ClockOffset, if set, returns how far the clock of this machine is ahead of the clocks of most other servers. The
 	// broker reports a large offset to the controllers.
 	ClockOffset func() time.Duration
-	// Copying, if set, reports whether a replica of the broker group is being moved to this server. The second result
-	// limits how fast the new replica may copy the log, in bytes per second. 0 means no limit.
+	// Copying, if set, reports whether a replica of the broker group is being moved to this server. It also returns the
+	// highest rate at which that replica may copy the log, in bytes per second. A rate of 0 means no limit.
 	Copying func() (moving bool, rate int64)
 	// Key is the cluster key, with which servers authenticate each other. It is nil if the cluster has no key.
 	Key *clusterkey.Key
@@ -148,9 +148,8 @@ type Deps struct {
 	// reopened is the reason why the process has closed the broker and is now opening it again. It is nil when the
 	// process opens the broker for the first time.
 	reopened *role.ReopenError
-	// started is the time when [Open] was called. The broker computes its uptime from this time. A [Server] may close
-	// and reopen its broker, for example to truncate the log, but started stays the same. It is zero for a broker that
-	// is not run by a Server.
+	// started is the time from which the broker counts its uptime. [Open] sets it once, so the uptime keeps counting
+	// when a [Server] reopens its broker, for example to truncate the log. It is zero if no Server runs the broker.
 	started time.Time
 
 	// ScrubParts adds checks to the broker's periodic scan for damaged data (see package scrub). These checks cover
@@ -215,8 +214,9 @@ type Broker struct {
 	// b.registrations only registers this broker with name servers. b.client sends all other requests, including the
 	// heartbeats to the controllers.
 	//
-	// Two clients keep heartbeats from timing out behind a registration, which can take a second with many topics. A
-	// single client would send both on the same connection if one server is both a name server and a controller.
+	// The clients are separate so that a heartbeat never shares a connection with a registration, even if one server is
+	// both a controller and a name server. With many topics, a registration can take a second, and a heartbeat that
+	// waited for it could time out.
 	client        *remoting.Client
 	registrations *remoting.Client
 	nameServers   *route.NameServers
@@ -366,10 +366,9 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := remoting.DefaultConfig()
 	rc.Logger = b.log
 	rc.Sign = router.Signer(b.gate.Guard.Credentials())
-	// LanguageGo, together with the version from DefaultConfig, marks this broker's requests as coming from Goddard. A
-	// stopping Goddard server then lets this broker finish its requests and close the connection itself (see
-	// remoting.Server.Shutdown). If the server closed it first, this broker might not know whether its last request was
-	// executed.
+	// Identify this broker as Goddard, so that a stopping Goddard server waits for the broker to close the connection
+	// (see remoting.Server.Shutdown). Otherwise the broker might not learn whether its last request was executed. The
+	// server recognizes Goddard by LanguageGo together with the default rc.Version.
 	rc.Language = remoting.LanguageGo
 	b.client = remoting.NewClient(nil, d.Key.Dial, rc)
 	b.registrations = remoting.NewClient(nil, d.Key.Dial, rc)

@@ -38,7 +38,7 @@
 //
 //	joiner          finds or creates the cluster at the first start
 //	admissions      answers servers that want to join
-//	conflictFinder  stops this server if the cluster has continued without it
+//	conflictFinder  stops this server if the others went on without it, e.g. after 'goddard cluster recover'
 //	locator         finds servers whose address has changed
 //	membership      adds and removes servers, and chooses the voters
 //
@@ -77,20 +77,20 @@
 //
 // These decisions concern changes of the in-sync set:
 //
-//   - State.alter never refuses a request for a temporary reason. For example, it refuses an outdated version of the
-//     set, and that version stays outdated. Reason: otherwise a delayed duplicate of a refused request could succeed,
-//     and change the set without the master's knowledge.
+//   - Once State.alter has refused a request as outdated, it also refuses every duplicate. It checks requests against
+//     counters that only grow, such as the version of the set. Reason: otherwise a delayed duplicate of the request
+//     could succeed, and change the set without the master's knowledge.
 //   - If a master asks to remove all its followers, those that still run stay in the set (registry.proposeSet). The
 //     response tells the master which brokers are in the set. Reason: new messages should get a second copy.
-//   - A request to remove all followers succeeds even if none is removed. Reason: unlike a refusal, success increases
-//     the set's version. If the version stayed the same, a delayed duplicate of the request would still be valid. It
-//     could remove the followers later, without the master's knowledge.
+//   - If a master asks to remove all its followers and the controller keeps them all, the request still counts as a
+//     success. Reason: only a success increases the set's version, which makes duplicates of the request invalid. After
+//     a refusal, a delayed duplicate could remove the followers without the master's knowledge.
 //
 // These decisions concern the election of masters:
 //
-//   - A broker can bring messages into a new group, for example from its time as a single server. If only one broker
-//     does so, it becomes the first master. If several do, an operator decides (Liveness.chooseFirst). Reason: the
-//     other brokers must copy the master's log, so they would lose their own messages that differ from it.
+//   - If exactly one broker of a new group already has messages, for example because it ran alone before, it becomes
+//     the first master. If several have messages, an operator chooses (Liveness.chooseFirst). Reason: the other brokers
+//     must copy the master's log, so they lose any messages that the master does not have.
 //   - With ASYNC_FLUSH, a power cut can make all members of the in-sync set lose their last messages. The controllers
 //     then wait until all members are back. They elect the broker with the longest log, although even that log may be
 //     incomplete (Liveness.allLostMemory). Reason: an operator who chooses ASYNC_FLUSH accepts this loss.

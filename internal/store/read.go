@@ -290,9 +290,9 @@ func (x *reading) reserve(size int) bool {
 	return true
 }
 
-// full reports whether adding the message of the given queue entry would exceed a limit of the read. The caller also
-// passes the number and the total size of the messages that have been read so far. The first message always fits,
-// because otherwise a consumer could never get past a message that is larger than a limit.
+// full reports whether adding the message of queue entry u would exceed a limit of the read. The arguments count and
+// bytes are the number and total size of the messages read so far. The first message always fits, because otherwise a
+// consumer could never get past a message that is larger than a limit.
 func (x *reading) full(u consumequeue.Unit, count, bytes int) bool {
 	if count == 0 {
 		return false
@@ -312,10 +312,10 @@ func (x *reading) full(u consumequeue.Unit, count, bytes int) bool {
 // u is the unit (queue entry) that points to the record, and n is the index of u in its queue. The argument "units"
 // holds u and the following units, in encoded form. They allow one disk read to fetch the following records too.
 //
-// If u points to a wrong or unreadable record, u itself may be damaged, so readRecord checks u first. It returns true
-// if the caller must not advance past u:
-//   - u was damaged and is now repaired. The caller must load u from the queue again.
-//   - The check or the repair of u has failed, and x.fault is set. The next request must start at u.
+// readRecord returns true if the caller must not advance past u. This can happen when the record is wrong or
+// unreadable, which makes readRecord check u itself for damage:
+//   - If u was damaged and is now repaired, the caller must load u from the queue again.
+//   - If u could not be checked or repaired, x.fault is set, and the next read must start at u.
 //
 // If u is intact but the record is unreadable, readRecord tries to repair the record, and returns false. It skips a
 // permanently lost record.

@@ -236,8 +236,8 @@ func (r *Router) Close(d time.Duration) {
 
 // RefusalOf returns the response that refuses a request with err.
 //
-// In JSON, this response always contains an empty object "extFields". That imitates RocketMQ, which adds the object for
-// request codes that have a response header. RefusalOf does not see the request code, so it adds the object for all.
+// In JSON, the response always contains an empty object "extFields", to imitate RocketMQ. RocketMQ omits the object for
+// request codes without a response header. RefusalOf cannot do that, because it does not know the request code.
 func RefusalOf(err error) *remoting.Command {
 	if e, ok := errors.AsType[*protocol.Error](err); ok {
 		return &remoting.Command{Code: e.Code, Remark: e.Remark, EmptyFields: true}

@@ -34,10 +34,11 @@ type MergedRequest struct {
 	Refund func(bytes int)
 }
 
-// ErrDeclined tells the client to send the affected messages of a merged request again, each in a separate request. The
-// messages share one response, so one slow message would delay them all. The broker therefore declines a message that
-// would have to wait for anything other than the store, such as the creation of its topic. It also declines topics and
-// kinds of messages that cannot be merged (see package multisend).
+// ErrDeclined refuses a whole merged request, or one message in it. It tells the client to send each refused message
+// again in a separate request. The broker declines in two cases:
+//   - The topic or the kind of message cannot be merged (see package multisend).
+//   - A message would have to wait for something other than the store, for example for its topic to be created. That
+//     would delay all messages of the request, because they share one response.
 var ErrDeclined = &protocol.Error{Code: multisend.Declined, Remark: "send each message in a request of its own"}
 
 // StartMerged checks the messages of a request, and appends them to the log. It does not block, and keeps no reference
@@ -115,8 +116,8 @@ func quotaBytes(m *multisend.Message) int { return len(m.Body) + len(m.Propertie
 // collected in "held", to be appended later together with others. A message that needs special handling, such as a
 // delayed one, is appended at once (see sharesAppend). The message's result, success or error, is written to "slot".
 //
-// startSlot returns true only if storing the message would block. The message's result is then ErrDeclined, which tells
-// the client to send it again in a separate request. For all other errors, startSlot returns false.
+// startSlot reports whether it has refused the message with ErrDeclined, which it does if storing the message would
+// block. The client then sends the message again in a separate request.
 func (h *Sender) startSlot(req *Request, t *topic.Config, slot *mergedSlot, held *heldAppends) (declined bool) {
 	s := newSending(h, req)
 	defer s.done()

@@ -35,8 +35,9 @@ func (p *sentProperties) deliverAt(now int64) (int64, error) {
 	return now + max(min(n, longest/unit), -longest/unit)*unit, nil
 }
 
-// schedule sets the delivery time of a timed message. If that time has passed, the message is stored in its topic at
-// once. The checks and error responses match RocketMQ's method HookUtils.handleScheduleMessage.
+// schedule sets s.due to the delivery time of a timed message. If that time has passed, it leaves s.due unset, so the
+// message goes straight to its topic. The checks and error responses match RocketMQ's method
+// HookUtils.handleScheduleMessage.
 func (h *Sender) schedule(s *sending) error {
 	c := &s.cfg.Timer
 	if !c.Enable {
@@ -63,12 +64,11 @@ func illegalTime(c *TimerSettings) error {
 // RecallTime returns the time to put into the recall handle of a timed message. A client uses the handle to cancel the
 // message.
 //
-// Timed messages are grouped by due time into intervals called slots. A recall searches the slot that contains the time
-// in the handle. So RecallTime returns the first millisecond of the message's slot.
+// Timed messages are grouped by due time into intervals called slots. The time in the handle tells the broker which
+// slot to search, so it must lie inside the message's slot.
 //
-// The argument is the message's property TIMER_OUT_MS, the lower bound of the slot. A slot excludes its lower bound and
-// includes its upper bound (see timer.SlotOf). For example, the slot (1000, 2000] has TIMER_OUT_MS=1000, and RecallTime
-// returns 1001.
+// The argument is the slot's lower bound, as stored in the property TIMER_OUT_MS. That bound is not part of the slot
+// (see timer.SlotOf), so RecallTime adds 1 ms. For the slot (1000, 2000], it returns 1001.
 func RecallTime(slot int64) int64 { return slot + 1 }
 
 // writeTimed addresses a timed message to rmq_sys_wheel_timer, the system topic in which it waits until it is due. It

@@ -11,12 +11,12 @@
 // Three rules prevent a purge from hiding the messages that are sent after it:
 //
 //   - A purge request identifies the last message to remove. It never says "all messages", so repeating it removes
-//     nothing more. If the master's log has lost that message, for example in a crash, newer messages may now be stored
-//     at its position. So the master refuses such a request.
+//     nothing more. The master refuses the request if its log has lost that message, for example in a crash, because
+//     newer messages may now be stored in its place.
 //   - A purge position that lies beyond the end of the log is lowered to that end (see table.go). For example, a topic
-//     is purged up to physical offset 1000, and after a power cut the log ends at 900. New messages between 900 and
-//     1000 would be hidden, so the position becomes 900. A replica that has not caught up may lower a position too. It
-//     then copies the table from its master again, because the master may still have the higher position.
+//     is purged up to position 1000, and after a power cut the log ends at 900. New messages between 900 and 1000 would
+//     be hidden, so the position becomes 900. The same can happen on a slave whose log lags behind. The master may
+//     still have position 1000, so the slave then copies the master's table of purges again.
 //   - If a purged topic is deleted and created again, the new topic's messages are stored above the position of the old
 //     purge. So that purge does not hide them.
 //

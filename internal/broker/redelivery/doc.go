@@ -4,9 +4,14 @@
 // Package redelivery appends copies of messages that are already in the log: delayed messages that are due, retries,
 // and dead letters.
 //
-// A delayed message takes the first path below, and a retry or dead letter takes the second. The capitalized names are
-// declared in this package. A Follower reads a queue (it is not a slave broker), and a Deliverer appends the messages
-// that are due. A Position records their progress. Requests detects duplicate requests, and Copy builds the copy.
+// These are the main parts of the package:
+//   - Follower reads a queue. It has nothing to do with slave brokers.
+//   - Deliverer appends the messages that are due.
+//   - Position records how far a queue has been delivered.
+//   - Requests detects duplicate requests.
+//   - Copy builds the copy of a message.
+//
+// A delayed message takes the first path below, and a retry or dead letter takes the second:
 //
 //	queue of a system topic ──> Follower ──> Deliverer ──> append ──> wait until stored ──> move the Position
 //	request of a client ──────> Requests ──> Copy ───────> append ──> wait until stored ──> answer

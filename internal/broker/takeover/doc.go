@@ -5,8 +5,8 @@
 // planned switch makes the replica or mirror the new master. A mirror is a broker that copies a master in another
 // cluster.
 //
-// The check is registered as the Compare function of a state.Table, because the broker calls Compare on every
-// registered table before the switch. This table has no data and no other callback.
+// Before the switch, the broker calls the Compare function of every registered state.Table. To have the check run at
+// that point, Queues.Table wraps it in a state.Table that holds no data and has Compare as its only callback.
 //
 // The master may be a Java broker or run an earlier release of Goddard. The check sends only requests that these
 // brokers also serve.

@@ -25,9 +25,10 @@
 // other topics with the same retention time. For example, one search serves all topics that keep messages for an hour.
 // The code is in topics.go.
 //
-// A log file is as old as its last record. To avoid searching for that record, retention uses the store time of the
-// record after it, the first one in the next file. The file's modification time is not used, because copying a
-// directory changes it, and that must not change which messages are kept. The code is in log_times.go.
+// The age of a log file is measured from the store time of the first record in the next file. That record directly
+// follows the file's own last record, and can be found without a search. The file's modification time is not used,
+// because copying a directory changes it, and that must not change which messages are kept. The code is in
+// log_times.go.
 //
 // On a full disk, messages are removed before they expire only if that can bring the usage down to
 // diskSpaceCleanForciblyRatio. Cleaner.cleaningHelps checks this. If other files fill the disk, removing messages would

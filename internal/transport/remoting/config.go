@@ -97,25 +97,23 @@ type Config struct {
 	Silent      func(*Conn)
 	SilentAfter time.Duration
 
-	// FullHold is a fixed time for which a stopping server delays its responses, to make a client stop sending. A
-	// client thread sends nothing while it waits for a response. So once all threads are waiting, the server can
-	// respond and close the connection with no request in transit.
+	// FullHold makes a stopping server wait longer before it closes a connection. Set it to prevent failed sends in
+	// clients that pause between their sends.
 	//
-	// The server waits for the full time, even if the client is silent. FullHold applies if both conditions hold:
-	//   - The client does not support the response code GO_AWAY.
-	//   - The client has sent a request in the last 5 s.
+	// If a client does not support the response code GO_AWAY, a stopping server holds back its responses. Each client
+	// thread that sends a request then blocks. Once all threads are blocked, the server can respond and close the
+	// connection with no request in transit. FullHold decides how long the server holds the responses:
+	//   - If FullHold is zero, it holds them until they are ready and no request has arrived for 30 ms. A thread that
+	//     pauses for longer may send just as the connection closes, and that send fails.
+	//   - Otherwise it holds them for the whole of FullHold, even if no request arrives. With 1 s, a thread that pauses
+	//     for 100 ms sends while the connection is still open, and gets its response.
 	//
-	// If FullHold is zero, the server ends the delay once the responses are ready and no request has arrived for 30 ms.
-	// That is enough for client threads that send in a tight loop. After 30 ms, each of them is waiting for a response.
-	//
-	// Set FullHold to protect client threads that sleep between their sends. For example, a thread sleeps for 100 ms:
-	//   - Without FullHold, the server may close the connection just as the thread wakes up and sends. The send fails.
-	//   - With a FullHold of 1 s, the thread sends while the connection is still open, and gets its response.
+	// FullHold applies only to clients that have sent a request in the last 5 s.
 	FullHold time.Duration
 
-	// callGap decides when a client's callers read their own responses, which saves waking the reader goroutine. They
-	// do so if the client sends one request at a time, and the responses arrive at most callGap apart. After a longer
-	// gap, the reader goroutine takes over again, so that the socket does not stay unread. See readTurn.
+	// callGap is the longest gap between responses at which a client keeps using a fast path for requests sent one at a
+	// time. On that path, the goroutine that sends a request also reads the response, so the connection's reader
+	// goroutine need not wake up. After a longer gap, the reader goroutine takes over again. See readTurn.
 	callGap time.Duration
 	// holdLimit is the longest time that a stopping server delays its responses to make a client stop sending. Zero
 	// means 200 ms, and only tests set another value. If FullHold is set and applies to the client, the server uses

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package statelog keeps the tables of all brokers in a replica group the same. The tables hold topics, consumer
-// groups, offsets, queue locks, and the progress of delayed and timed messages.
+// Package statelog keeps the tables of all brokers in a broker group the same. The tables hold topics, consumer groups,
+// offsets, queue locks, and the progress of delayed and timed messages.
 //
 // When the master changes a table, for example by creating a topic, it appends the change to its commit log as a state
 // record. The record is replicated like a message, so it survives the same failures as a message. Slaves apply the
@@ -28,9 +28,9 @@
 //   - A state record contains the complete new state of an item, so applying it twice does no harm. A slave therefore
 //     needs no version numbers to track what it has applied. It only keeps a log position from which to continue.
 //
-//   - State.removeQueues removes the queues of a deleted topic only after enough replicas have recorded the deletion.
-//     Until then, a failover can undo the deletion. If the queues were already gone, the topic would come back without
-//     them.
+//   - The queues of a deleted topic are removed only after the deletion is stored on enough replicas (see
+//     State.removeQueues in package state). Until then, a failover can undo the deletion, and the topic would need its
+//     queues again.
 package statelog
 
 import "bytes"
