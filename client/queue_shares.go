@@ -22,8 +22,8 @@ type queueOfTopic struct {
 	id     int
 }
 
-// gather changes the target queues of messages, so that the messages can share requests. It splits the argument "sends"
-// into groups that each fit into one request. All messages of a group get the same queue.
+// gather changes the target queues of messages, so that the messages can share requests. It collects as many messages
+// as fit into one request, gives them all the same queue, and repeats this with the remaining messages.
 //
 // gather does not change the queue of a message in these cases:
 //   - The message must go to a particular queue or broker.

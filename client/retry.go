@@ -48,11 +48,12 @@ func (e *retryError) Error() string {
 // Unwrap returns the cause.
 func (e *retryError) Unwrap() error { return e.err }
 
-// BatchError is an error that a [BatchHandler] can return if only some messages have failed. It must have one element
-// per message, which is nil if the message is done. If the number of elements is wrong, all messages are delivered
-// again. An [Orderly] consumer retries the first failed message and all messages that follow it in the batch.
+// BatchError is an error that a [BatchHandler] can return if only some messages have failed. Element i is the error for
+// message i of the batch, or nil if that message is done. An [Orderly] consumer retries the first failed message and
+// all messages that follow it in the batch.
 //
-// An empty or nil BatchError is also accepted, and means that all messages are done.
+// An empty or nil BatchError means that all messages are done. Any other BatchError must have exactly one element per
+// message, or all messages are delivered again.
 type BatchError []error
 
 // Error returns the error texts of all failed messages, one on each line.

@@ -21,9 +21,9 @@ func newRoundRobin() *roundRobin { return &roundRobin{counts: map[string]uint32{
 
 // next chooses one of the given queues by round robin. The list must not be empty.
 //
-// The functions in "tests" restrict the choice to preferred brokers. next finds the first test that accepts the broker
-// of at least one queue, and chooses among the queues of the brokers that this test accepts. If there is no such test,
-// next chooses among all queues.
+// The functions in "tests" select preferred brokers, with the strongest preference first. next chooses among the queues
+// whose broker passes the first test. If there are none, it tries the second test, and so on. If no broker passes any
+// test, it chooses among all queues.
 func (r *roundRobin) next(topic string, queues []protocol.MessageQueue, tests ...func(broker string) bool) protocol.MessageQueue {
 	n := r.count(topic)
 	q := queues[n%uint32(len(queues))]

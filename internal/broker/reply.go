@@ -57,11 +57,11 @@ type replyHandler struct {
 }
 
 // serve checks a reply message, and pushes it to the client that waits for it. With storeReplyMessageEnable, it also
-// stores the reply, unless the broker has given up the master role. The sender of the reply gets its response when the
-// push has been confirmed or has failed, and any attempt to store the reply has ended.
+// stores the reply, unless the broker has given up the master role. The sender of the reply gets its response when both
+// steps have ended, successfully or not. A push succeeds when the client confirms it.
 //
-// Once the reply has been pushed, the broker does not keep it in memory. So a client that never confirms the replies
-// that it receives cannot fill the broker's memory.
+// The broker does not keep the reply in memory to wait for that confirmation. So a client that never confirms replies
+// cannot fill the broker's memory.
 func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	var req produce.Request
 	if err := decodeSend(&req, x, false); err != nil {

@@ -58,7 +58,7 @@ const (
 // name servers, and responds with GO_AWAY to clients that support this code.
 //
 // Older clients do not support GO_AWAY, and keep using this broker until their next route refresh. So Leave waits while
-// they still send messages, but at most for shutdownWaitTimeSeconds.
+// such a client is connected and messages still arrive, but at most for shutdownWaitTimeSeconds.
 func (b *Broker) Leave() {
 	b.role.Leave()
 	c := b.cfg.Load().Stop

@@ -23,8 +23,8 @@
 //
 // These are the main design decisions of the console:
 //   - The console draws its charts as SVG with its own code, in chart.go. Reason: chart libraries write colours and
-//     styles into the picture. These would not change with the console's theme, and its content security policy forbids
-//     inline styles.
+//     styles into the picture. Such colours would not change with the theme, and the console's content security policy
+//     forbids inline styles.
 //   - The code in history.go stores statistics in a file of fixed-size ring buffers. Reason: new values overwrite the
 //     oldest ones, so two weeks of history need neither a database nor a cleanup task.
 //   - In a visible page, the script web/app.js polls for new content every 10 seconds. Only the live view of a topic

@@ -106,7 +106,7 @@ func (r *redirector) use(to protocol.Redirect) {
 // set is the method that saves and applies a new redirect. A redirect names the mirror cluster to which this name
 // server forwards clients' queries. The method returns an error instead in these cases:
 //   - Clients are already redirected to a different mirror.
-//   - The argument comes from an earlier run of 'goddard mirror promote' than the redirect that is in effect.
+//   - The new redirect is outdated: a later run of 'goddard mirror promote' has already set the current one.
 func (r *redirector) set(to protocol.Redirect) error {
 	r.writing.Lock()
 	defer r.writing.Unlock()
@@ -191,7 +191,8 @@ func (r *redirector) addTo(routes []router.Route, disk *router.Lane) []router.Ro
 }
 
 // before is a method that wraps the handler of a name server query. The returned handler forwards some queries to the
-// mirror's name servers, and passes the rest to the original handler. A cut-over has three stages:
+// mirror's name servers, and passes the rest to the original handler. What it forwards depends on how far the move of
+// the clients to the mirror has progressed:
 //  1. While no redirect is set, the handler forwards nothing.
 //  2. Once a redirect is set, it forwards route queries.
 //  3. Once the mirror is promoted (Redirect.Complete), it also forwards queries for the lists of brokers and topics.

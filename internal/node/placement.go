@@ -39,12 +39,14 @@ func MostPlacedGroups(replicas int) int { return controller.MostPlacedGroups(rep
 // begin when all brokers have moved away. The server stops when the removal is complete.
 const removalPoll = 500 * time.Millisecond
 
-// storedBrokers finds the stores on this server's disk, and returns the instance ids saved in each. The controllers
-// identify a store by these ids. The map key is the broker group, taken from the directory name: "store-broker-b" has
-// the key "broker-b". The server's first store, "store", has the key "".
+// storedBrokers returns the instance ids of each store on this server's disk. An instance id is a random text that a
+// broker generates at each start and saves in its store. The controllers identify a store by these ids.
 //
-// An instance id is a random text that a broker generates at each start. The first id in a list is from the last start
-// at which the broker completed its registration with the controllers. Any other ids are from later starts.
+// The map key is the broker group, taken from the directory name: "store-broker-b" has the key "broker-b". The server's
+// first store, "store", has the key "".
+//
+// Each list begins with the id that the broker last registered successfully with the controllers. Any other ids are
+// from later starts.
 func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 	stores := map[string][]string{}
 	add := func(group, root string) {
@@ -76,8 +78,8 @@ func (n *node) serverReport(group string) protocol.ServerReport {
 }
 
 // assigned reports whether the controllers choose the brokers that this server runs. They do if the server has both a
-// controller and a broker, and its brokerName is the name of the cluster's first broker group. Any other server runs
-// the brokers that its settings name.
+// controller and a broker, unless it has a broker group of its own. A server has its own group if its brokerName
+// differs from the name of the cluster's first broker group.
 func (n *node) assigned() bool {
 	return n.controller != nil && n.cfg.Broker != nil && n.inServerGroup()
 }
@@ -154,8 +156,8 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 		return groups
 	}
-	// A store is "released" if the controllers no longer need its data. Stop the broker of each released store, so that
-	// the store can be deleted below.
+	// Stop the broker of each released store (one whose data the controllers no longer need), so that the store can be
+	// deleted below.
 	//
 	// A store can be released although its group is assigned to this server:
 	//  1. The group moves away. The controllers remove this server's broker from the group, and release its store.
@@ -175,7 +177,8 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 	}
 	undeleted := map[string]error{}
-	// Check again which stores may be deleted, because a broker may have rejoined its group since the first check.
+	// Call released again instead of reusing left. A broker may have rejoined its group since the first call, and its
+	// store must then be kept.
 	//
 	// A broker generates an id at each start, and saves it in its store. A store may be deleted if one of its ids is in
 	// a.Released. The ids in a store can change between the two calls of released:

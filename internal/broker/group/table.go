@@ -24,8 +24,9 @@ import (
 // Config holds the settings of a consumer group. A Config is shared between goroutines, and must not be modified.
 type Config = protocol.SubscriptionGroupConfig
 
-// maxAutoCreated is the maximum length of the name of an auto-created consumer group: 248 characters. Some clients
-// allow longer names. But the name of the group's retry topic adds "%RETRY%", and must fit in 255 characters.
+// maxAutoCreated is the maximum length of the name of an auto-created consumer group: 248 characters. The group's retry
+// topic is named "%RETRY%" plus the group's name, and that must fit in 255 characters. Not all clients enforce this
+// limit themselves.
 const maxAutoCreated = protocol.MaxRetryTopicLength - len(protocol.RetryPrefix)
 
 // maxConfigBytes is the maximum size of the settings of a consumer group as JSON. Slaves receive the settings in one
@@ -87,9 +88,9 @@ type Table struct {
 	// denied permissions. Never modify a stored map: to change a permission, replace the whole map.
 	forbidden *nametable.Table[map[string]int32]
 	full      faultlog.Fault // limits the log messages about reaching Options.Limit
-	// creations is a map with an entry for each consumer group that was created after Open. The key is the group's
-	// name. The value (uint64) is the sequence number of the creation in the journal, the file that logs this table's
-	// changes. Durable uses the number to check whether the group is on disk. The map is changed with mu held.
+	// creations lets Durable check whether a new consumer group is on disk yet. It maps the name of each group created
+	// after Open to the sequence number (uint64) of its creation in the journal, the file that logs this table's
+	// changes. The map is changed with mu held.
 	creations sync.Map
 }
 

@@ -53,8 +53,8 @@ func (s *Service) Run(ctx context.Context) error {
 // request in these cases:
 //   - The client has disconnected.
 //   - An operator has paused or resumed the client, or has changed the group's attribute deliver.to.
-//   - The group keeps separate offsets for each client (deliver.to=all), and this client has lost its offsets, for
-//     example to a new client on the same host. See Service.outdated.
+//   - The client no longer has its own offsets, which each client of a group with deliver.to=all needs. For example, a
+//     new client on the same host has taken them over. See Service.outdated.
 func (s *Service) dropOrphans(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if s.polls.count.Load() == 0 {
@@ -72,18 +72,17 @@ func (s *Service) dropOrphans(ctx context.Context) error {
 // message.
 type expirer struct {
 	*Service
-	// found caches, for each retry or dead-letter queue, the newest copies that an earlier master has stored there.
-	// That master may have stopped after it copied a message, but before it removed the lease. copiedBefore fills and
-	// checks the cache, so that such a message is not copied twice.
+	// found keeps the expirer from copying a message that an earlier master has already copied. It caches the newest
+	// such copies in each retry or dead-letter queue. copiedBefore fills and checks it.
 	//
-	// The inner map holds the time at which each copy was stored. Its key is the copy's PreparedOffset, which is the
-	// physical offset of the original plus 1. The 1 is added because ordinary messages have 0 in that field.
+	// The inner map holds the time at which each copy was stored. Its key is the copy's PreparedOffset, which
+	// identifies the original message (see copiedBefore).
 	found map[copyQueue]map[int64]int64
-	// wasReset holds the queues of %RETRY%GROUP in which an operator has reset the group's offset.
+	// wasReset holds the queues of %RETRY%GROUP whose messages must be delivered again, because an operator has reset
+	// the group's offset there.
 	//
-	// POP consumers do not read %RETRY%GROUP, the retry topic of pull consumers. So the expirer forwards its messages
-	// to the group's POP retry topics, as forward.go describes. Normally it forwards each message only once. But an
-	// offset reset asks for a redelivery, so in the queues listed here, it forwards the messages again.
+	// %RETRY%GROUP is the retry topic of pull consumers. POP consumers do not read it, so the expirer forwards its
+	// messages to the group's POP retry topics (see forward.go). Without a reset, it forwards each message only once.
 	wasReset map[key]bool
 	// unconfirmed is a map that keeps the expirer from forwarding messages twice after an error:
 	//  1. The expirer copies a range of messages from a queue of %RETRY%GROUP to the POP retry topics.
@@ -96,7 +95,7 @@ type expirer struct {
 // the key of the cache expirer.found.
 //
 // In a group with deliver.to=all, every member receives every message, so the same message can be copied to the queue
-// once for each member. To tell these copies apart, the key has the member's internal name instead of the group's name.
+// once for each member. To tell these copies apart, the field group then names one member, not the whole group.
 type copyQueue struct {
 	store.QueueName
 	group string
@@ -126,8 +125,8 @@ func (e *expirer) run(ctx context.Context) error {
 	return nil
 }
 
-// levelOf returns the log level for the failure of a background task. The level is a warning if both of these are true,
-// as they are in every planned change of master:
+// levelOf returns the log level for the failure of a background task. Tasks are expected to fail during a planned
+// change of master, so the level is lowered to a warning if both of these are true:
 //   - The error has the code SERVICE_NOT_AVAILABLE.
 //   - The broker is stopping, or its role forbids writes.
 //
@@ -360,9 +359,9 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		// All properties together are too large. Remove those that were just added: the time of the first pop and the
 		// group's name.
 		//
-		// Also remove PropRetryTopic, or POP consumers could miss this retry. When POP and pull consumers share a retry
-		// topic, retry.Filter separates their messages. It assumes that a message with PropRetryTopic and no group name
-		// belongs to the pull consumers.
+		// Also remove PropRetryTopic, or POP consumers could miss this retry. In a retry topic that POP and pull
+		// consumers share, retry.Filter treats a message with PropRetryTopic but without the group's name as a retry
+		// for the pull consumers.
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	last := x.last
@@ -416,12 +415,14 @@ func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
 // copiedBefore reports whether an unacknowledged message already has a copy in the retry or dead-letter topic. That
 // happens if an earlier master stored the copy, but stopped before it recorded that this was done.
 //
-// copiedBefore recognizes the earlier master's copy by three conditions, which must all be true:
-//   - The copy is among the last expiryBatch messages of the retry or dead-letter queue.
-//   - The copy was stored after the original's invisible time ended.
-//   - The copy's field PreparedOffset is the physical offset of the original plus 1. The field is meant for
-//     transactions, but a copy belongs to no transaction, so the field is free. Ordinary messages have 0 there. Without
-//     the added 1, they would look like copies of the message at offset 0.
+// A message counts as that copy if all of these are true:
+//   - It is among the last expiryBatch messages of the retry or dead-letter queue.
+//   - It was stored between the end of the original's invisible time and the moment this broker became the master.
+//   - It was made for the same consumer group and, with deliver.to=all, for the same member.
+//   - Its field PreparedOffset is the physical offset of the original plus 1.
+//
+// PreparedOffset is free for this use, because a copy belongs to no transaction. The 1 is added because ordinary
+// messages have 0 in that field, and would otherwise look like copies of the message at offset 0.
 func (e *expirer) copiedBefore(c *copying) bool {
 	if c.visibleAt > e.leadsSince {
 		return false

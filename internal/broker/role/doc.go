@@ -30,8 +30,7 @@
 // manages them. A slave copies the complete tables when it connects to its master. After that, the master writes each
 // change to the log as a "state record", and the slave reads the change from there.
 //
-// A slave copies all of the master's tables (topics, offsets and so on) again whenever it may have missed a change, for
-// example in these cases:
+// A slave copies the complete tables again whenever it may have missed a change, for example in these cases:
 //   - The master is a Java broker, which does not write the changes of its tables to the log.
 //   - The slave has failed to apply a change from the log. Its tables are then out of date, so failover.watchTables
 //     keeps it from being elected until the copy is done.
@@ -43,9 +42,9 @@
 // A new master also finds out which delayed and timed messages the old master has already delivered, so that it does
 // not deliver them again. State.Lead and redelivery.FindDelivered implement this step.
 //
-// A master saves its progress in delivering delayed messages only after the slaves have confirmed the deliveries. A
-// delivery appends a copy of the message to the log, but the progress is in a separate file. Saving that file earlier
-// could lose a message:
+// A master saves a delayed message as delivered only after the slaves have confirmed the delivery. To deliver the
+// message, the master appends a copy of it to the log. It saves its progress in a separate file. Saving that file
+// before the slaves have the copy could lose the message:
 //  1. The master appends the copy, and saves progress that counts the message as delivered.
 //  2. Another broker is elected before the slaves have the copy.
 //  3. The former master truncates the unconfirmed end of its log, which removes the copy.
@@ -64,8 +63,8 @@
 // Only a master can serve some requests, such as sends. Another broker that receives such a request can forward it to
 // the master. The code is in forward.go.
 //
-// A master that has just been replaced forwards only oneway requests, which need no response. This restriction lasts as
-// long as that broker still counts as an in-sync replica.
+// A master that has just been replaced does not forward requests that need a response, as long as it still counts as an
+// in-sync replica. It forwards only oneway requests.
 //
 // If the replaced master forwarded a request that needs a response, that request would hang. For example, the new
 // master answers a send only when all in-sync replicas have copied the message. The replaced master is one of these
@@ -81,10 +80,10 @@
 //   - When a broker reads a damaged record, it replaces only that record, with a copy from another broker. Reason:
 //     truncating the log there would also remove intact records, and the other broker's copies of those may be damaged.
 //
-//   - If recovery finds a damaged record at startup, while it replays the newest part of the log, the broker does
-//     truncate its log at that record. It then copies the rest again from the master. Reason: recovery has built the
-//     queues and tables without the damaged message. Replacing only the record would not add the message to its queue.
-//     The code is in failover.repair and failover.unusable.
+//   - Recovery at startup is an exception to replacing single records. If it finds a damaged record while it replays
+//     the newest part of the log, the broker truncates the log there and copies the rest again from the master. Reason:
+//     recovery has built the queues and tables without the damaged message. Replacing only the record would not add the
+//     message to its queue. The code is in failover.repair and failover.unusable.
 //
 //   - A broker takes the replacement for a damaged record from another broker only if both logs have the same epoch
 //     (the term of one master) at that offset (Role.LogPart). Reason: if the epochs differ, different masters have
@@ -109,10 +108,10 @@
 //     (failover.callControllers). Reason: a frozen controller then delays nothing. Every controller passes the request
 //     on to the controllers' leader, which accepts it only once.
 //
-//   - A slave that fails to apply a change to its tables reports itself to the controllers as suspect
-//     (failover.watchTables). Reason: its tables are out of date, so it must not be elected. A suspect broker is
-//     elected only if an operator forces it, or if the group has no other broker. The flag "suspect" normally means
-//     that messages may be lost. It is reused because controllers of earlier releases would not understand a new flag.
+//   - A slave that fails to apply a change to its tables reports itself as suspect, even if it has lost no messages
+//     (failover.watchTables). Reason: its tables are out of date, so it must not be elected. The controllers elect a
+//     suspect broker only if an operator forces it, or if the group has no other broker. Outdated tables have no flag
+//     of their own, because controllers of earlier releases would not understand a new flag.
 //
 //   - A slave keeps track of the pending transactions (transaction/follow.go). Reason: as a new master, it must accept
 //     commits and rollbacks at once.

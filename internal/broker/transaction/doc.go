@@ -8,10 +8,10 @@
 // record is called an op (operation) message, and contains the queue offset of the half message. For a commit, the
 // broker also stores the message that consumers receive, directly before the op message in the log.
 //
-// The broker saves its progress as two consumer offsets of the system group CID_RMQ_SYS_TRANS:
+// After a restart, the broker resumes reading these topics at two saved offsets, H and P. They are consumer
+// offsets of the system group CID_RMQ_SYS_TRANS:
 //   - Offset H is in the topic of half messages. Every half message below H belongs to a transaction that has ended.
-//   - Offset P is in the topic of op messages. Every op message below P refers only to half messages below H. So a
-//     restarted broker can start reading at H and P.
+//   - Offset P is in the topic of op messages. Every op message below P refers only to half messages below H.
 //
 // The corresponding classes of RocketMQ are TransactionalMessageServiceImpl and TransactionalMessageBridge.
 //

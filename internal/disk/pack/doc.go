@@ -5,8 +5,8 @@
 // docs/internals/formats/consumequeue.md describes the format.
 //
 //   - A stream is the sequence of bytes of one consume queue.
-//   - A page is a piece of a stream, PageSize bytes long. It needs disk space only for the bytes that were written. A
-//     page corresponds to one file of a queue that has files of its own (package segment).
+//   - A page is a piece of a stream, PageSize bytes long. It needs disk space only for the bytes that were written.
+//     Package segment splits a queue into files in the way that this package splits it into pages.
 //   - A record describes one change of a page: it holds the page's new content, or states that the page was removed.
 //     The records of all queues are appended to the same files. Only the newest record of a page is valid.
 //
