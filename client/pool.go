@@ -47,13 +47,11 @@ type pool struct {
 	sleeping int  // number of workers that wait for the condition ready
 	waking   bool // whether a worker has been signaled, and has not looked for a task yet
 
-	// idleQueues and idleTopics count the queues and topics that no worker is serving now. The pool keeps free workers
-	// in reserve for them, so that their next message does not wait behind slow handlers. See pool.reserved.
+	// idleQueues and idleTopics determine how many free workers the pool keeps in reserve, see pool.reserved.
+	//   - idleQueues counts the queues that are expected to get messages (taskQueue.active), but have no worker now.
+	//   - idleTopics counts the topics that have such a queue, and no worker on any of their queues.
 	//
-	// A queue counts only while the consumer reads it. A queue of a retry topic counts only after its first message,
-	// because most groups never retry a message. A topic counts only if it has a queue that meets these conditions.
-	//
-	// Queues and topics that are about to be added count too, see pool.expect.
+	// Both also count the queues or topics that are about to be added, see pool.expect.
 	idleQueues, idleTopics int
 }
 
@@ -160,9 +158,9 @@ func (p *pool) workerDone() {
 // newTaskQueue returns an empty taskQueue, which will hold the pulled messages of one queue of the given topic. The
 // caller must close it with closeTaskQueue.
 //
-// The pool keeps a worker free for the new queue, so that its messages do not wait behind slow handlers of other
-// queues. For a queue of a retry topic, no worker is kept free until the first message arrives. Most consumer groups
-// never retry a message.
+// Within the limits of pool.reserved, the pool keeps a worker free for the new queue, so that its messages do not wait
+// behind slow handlers of other queues. For a queue of a retry topic, this starts only with the first message, because
+// most consumer groups never retry a message.
 func (p *pool) newTaskQueue(topic string) *taskQueue {
 	p.mu.Lock()
 	defer p.mu.Unlock()

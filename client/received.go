@@ -156,8 +156,9 @@ func (r *Received) FailureReason() string { return r.Property(message.PropFailur
 // new message has the application's properties, and no delay. If r is a dead letter, the new message has the
 // original topic instead of the dead-letter topic.
 //
-// The new message has [Message.Resend] set. So a topic with a deduplication window stores it even if the topic already
-// has a message with the same keys. Clear that field if you want the topic to drop such duplicates.
+// The new message bypasses deduplication, because it has [Message.Resend] set: it is stored even if the topic already
+// has a message with the same keys. Clear that field if a topic with a deduplication window should drop such
+// duplicates.
 func (r *Received) Message() *Message {
 	topic := r.Topic
 	if protocol.IsDeadLetterTopic(topic) {

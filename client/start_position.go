@@ -49,8 +49,8 @@ func AtTime(t time.Time) Start { return Start{kind: startTime, at: t} }
 // beginning if the group has no stored progress.
 func Committed() Start { return Start{kind: startCommitted} }
 
-// maxClockSkew is a safety margin for finding the start offset in a queue that appears while the client runs. The
-// client skips no new message as long as the broker's clock is behind by at most this much.
+// maxClockSkew is how far a broker's clock may be behind the client's clock without the client skipping messages. It
+// matters when a client that has started with Latest finds a new queue in the route.
 //
 // For example, a client starts with Latest at 10:00 by its own clock, and a queue appears later. The client must read
 // all messages that this queue has received since 10:00. But the timestamps of the messages come from the broker's

@@ -9,8 +9,8 @@ package controller
 // the fault may be at the master, for example in its network link, and messages that only this master stores would then
 // be at risk. So the controllers agree only if they too find that the followers are gone. Until then, producers wait.
 //
-// Followers that still run also count as gone once none of them has copied anything from the master for 10 s
-// (unreachableAfter).
+// To limit that wait, the followers count as gone once none of them has copied anything for 10 s (unreachableAfter),
+// even if they still send heartbeats.
 //
 // This file implements rule R10 of the formal model in test/model: a master continues alone only if its followers are
 // gone. The model leaves the definition of "gone" to this file.
@@ -54,12 +54,12 @@ type loneMaster struct {
 	// logEnds maps each broker id to the end offset of that broker's log. It is updated at each request of the master.
 	// A higher offset at the next request shows that a follower is still copying.
 	logEnds map[int64]int64
-	// progress is the deadline by which some follower must have copied more of the master's log. After this deadline,
-	// the followers count as stalled.
+	// progress is the time until which the followers are assumed to be copying. Liveness.stalled measures a stall from
+	// this time.
 	//
-	// The deadline gives a follower with a slow disk time to finish its next write. It is extended whenever a
-	// follower's log grows, or an in-sync follower reports a hung disk operation. The follower gets twice its average
-	// time for a disk sync. For example, if its syncs take 300 ms, the deadline is at least 600 ms from now.
+	// It moves forward when a follower's log grows, or an in-sync follower reports a hung disk operation. The new value
+	// is the current time plus twice that follower's average time for a disk sync. This margin lets a follower with a
+	// slow disk finish its next write.
 	progress time.Time
 	// relieved is the epoch of the master that the controller has decided to replace, or 0 before that decision. The
 	// controller replaces the master only once per outage. If the followers receive nothing from the next master
@@ -157,13 +157,10 @@ func (l *Liveness) stranded(now time.Time, g *Group) bool {
 // removing them. This is safe, because a master uses the in-sync set in the response, and not the set that it asked
 // for.
 //
-// proposeSet must not simply refuse such a request, because this could then happen:
-//  1. The request is refused, so the version of the in-sync set stays the same.
-//  2. The followers' heartbeats time out, so the reason for the refusal is gone.
-//  3. A delayed duplicate of the request arrives. It removes the followers without the master's knowledge.
-//
-// A successful request increases the version even if all followers stay. The duplicate then names an old version, and
-// is refused.
+// Letting the request succeed also makes a delayed duplicate of it harmless. Each request names the current version of
+// the in-sync set (SetEpoch), and a success increases that version even if all followers stay. So the duplicate is
+// outdated. After a refusal, the duplicate would still be valid. If it arrived after the followers' heartbeats had
+// timed out, it would remove them without the master's knowledge.
 func (reg *registry) proposeSet(e *Alter, requested time.Time, done func(Result)) {
 	now := time.Now()
 	var kept, before []int64

@@ -57,8 +57,9 @@
 //   - A planned stop begins with a drain: the server keeps serving while clients move to other servers (drain.go).
 //     Reason: a load balancer needs time to notice the stop, and remoting clients find a new master only at their next
 //     route refresh.
-//   - By default, a server drains in only two cases. Either its configuration suggests a load balancer
-//     (Config.UsuallyBalanced), or it hands over a master role and has clients that are slow to find the new master.
+//   - By default, only two kinds of server drain. One is a server that usually runs behind a load balancer, such as a
+//     gRPC endpoint without a broker (Config.UsuallyBalanced). The other is a master that hands over its role while
+//     RocketMQ's remoting clients are connected directly to it.
 //     Reason: a drain helps only if clients can move. The clients of a single server have no other server to move to.
 //   - With or without a drain, requests in progress get up to 700 ms to finish. Reason: a single server should end
 //     within a second, and acknowledged messages are on disk anyway.

@@ -25,12 +25,9 @@ type remote struct {
 	bulk       *bulk
 	stopping   context.Context
 	name, addr string
-	// The next two fields are set only for a master that the proxy has found in a topic's route:
-	//   - "topic" is the name of that topic.
-	//   - "calls" counts the requests in progress.
-	//
-	// While requests are in progress, the proxy regularly reads the route again to see whether the master has been
-	// replaced (failover.go).
+	// topic and calls let the proxy notice that it is waiting for a master that has been replaced (failover.go). calls
+	// counts the requests in progress. While there are any, the proxy regularly reads the topic's route again. Both
+	// fields are set only for a master that the proxy has found in that route.
 	topic string
 	calls *masterCalls
 }

@@ -118,11 +118,9 @@ func (s *session) deliveredBefore(t time.Time) (list []dueRenewal) {
 func (s *service) renewAll(ctx context.Context, now time.Time) {
 	alive, silent := s.sessions.expire(now.Add(-s.cfg.Timings.Expiry))
 	for _, session := range silent {
-		// Stop renewing this client's ordered messages, but do not make them visible early. The client may have moved
-		// to another server and still be processing them. A second consumer would then break the order. The messages
-		// become visible when their invisible time ends, unless another server renews them.
-		//
-		// releaseAll makes all messages in the session visible, so remove the ordered ones from the session first.
+		// Remove the ordered messages from the session, so that releaseAll below does not make them visible. The client
+		// may have moved to another proxy and still be processing them. A second consumer would then break the order.
+		// These messages become visible when their invisible time ends, unless another proxy extends it.
 		for _, r := range session.deliveredBefore(now) {
 			if r.ordered {
 				session.handles.take(r.text, delivery{})
@@ -135,13 +133,11 @@ func (s *service) renewAll(ctx context.Context, now time.Time) {
 	s.renewDelivered(ctx, alive, now.Add(-s.cfg.Timings.Renewal/60), s.cfg.Timings.Renewal/2)
 }
 
-// renewDelivered renews (extends the invisible time of) the messages that the given clients are processing. It renews a
-// message if both of these conditions hold:
-//   - The message was delivered no later than the time in the argument "before".
-//   - Its remaining invisible time is at most the duration in the argument "within".
-//
-// The second condition does not apply to the first renewal of an ordered message. That early renewal stores the client
-// id at the broker. If this proxy crashes, another proxy can use the id to keep the message invisible.
+// renewDelivered renews (extends the invisible time of) the messages that the given clients are processing. It skips
+// messages that were delivered later than the argument "before". Of the others, it renews:
+//   - Each message whose remaining invisible time is at most the argument "within".
+//   - Each ordered message that has never been renewed. This early renewal stores the client id at the broker. If this
+//     proxy crashes, another proxy can use the id to keep the message invisible.
 //
 // Unordered messages get no early renewal. They may be delivered twice after a crash, but that breaks no order.
 func (s *service) renewDelivered(ctx context.Context, clients []*session, before time.Time, within time.Duration) {

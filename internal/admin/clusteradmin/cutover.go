@@ -50,12 +50,11 @@ type CutoverOptions struct {
 	// Settle is how long the command waits after it has changed the routes at the name servers. It must be long enough
 	// for all clients to refresh their routes.
 	Settle time.Duration
-	// Stopped lists the addresses of servers that, according to the operator, have stopped. The cut-over does not wait
-	// for these servers.
+	// Stopped lists the addresses of servers that the cut-over may treat as stopped without proof.
 	//
-	// If the source is a Java cluster, the cut-over waits until the servers that could elect a new master there have
-	// stopped: the Java controllers, or all members of a DLedger group except the master. Only a refused connection
-	// proves that a server has stopped. A machine that is switched off does not answer at all, so it must be listed.
+	// If the source is a Java cluster, the operator must stop the servers that could elect a new master there: the Java
+	// controllers, or all members of a DLedger group except the master. The cut-over waits until each of them refuses
+	// connections. A machine that is switched off does not answer at all, so the operator must list it here.
 	Stopped []string
 	// Accepted holds the values of --accept-loss. Each value names a difference between mirror and source that would
 	// normally stop the cut-over. Only two differences can be accepted (protocol.AcceptableLacks):
@@ -125,9 +124,8 @@ func (c *Cutover) Run(ctx context.Context) error {
 	}
 	var steps []func(context.Context) error
 	if !c.redirect.Settled {
-		// Check that this command has the permission to redirect clients, by writing c.redirect to the name servers
-		// without changing where clients go. If the permission is missing, the cut-over must fail now, before the
-		// mirror starts to accept clients.
+		// Fail now, before the mirror accepts clients, if this command lacks the permission to redirect them. To test
+		// the permission, send the name servers a redirect request that keeps the clients where they are.
 		if err := c.save(ctx, func(*protocol.Redirect) {}); admin.IsCode(err, protocol.NoPermission) {
 			return fmt.Errorf("%w (--source-context gives the keys of the source)", err)
 		} else if err != nil {
@@ -352,10 +350,8 @@ func (c *Cutover) Undo(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	// Let the source store messages again, and stop redirecting its clients to the mirror. Do this even if the block
-	// above has already called unfence. The operator may have started this undo while 'goddard mirror promote' was
-	// still running in another process. During the wait above, that process may have fenced the source or redirected
-	// the clients again.
+	// Call unfence even if the block above has already done so. 'goddard mirror promote' may still be running in
+	// another process. During the wait above, it may have fenced the source or redirected the clients again.
 	if err := c.unfence(ctx); err != nil {
 		return err
 	}

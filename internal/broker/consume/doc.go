@@ -9,8 +9,8 @@
 // A pull is served in one or more attempts. If the first attempt finds no message, the pull is held: it waits in
 // longpoll.PendingPulls. The next attempt starts when a message arrives or the timeout ends.
 //
-// A pull with an expensive SQL92 expression runs on a separate pool of goroutines, so that it does not delay other
-// pulls. That pool belongs to longpoll.PendingPulls, so the pull is handed to PendingPulls before it reads anything.
+// A pull with an expensive SQL92 expression is handed to PendingPulls even before its first read. PendingPulls runs it
+// on a separate pool of goroutines, so that it does not delay other pulls.
 //
 // These features of RocketMQ are not supported: flow control for reads of old messages ("cold data"), static topics,
 // and filter servers.
@@ -42,9 +42,9 @@
 // sees only the message's tag. Instead, it resumes all held pulls of the queue that have such an expression. Each pull
 // then evaluates its own expression, and is held again if no message matches.
 //
-// A pull that finds no message is held, which means that it waits until a new message wakes it. But a message that
-// arrives after the read, and before the pull is held, would not wake the pull. So Reader.addPending checks the queue
-// again after holding a pull, and calls PendingPulls.Wake if there is a new message.
+// A message can arrive after a pull has found nothing, but before the pull is held. PendingPulls.Arrived then misses
+// that pull. So Reader.addPending checks the queue again once the pull is held, and calls PendingPulls.Wake if there is
+// a new message.
 //
 // After passing a longpoll.Pull to PendingPulls.Hold, do not read or change it until its Resume method is called.
 // Another goroutine may resume the pull at any moment.

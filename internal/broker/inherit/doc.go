@@ -21,11 +21,11 @@
 //   - Any other difference is reported. "goddard cluster elect" still elects the replica. "goddard broker promote" and
 //     "goddard mirror promote" need the flag "--accept-loss settings".
 //
-// A removed setting does not return to its default at once:
-//  1. An operator restarts a broker, and leaves out a flag that the broker had before.
-//  2. The broker reads the old value from its file config/dataSettings.json, and treats the value as inherited.
-//  3. The master regularly checks the own settings of all brokers of the group. If all brokers answer, and none sets
-//     the value any more, the master restores the default.
+// In a group with controllers, a removed setting returns to its default only when no broker sets it any more:
+//  1. An operator removes the setting, for example by leaving out its flag, and restarts the broker.
+//  2. The broker reads the old value from its file config/dataSettings.json, and treats the setting as inherited.
+//  3. The master regularly asks all brokers of the group for their own settings. If all answer, and none lists this
+//     setting, the master restores the default.
 //
 // A master without controllers skips steps 2 and 3. If it restarts without the flag, it uses the default at once.
 //

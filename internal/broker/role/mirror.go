@@ -99,11 +99,11 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// The caller has the cluster key, so it is one of this cluster's servers, such as the gRPC endpoint. That
-		// server has already checked its client's rights. So the request may be signed with this mirror's credentials,
-		// as the source cluster requires. Clear ForwardedMark, because router.Signer does not sign marked requests.
+		// Clear the remark, so that router.Signer signs the request with the mirror's credentials for the source
+		// cluster. It does not sign requests with the remark ForwardedMark.
 		//
-		// Requests of all other callers keep the mark, because those callers must not get the mirror's rights.
+		// Only a caller with the cluster key may use these credentials. Such a caller is one of the mirror's own
+		// servers, such as the gRPC endpoint, and has already checked its client's rights.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)
