@@ -63,7 +63,8 @@ func (a *Admin) resetOffsets(
 	case to.kind == startLatest:
 		position.Latest = true
 	case to.kind == startTime && to.at.UnixMilli() > 0:
-		// A time before 1970 is treated as Beginning. It is not sent, because brokers would read -1 ms as Latest.
+		// Send only positive Unix times, because brokers would read -1 ms as Latest. For an earlier time, position
+		// stays empty, which means Beginning.
 		position.At = to.at
 	}
 	full := a.cfg.cluster.fullName

@@ -46,9 +46,9 @@ func (p *Producer) homeOf(r *route.Route, keys []string, id string) string {
 	return p.homes.Of(r, r.Identity(id, strings.Join(keys, message.KeySeparator)), time.Now())
 }
 
-// homeFor returns the name of the broker group to which o is sent in a topic with deduplication. If o.home already
-// names a group, that choice stays, because only the group that has stored a message can recognize its duplicate.
-// Otherwise Producer.homeOf chooses. If it finds no group, homeFor uses the group of the first writable queue.
+// homeFor returns the name of the broker group to which o is sent in a topic with deduplication. That is o.home, if a
+// batch send or an asynchronous send has already chosen the group. Otherwise Producer.homeOf chooses. If it finds no
+// group, homeFor uses the group of the first writable queue.
 func (p *Producer) homeFor(r *route.Route, o *outgoing) string {
 	return cmp.Or(o.home, p.homeOf(r, o.keys, o.id), r.Write[0].BrokerName)
 }
@@ -157,12 +157,12 @@ func (r *SendResult) setPlace(p protocol.SentPlace) {
 	r.ID, r.Queue.ID, r.Offset, r.Duplicate = cmp.Or(p.FirstID, r.ID), int(p.QueueID), p.QueueOffset, p.Duplicate
 }
 
-// setPlaces corrects the queues and offsets in the results of a batch in which the broker has found duplicates. For
-// message i of the request, it copies them from places[i] to results[indexes[i]].
+// setPlaces corrects the results of a batch in which the broker has found duplicates. A duplicate gets the queue and
+// the offset of its original message, so the broker reports these separately for each message of the batch. places[i]
+// is the report for message i of the request, and setPlaces copies it to results[indexes[i]].
 //
-// Normally the offsets of a batch are consecutive, and the broker reports only the first one. The slice "places" is
-// then empty, and setPlaces does nothing. But a duplicate gets no new offset. It gets the queue and the offset of
-// its original message. The broker then reports the queue and the offset of every message.
+// For a batch without duplicates, "places" is empty and setPlaces does nothing. The offsets of such a batch are
+// consecutive, so the broker reports only the first one.
 func setPlaces(results []SendResult, indexes []int, places []protocol.SentPlace) {
 	if len(places) != len(indexes) {
 		return

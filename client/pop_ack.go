@@ -86,9 +86,9 @@ func (c *SimpleConsumer) ChangeInvisible(ctx context.Context, m *Received, d tim
 		return invalid(op, fmt.Errorf("invalid response: %w", err))
 	}
 	l.handle.PopTime, l.handle.InvisibleTime, l.handle.ReviveQueue = changed.PopTime, changed.InvisibleTime, changed.ReviveQueue
-	// Point the receipt handle at the message's new checkpoint (RocketMQ's record of unacknowledged messages). Except
-	// in ordered (FIFO) mode, changing the invisible time gives the message a checkpoint of its own, which starts at
-	// the message's offset.
+	// RocketMQ tracks unacknowledged messages in records called checkpoints. Changing the invisible time moves the
+	// message to a new checkpoint, which starts at the message's offset. So point the receipt handle at that
+	// checkpoint. In ordered (FIFO) mode, there is no new checkpoint.
 	if !l.handle.Ordered() {
 		l.handle.StartOffset = l.handle.Offset
 	}

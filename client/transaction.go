@@ -158,9 +158,9 @@ func (p *Producer) endTransaction(ctx context.Context, o *outgoing, res *SendRes
 		// Stop trying to send the outcome. If the broker has not stored it, the broker will ask with a transaction
 		// check.
 		//
-		// IllegalOperation means that the outcome came too late. A message can specify how long the broker waits until
-		// the first check. Once both that time and the transaction timeout have passed, the broker accepts the outcome
-		// only as the answer to a check. RocketMQ does the same.
+		// IllegalOperation means that the outcome came too late, and the broker now accepts it only as the answer to a
+		// check. This happens if the message has the property CHECK_IMMUNITY_TIME_IN_SECONDS, and is older than both
+		// that time and the broker setting transactionTimeOut. RocketMQ does the same.
 		case failed.isNetwork(), failed.unavailable(), int32(failed.Code) == protocol.IllegalOperation:
 			p.s.cfg.logger.Warn("outcome of a transaction not confirmed by the broker, the transaction check will decide",
 				"topic", o.topic, "group", p.cfg.group, "id", res.ID, "err", failed)
@@ -187,9 +187,8 @@ func (p *Producer) endOnce(ctx context.Context, op, topic string, q Queue, h *pr
 	return nil
 }
 
-// unavailable is true if both of these conditions hold:
-//   - The broker has certainly not executed the request.
-//   - A retry may succeed, at the same broker or at a new master of its broker group.
+// unavailable reports whether the failed request should be repeated: the broker has certainly not executed it, and a
+// retry may succeed, at the same broker or at a new master of its broker group.
 func (e *Error) unavailable() bool {
 	switch int32(e.Code) {
 	case protocol.SystemBusy, protocol.ServiceNotAvailable, protocol.SlaveNotAvailable, protocol.GoAway:

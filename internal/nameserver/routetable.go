@@ -16,10 +16,10 @@ import (
 // routeTable holds the live brokers, and records which brokers have the queues of each topic. It opens no sockets and
 // reads no clock.
 //
-// Route queries can run in the middle of a change, and may see it partly applied. They must not wait for its end,
-// because one change, such as the registration of a broker, can affect a hundred thousand topics. So the table has two
-// mutexes. The mutex "writing" is held for the whole change, and keeps other changes out. The mutex "mu", which queries
-// need, is released after every few hundred topics.
+// The table has two mutexes, so that a long change does not hold up route queries. One change, such as the registration
+// of a broker, can affect a hundred thousand topics. A change holds the mutex "writing" from start to end, which keeps
+// other changes out. It releases the mutex "mu" after every few hundred topics, which lets queries run. So a query may
+// see a change that is only partly applied.
 //
 // These invariants hold whenever routeTable.writing is not locked:
 //   - Each topic has queues on at least one broker.
@@ -278,12 +278,11 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 // deleteTopic removes a topic's queues in the given cluster from the route table. The cluster name "" means all
 // clusters. If a broker still has the topic, the broker's next registration adds it again.
 //
-// The argument "abandoned" is true if the sender of the delete request no longer waits for the response. deleteTopic
-// then skips the broker groups that register complete lists of their topics (brokerGroup.complete).
+// The argument "abandoned" is true if the sender of the delete request no longer waits for the response. Such a request
+// may be old, for example because this process was paused, and the topic may have been created again since.
 //
-// An abandoned request may be old, for example because this process was paused, and the topic may have been created
-// again since. Skipping a group protects the new topic's route. If the topic is really gone, the group's next
-// registration removes the route.
+// So for an abandoned request, deleteTopic skips the broker groups that list all their topics in each registration
+// (brokerGroup.complete). If the topic is really gone, the next registration of such a group removes its queues.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()

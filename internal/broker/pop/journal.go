@@ -48,19 +48,18 @@ type journal struct {
 	// failed is the error from the latest attempt to write POP changes to the log, or nil if that attempt succeeded.
 	failed error
 	closed bool
-	// unconfirmed makes the journal write a state record even if nothing has changed, to test whether the broker can
-	// commit to the log. The test answers questions like these:
-	//   - Is this broker still the master? Only a master can commit. This matters if a consumer acknowledges a message
-	//     for which this broker has no lease. A new master may have delivered that message, and this broker must then
-	//     not report success.
-	//   - Does writing work again? After a failed write, the broker refuses pops until a write succeeds. But a refused
-	//     pop writes nothing, so without the test the broker might refuse pops forever.
+	// unconfirmed forces the journal to write a state record even if nothing has changed. The result of that write
+	// shows whether the broker can commit to the log. For example, the flag is set in these cases:
+	//   - A consumer acknowledges a message for which this broker has no lease. A new master may have delivered that
+	//     message, so this broker may report success only if it is still the master. Only a master can commit.
+	//   - A write has failed. The broker refuses pops until a write succeeds, and refused pops cause no writes. Without
+	//     a forced write, it might refuse pops forever.
 	unconfirmed bool
 }
 
 const (
-	// maxUncommitted is a size in bytes. When the changes that are not yet committed to the log reach this size, the
-	// service refuses further requests.
+	// maxUncommitted limits the POP changes that wait to be committed to the log, in bytes. At this limit, the service
+	// refuses requests that would make more changes (errBacklog).
 	maxUncommitted = 1 << 20
 	failurePause   = 100 * time.Millisecond
 )

@@ -21,11 +21,9 @@ type Request struct {
 	Origin
 	Body   []byte
 	Oneway bool // the client wants no response, so the result has no message ids
-	// MayWait lets Start wait for free buffer memory in the log even if Origin.Inline is set, which normally forbids
-	// Start to block. This wait slows down a client that sends large messages.
-	//
-	// MayWait allows no other wait, such as the wait for a new topic. Without Inline, Start may always wait, and
-	// MayWait has no effect.
+	// MayWait is used to slow down a client that sends large messages. It lets Start block until the log has free
+	// buffer memory, even if Origin.Inline is set. Inline still forbids all other waits, such as the wait for a new
+	// topic. Without Inline, Start may always block, and MayWait has no effect.
 	//
 	// Set MayWait only if the calling goroutine serves a single connection, so that the wait delays no others.
 	MayWait bool
@@ -209,7 +207,8 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 			// delayed in the network. An operator may have deleted the topic since then, and an old request must not
 			// bring the topic back.
 			//
-			// The topic must be looked up before the connection is checked. The opposite order would allow this race:
+			// Keep this check of the connection after the call of Topics.GetBytes above. The opposite order would allow
+			// this race:
 			//  1. The broker checks the connection, which is still open.
 			//  2. The client disconnects, and an operator deletes the topic.
 			//  3. The broker finds no topic, relies on its check from step 1, and creates the topic again.

@@ -20,8 +20,10 @@ type FirstSend struct {
 	Addr     string // the address of the sender, for log messages
 }
 
-// AutoCreate returns the topic to which a message is sent. If the topic is missing, AutoCreate creates it from the
-// template topic (usually TBW102). It returns nil if the template does not allow that.
+// AutoCreate returns the topic to which a message is sent, and creates it if it is missing. The new topic gets its
+// settings from the template topic (usually TBW102), unless Options.Known returns the settings that the topic has on
+// other brokers. AutoCreate returns nil instead of creating the topic if the template is missing or lacks the inherit
+// permission.
 //
 // AutoCreate blocks until the topic is on disk, even if another goroutine is creating it. After an error, the topic is
 // not on disk.
@@ -29,8 +31,8 @@ type FirstSend struct {
 // AutoCreate returns a *protocol.Error if the number of topics has reached autoCreateTopicLimit, or if the callback
 // Options.Known reports that the topic must not have queues on this broker.
 //
-// AutoCreate reads the setting autoCreateTopicEnable at each call, so the setting can be turned off and on without a
-// restart. RocketMQ differs: it turns auto-creation off by removing the inherit permission from the template topic.
+// While autoCreateTopicEnable is off, AutoCreate treats the template TBW102 as missing. It reads the setting at each
+// call, so a change needs no restart. RocketMQ instead removes the inherit permission from TBW102.
 func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 	var known *protocol.TopicConfig
 	var refusal error

@@ -8,8 +8,8 @@
 //
 //   - Each server stores its own events, and does not replicate them through raft (history.go). So the events of a
 //     server that is down are missing until the server returns.
-//     Reason: the most important events happen while there is no raft leader. Servers without controllers have events
-//     too.
+//     Reason: raft cannot replicate without a leader, and that is when the most important events happen. Also, servers
+//     without controllers do not run raft, but must still save their events.
 //   - A tool asks only one server, and that server collects the data from the other servers (search.go).
 //     Reason: the tool may be able to reach only one address.
 //   - Only a process that runs brokers collects data from other servers (routes.go).

@@ -97,9 +97,11 @@ func (p *promotion) leads(ctx context.Context) bool {
 // With --force, the promotion instead waits for all servers, for at most 3 s (reportTimeout).
 const lastServerWait = 300 * time.Millisecond
 
-// chooseFirst asks all servers of the mirror to finish copying the source, and returns the broker that will become the
-// group's first master. Normally that broker has all data of the source. With --force it may lack some. Brokers that
-// have copied the source's topics, groups and offsets then rank first, and among them the one with the longest log.
+// chooseFirst returns the server of the mirror that will become the group's first master. Without --force, it asks all
+// servers to finish copying the source, and chooses one that has finished.
+//
+// With --force, the chosen server may lack some of the source's data. chooseFirst prefers servers that have copied the
+// source's topics, consumer groups and offsets. Among those, it takes the one with the longest log.
 func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 	timeout := finishTimeout + reportTimeout
 	if p.request.Force {
@@ -148,16 +150,12 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 			rank[a.Server == self]-rank[b.Server == self],
 		)
 	})
-	// Prefer the local server as the first master, because clients are already connected to it. Before a planned
-	// promotion, clients are routed to the server that runs the leader of the mirror's controllers. This code always
-	// runs on that server.
+	// Without --force, prefer the local server as the first master, because clients are already connected to it. It
+	// runs the leader of the mirror's controllers, and clients are routed to that leader before the promotion.
 	//
-	// So if another server was chosen above, send FinishMirror to the local server again. Without --force, this request
-	// succeeds only if the server has all messages, topics, consumer groups and offsets of the source. If it succeeds,
-	// choose the local server instead.
-	//
-	// Choosing the local server loses nothing, even if another server has a longer log. The extra records are not
-	// messages. They describe state such as topics and offsets, and FinishMirror checks that the local server has it.
+	// The local server qualifies if it answers FinishMirror with success. That proves that it has all messages, topics,
+	// consumer groups and offsets of the source. Nothing is lost even if another server has a longer log: the extra
+	// records only describe state, such as topics and offsets, that the local server already has.
 	if first.Server != self && !p.request.Force {
 		again, cancel := context.WithTimeout(ctx, lastServerWait)
 		defer cancel()

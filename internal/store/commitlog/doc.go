@@ -15,8 +15,8 @@
 //     goroutine writes them next.
 //   - With sync flush, a background goroutine writes and syncs them. The records that are appended during the sync
 //     are written together afterwards.
-//   - If messages must wait for followers, the background goroutine writes them, even with async flush. When there are
-//     many senders, it pauses between writes to collect more records (see package linger).
+//   - If messages must wait for followers (slaves), the background goroutine writes them, even with async flush. When
+//     there are many senders, it pauses between writes to collect more records (see package linger).
 //
 // The last step for a batch of written records is called its release. The log first makes the records readable by
 // calling Config.Dispatch. It then gives each sender the result, through a callback that is called a waiter.
@@ -34,9 +34,8 @@
 //  5. Config.Dispatch makes the records readable.
 //  6. The log reports the result to each sender.
 //
-// If the log is replicated, a batch becomes readable only after the followers (the slaves) have confirmed it. The type
-// Release holds the settings for this wait. While a batch waits, the log continues to write newer ones. A follower adds
-// the records of its master with AppendCopies, at the same offsets.
+// While a batch waits for the followers in step 4, the log continues to write newer batches. The type Release holds the
+// settings for this wait. A follower stores its master's records with AppendCopies, at the same offsets as the master.
 //
 // The physical offset at which the readable records end is called the confirmed position, even in a log without
 // followers. Readers see nothing beyond this offset, and it never decreases.
@@ -96,8 +95,8 @@
 // With replication, Log.writeLoop pauses between writes, to collect more records for each write. Fewer writes save
 // work, because each write is sent to every follower, which must store and confirm it.
 //
-// Package linger chooses the length of the pause. A short pause is enough, because new records tend to arrive together.
-// The senders of a batch all get their responses at the same time, and most immediately send their next message.
+// Package linger chooses the length of the pause. Even a short pause tends to collect many records: the senders of a
+// batch all get their responses at the same time, and most immediately send their next message.
 //
 // On a follower, Log.evictCopies tells the kernel to drop the log from the page cache, except for the newest part.
 // Usually nobody reads a follower's log, and masters on the same machine need the memory.

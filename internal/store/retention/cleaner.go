@@ -52,8 +52,10 @@ type Options struct {
 	// TopicRetention returns the retention time of each topic that has its own. TopicRetention may be nil.
 	TopicRetention func() map[string]time.Duration
 	// Undelivered returns the physical offset of the first message that the broker itself still has to deliver, such as
-	// a delayed message. The file with that message and all later files stay even when they have expired, unless space
-	// is short. Undelivered may be nil if there are no such messages.
+	// a delayed message. Undelivered may be nil if there are no such messages.
+	//
+	// The file with that first message and all later files stay even when they have expired. They are removed only if
+	// space is short and the callback Free does not ask to keep them.
 	Undelivered func() int64
 	// Free is a callback that asks the broker to copy undelivered messages, such as delayed ones, to the end of the
 	// log. The cleaner calls it before removing a log file that holds such messages. The argument is the physical
@@ -202,9 +204,9 @@ func (c *Cleaner) Now() time.Time {
 	c.clockMu.Unlock()
 	switch event {
 	case clockJumped:
-		// Warn only if the jump is large enough to make all messages expire. Smaller jumps are normal after a restart,
-		// because the cleaner compares the machine's clock with a time that it saved earlier. For example, a broker
-		// that stops at 10:00 and starts at 10:05 sees a jump of five minutes.
+		// Warn only if the jump is at least fileReservedTime, and so would make all messages expire. Smaller jumps are
+		// normal, because downtime also looks like a jump. For example, a broker that stops at 10:00 and starts at
+		// 10:05 sees a jump of five minutes.
 		level := slog.LevelInfo
 		if ahead >= c.o.Config().Reserved {
 			level = slog.LevelWarn
@@ -282,9 +284,9 @@ func (r *round) removeLogFiles(ctx context.Context) {
 //   - The disk is filling up.
 //   - An operator has requested a cleaning (CleanSoon).
 //
-// After an operator's request, mayExpire also sets r.now to the machine's time, because the operator is assumed to know
-// that the clock is right. A forward jump of the clock can then make messages expire at once. Other rounds use
-// Cleaner.Now, which ignores such a jump for some time.
+// A cleaning that an operator has requested trusts the machine's clock, even if the clock has just jumped forward.
+// mayExpire sets r.now from that clock, so such a jump can make messages expire at once. Other rounds use
+// Cleaner.Now, which ignores such a jump until JumpAcceptedAfter has passed.
 func (r *round) mayExpire() bool {
 	c := r.c
 	day, _ := c.o.Clock()
