@@ -25,10 +25,11 @@ var ErrExists = errors.New("it already exists")
 // values.
 type Attributes map[string]string
 
-// changes is a method that returns an update in the form that brokers expect. The receiver holds the wanted values, and
-// the argument holds the values that the topic or group has now.
+// changes converts the attributes to the form in which brokers expect an update. An attribute with a value gets the key
+// "+name", which sets it. An attribute with an empty value gets the key "-name", which removes it.
 //
-// In the result, the key "+name" sets an attribute, and "-name" removes it. Only existing attributes are removed.
+// The argument "old" holds the current attributes of the topic or group. A removal is left out if the attribute is not
+// among them.
 func (attributes Attributes) changes(old map[string]string) map[string]string {
 	changes := map[string]string{}
 	for name, value := range attributes {

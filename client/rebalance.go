@@ -222,8 +222,9 @@ type memberList struct {
 // mayBeIncomplete reports whether a broker restart could explain why members are missing from "next", the new list of
 // client ids. A restarted broker does not know a member until that member's next heartbeat.
 //
-// A restart forces the consumer to reconnect. The argument "opened" is the time when the current connection was opened.
-// A restart is assumed if that was after the first list arrived, and less than registrationTime ago.
+// A restart is assumed if the consumer has reconnected less than registrationTime ago. The argument "opened" is when
+// the current connection was opened. It counts as a reconnect if the consumer had already received a list of members by
+// then.
 func (l memberList) mayBeIncomplete(next []string, opened, now time.Time) bool {
 	return opened.After(l.since) && now.Sub(opened) < registrationTime &&
 		slices.ContainsFunc(l.ids, func(id string) bool { return !slices.Contains(next, id) })
@@ -355,10 +356,10 @@ func (c *Consumer) addQueue(ctx context.Context, q Queue, subscription *protocol
 	return true
 }
 
-// groupStart returns the offset at which the group starts in a queue. found reports whether it is
-// the group's stored progress. Otherwise the offset is set by StartAt.
+// groupStart returns the offset at which the group starts in a queue. If the group has a stored consumer offset,
+// groupStart returns that offset, and "found" is true.
 //
-// Without stored progress, there are three exceptions to StartAt:
+// Otherwise the option StartAt decides, with three exceptions:
 //   - A queue of the retry topic is always read from its first message.
 //   - With AtOffset(n), a queue that appeared after the consumer's start is read from its first message.
 //   - With Latest(), such a queue is read from one hour before the consumer's start. The extra hour allows for a broker

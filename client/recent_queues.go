@@ -24,7 +24,7 @@ import (
 //
 // RocketMQ's clients behave similarly, because they notice a missing broker only at their next periodic refresh.
 type recentQueues struct {
-	keep time.Duration // how long a lost broker keeps its queues
+	keep time.Duration // how long the queues of a broker are kept after it disappears from the route
 
 	// mu guards topics.
 	mu     sync.Mutex

@@ -34,9 +34,9 @@
 // connection is closed. The reason is that the cleanup of a closed connection (the callback ConnClosed) runs only once.
 // It may run while the handler is still working, and would then miss the data.
 //
-// To decide whether a send waits for the disk, use only store.Message.NoWait, which package produce sets from the
-// producer's request. The message property WAIT can give the wrong answer. Like RocketMQ, the broker sets WAIT=false
-// when it stores a copy of a delayed or sent-back message. Yet that copy must wait for the disk: the original is not
+// To decide whether a send waits for the disk, use store.Message.NoWait, never the message property WAIT. Package
+// produce sets NoWait from the producer's request. NoWait and WAIT disagree when the broker copies a delayed or
+// sent-back message. The copy has WAIT=false, as in RocketMQ, but must still wait for the disk: the original is not
 // delivered again, so losing the copy would lose the message.
 //
 // Settings can change while the broker runs, so get them from Broker.cfg, a config.Live, each time they are needed. Its
@@ -122,10 +122,11 @@
 // later. Meanwhile the topic may have been created again, the offsets reset, or the consumer group deleted. Each of
 // these events begins a new generation, and the master ignores offsets from older ones.
 //
-// A new generation gets its number from the current end offset of the commit log:
-//   - When a topic is created again, the number is that end offset. It is stored in the settings of the topic.
-//   - When consumer offsets are reset or a consumer group is deleted, offset.Table chooses and stores the number. The
-//     number is above the end offset and above the table's earlier numbers, so it rises even if the log has not grown.
+// A new generation is numbered as follows:
+//   - When a topic is created again, the number is the end offset of the commit log. It is stored in the settings of
+//     the topic.
+//   - When consumer offsets are reset or a consumer group is deleted, the number is max(end offset, newest generation in
+//     offset.Table) + 1. So it rises even if the log has not grown. It is stored in offset.Table.
 //
 // The broker registers with each name server on a separate goroutine (package registration), so that a slow name server
 // does not delay the others. Changes that happen during a registration are sent together in the next one. After a

@@ -37,9 +37,10 @@ var (
 	popAccess  = router.Sub.On(router.Topic | router.Group).AtSettledMaster()
 )
 
-// begin must be called at the start of each method of InProcess. It returns an error if the access check fails or the
-// broker is stopping. Otherwise it registers the call, so that Shutdown waits for it, and the method must call
-// background.Done when it ends.
+// begin checks access for a call of InProcess, and registers the call so that Shutdown waits for it. It returns an
+// error if access is refused or the broker is stopping.
+//
+// Each exported method calls begin first. If begin succeeds, the method must call background.Done when it ends.
 func (p InProcess) begin(from netip.AddrPort, access router.Access, what string) error {
 	if err := p.b.Gate().Check(router.Caller{Addr: from, User: auth.ServerUser}, access, what); err != nil {
 		return err
@@ -100,8 +101,8 @@ func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protoco
 	}
 	done := make(chan outcome, 1)
 	callers := budget.FromContext(ctx)
-	// Give the pop its own memory reservation, because the pop can outlive this call if the broker stops. The caller
-	// may have released its reservation by then, and bytes added to it would count against the memory limit forever.
+	// Give the pop its own memory reservation. If the broker stops, the pop can still be running after the caller has
+	// released its reservation. Bytes added to a released reservation would count against the memory limit forever.
 	//
 	// If the pop finishes first, its bytes move to the caller's reservation. If the broker stops first, a goroutine
 	// releases them when the pop has finished.

@@ -35,9 +35,9 @@ type lanes struct {
 // heartbeatWorkers is the number of goroutines for heartbeats that create a consumer group. Such a heartbeat waits
 // until the new group is on disk.
 //
-// The number is large because all heartbeats that wait at the same time share one fsync. With only 2 goroutines, 20,000
-// new groups would need 10,000 fsync calls. RocketMQ's thread pool for heartbeats (heartbeatThreadPoolNums) can have as
-// few as 2 threads.
+// The number is large because all heartbeats that wait at the same time share one fsync. RocketMQ's thread pool for
+// heartbeats (heartbeatThreadPoolNums) can have as few as 2 threads. With so few goroutines, 20,000 new groups would
+// need 10,000 fsync calls.
 const heartbeatWorkers = 1024
 
 func newLanes(c *LaneConfig) *lanes {

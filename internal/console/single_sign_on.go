@@ -45,9 +45,9 @@ func newSignOn(c *Console) (*signOn, error) {
 	return s, err
 }
 
-// checkLogoutFormat returns an error if a master reports that it has not finished the upgrade to data format V6. The
-// cluster needs that format to store the time of a user's logout. All servers use that time to reject the user's
-// earlier sessions.
+// checkLogoutFormat checks that the cluster can store the time of a user's logout, which all servers need to reject the
+// user's earlier sessions. Storing it requires data format V6, so the check fails if a master reports that it has not
+// finished the upgrade to V6.
 func checkLogoutFormat(snaps []*snapshot) error {
 	for _, snap := range snaps {
 		for _, n := range snap.Nodes {

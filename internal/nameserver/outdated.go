@@ -163,9 +163,9 @@ type comparison struct {
 	absent int
 }
 
-// ownTopics is used to recognize a new master that has not registered all its topics yet. Its first registration has
-// only two topics: one named after the cluster, and one named after the broker group. A full registration always has
-// more, because every master has system topics.
+// ownTopics is the number of topics in a new master's first registration: one named after the cluster, and one named
+// after the broker group. A master with no more topics than this has not finished registering, because a full
+// registration also includes the system topics.
 const ownTopics = 2
 
 // compare returns the difference between the route table and the elected masters. The argument "masters" maps the name
@@ -191,7 +191,7 @@ func (t *routeTable) compare(masters map[string]string) (c comparison) {
 //   - It adds protocol.OutdatedField to the response if the routes are outdated. The field tells the client that
 //     another name server may have newer routes.
 //
-// The handler may return router.ErrWouldBlock, and is then called again later.
+// If the handler returns router.ErrWouldBlock, the wrapper keeps calling it until it returns something else.
 func (m *masterCheck) query(
 	code int32, name string, access router.Access, handle router.HandlerFunc, lane *router.Lane,
 ) router.Route {
@@ -299,9 +299,9 @@ func (s *Server) watchRoutes(ctx context.Context) {
 // The argument "seen" maps the id of each connection to the time at which closeClients first saw it. closeClients
 // returns the updated map, which the caller passes to the next call.
 //
-// If the argument "unused" is true, closeClients also closes connections on which nothing was ever sent. Java clients
-// of version 5 open such connections: every 3 s, they reconnect to all name servers from which they are disconnected. A
-// client could send its next query on that connection, and get the outdated routes again.
+// If the argument "unused" is true, closeClients also closes connections on which nothing was ever sent. Otherwise a
+// Java client of version 5 could come back and get the outdated routes again. Such a client reconnects to lost name
+// servers every 3 s, even without a query to send, and may use that connection for its next query.
 func (s *Server) closeClients(seen map[uint64]time.Time, unused bool) map[uint64]time.Time {
 	now := time.Now()
 	open := map[uint64]time.Time{}

@@ -72,7 +72,7 @@ func reserve(ctx context.Context, size int) error {
 	return intakeRefusal(ctx.Value(readerKey{}).(*intake.Reader).Reserve(ctx, size))
 }
 
-// intakeRefusal adds a RocketMQ status code for the client to an error of intake.Reader, in two cases:
+// intakeRefusal converts an error of intake.Reader into a refusal with a RocketMQ status code, in two cases:
 //   - The server is short of memory.
 //   - The request has too many nested protobuf messages or field values.
 //
@@ -110,12 +110,11 @@ func (s *service) serveUnary(ctx context.Context, method string, handle grpc.Met
 		// Normally, authenticate the caller first, so that no memory is spent on decoding the request of an unknown
 		// caller.
 		//
-		// The exception is a small ChangeInvisibleDuration request (uncompressed, up to 2 KiB). It is decoded first, so
-		// that a refusal can include the request's receipt handle. Clients replace their handle with the one in the
-		// response, even in a refusal. With an empty handle, they could no longer acknowledge the message. guardUnary
-		// authenticates the caller after the decoding.
+		// The exception is ChangeInvisibleDuration, where even a refusal must return the request's receipt handle.
+		// Clients replace their handle with the one in the response, and cannot acknowledge the message with an empty
+		// one. So this request is decoded first, and guardUnary authenticates the caller afterwards.
 		//
-		// A larger request would cost more memory, so an unknown caller is refused first and gets no handle back.
+		// To limit memory, the exception covers only uncompressed requests of up to 2 KiB.
 		if _, isChange := req.(*pb.ChangeInvisibleDurationRequest); !isChange || !reader.Small() {
 			if err := s.authenticate(ctx, method); err != nil {
 				return err

@@ -218,8 +218,8 @@ type search struct {
 	before     int64 // is a physical offset; only messages below it are searched
 
 	found []int64 // holds the physical offsets of the matching records
-	// answer is a byte count that shows when the result is full. It adds up the sizes of all matching records so far,
-	// including one that did not fit. The result is full when this count exceeds the size limit, queryBytes.
+	// answer is the total size in bytes of the matching records so far, including one that did not fit into the result.
+	// The result is full when this total exceeds queryBytes.
 	answer  int
 	read    int // is the number of bytes that were read from the log
 	size    int // is the total size of the records in found

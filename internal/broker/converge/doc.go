@@ -41,10 +41,10 @@
 //  5. So the messages before 500 belong to the old topic. The master keeps the messages from 500 on, because they may
 //     belong to the new topic.
 //
-// The broker's table and the metadata may use one name for two different topics, such as a deleted topic and its
-// re-created successor. To detect this, the master saves three values in the topic's agreement, and later compares them
-// with the current values:
-//   - The cluster's id, which the code calls the source. If the id has changed, the metadata is from another cluster.
+// The master must tell apart two topics with the same name, such as a deleted topic in its table and the re-created
+// topic in the metadata. So it saves three values in the topic's agreement, and later compares them with the current
+// values:
+//   - The cluster's id ("source" in the code). If the id has changed, the metadata is from another cluster.
 //   - The time of the topic's last deletion, taken from the metadata. If this time has increased, the topic was deleted
 //     again.
 //   - The log position at which the topic began, taken from the broker's table. If this position has increased, the

@@ -28,7 +28,8 @@ const duplicateWait = 2 * time.Second
 // There are three possible results:
 //   - (nil, nil): the send is accepted, and its outcome is passed to w.Appended.
 //   - A Result: the broker refuses the send, and the caller passes this response to the client.
-//   - ErrWouldBlock: the send has to wait, which s.req.Inline forbids. The caller must repeat it with Inline off.
+//   - ErrWouldBlock: the send has to wait, but the calling goroutine must not block (s.req.Inline). The caller must
+//     repeat the send with Inline off.
 //
 // In the last two cases, this call has stored nothing, and w is never called.
 func (h *Sender) appendOnce(s *sending, p *Pending, w store.Waiter) (refused *Result, err error) {

@@ -25,10 +25,10 @@
 //
 // # Decisions
 //
-//   - The master acknowledges a message only when every broker that could be elected has it. So it waits for the
-//     current in-sync set, and also for brokers that are about to join the set. If the master has asked the controller
-//     to change the set, it waits for the members of both the old and the new set. Reason: the controller may already
-//     use the new set, although its response has not arrived yet. Replica.Needed implements this rule.
+//   - The master acknowledges a message only when every broker that could be elected has it (Replica.Needed). So it
+//     waits for the members of the in-sync set, and for followers that are about to join it. While its request to
+//     change the set is unanswered, it waits for both the old and the new set, because the controller may be using
+//     either.
 //
 //   - A follower that has almost caught up joins the in-sync set in two steps (Replica.Tick). First, new sends begin to
 //     wait for this follower too, which can delay them briefly. Second, the follower joins when it has all messages
@@ -43,8 +43,8 @@
 //     replica's lag shrinks, not how many bytes it receives. For example, with a limit of 10 MB/s and producers that
 //     send 20 MB/s, the replica receives 30 MB/s. Reason: at 10 MB/s in total, it would never catch up.
 //
-//   - To detect that it is cut off from the cluster (Replica.Isolated), a master checks whether the controllers answer
-//     its request to remove an unresponsive follower from the in-sync set. Reason: only the controllers' leader can
-//     answer this request. An answered heartbeat would prove nothing, because every controller answers heartbeats, even
-//     one that cannot reach the others.
+//   - A master considers itself cut off from the cluster (Replica.Isolated) if it has no valid lease (its time-limited
+//     right to act as master), a follower does not respond, and the request to remove that follower from the in-sync
+//     set gets no answer. That request is a good test because only the controllers' leader can answer it. A heartbeat
+//     would prove nothing: every controller answers heartbeats, even one that cannot reach the others.
 package replication

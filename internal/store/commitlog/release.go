@@ -44,13 +44,13 @@ type Release struct {
 	Failed error
 }
 
-// releaser holds records until the followers confirm that they have copied them. These records are already written, and
-// with sync flush also synced. But readers cannot see them yet, and their senders still wait for the result.
+// releaser keeps records unreadable until the followers confirm that they have copied them. These records are already
+// written, and with sync flush also synced.
 //
 // Records that are written together form a group. When a group is written, and synced if necessary, Log.settled handles
 // it in one of two ways:
-//   - If the group has nothing to wait for, Log.deliver makes it readable at once.
-//   - Otherwise the group first waits in the list releaser.groups, for the followers' confirmation or for a timeout.
+//   - If waiting is turned off (releaser.direct), Log.deliver makes the group readable at once.
+//   - Otherwise the group goes into the list releaser.groups, and waits there as long as the Release policy requires.
 //
 // One goroutine at a time adds groups to the releaser. The groups leave it in the order in which they were added.
 type releaser struct {
@@ -69,7 +69,7 @@ type releaser struct {
 	mu        vsync.Mutex
 	policy    Release
 	closed    bool
-	confirmed int64 // is the highest offset that Log.Confirm has received
+	confirmed int64 // is the highest offset that Log.Confirm has received, unless Log.Cut has lowered it since
 	// current returns the physical offset up to which records count as replicated right now, and so may become
 	// readable. This offset can decrease, for example when the broker loses its right to act as master. The function is
 	// nil until Log.ConfirmWith sets it.
@@ -305,8 +305,10 @@ func (r *releaser) setAlarmLocked() {
 	}
 }
 
-// alarmed is called by a timer when records may have waited for followers longer than Release.Timeout. It notifies the
-// senders of such records. It also makes the records readable, except if Release.Keep is set.
+// alarmed is called by the timer releaser.alarm. It notifies the senders of records that have waited for followers
+// longer than Release.Timeout, and makes these records readable unless Release.Keep is set.
+//
+// If Release.Failed is set, all waiting senders get that error instead, no matter how long they have waited.
 func (l *Log) alarmed() {
 	r := &l.releaser
 	r.mu.Lock()
