@@ -125,8 +125,8 @@
 // A new generation is numbered as follows:
 //   - When a topic is created again, the number is the end offset of the commit log. It is stored in the settings of
 //     the topic.
-//   - When consumer offsets are reset or a consumer group is deleted, the number is max(end offset, newest generation in
-//     offset.Table) + 1. So it rises even if the log has not grown. It is stored in offset.Table.
+//   - When consumer offsets are reset or a consumer group is deleted, the number is max(end offset, newest generation
+//     in offset.Table) + 1. So it rises even if the log has not grown. It is stored in offset.Table.
 //
 // The broker registers with each name server on a separate goroutine (package registration), so that a slow name server
 // does not delay the others. Changes that happen during a registration are sent together in the next one. After a
