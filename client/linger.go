@@ -14,8 +14,8 @@ import (
 )
 
 // openBatches implements the option [Linger]: it collects messages into batches, and sends each batch when it is full
-// or has waited long enough. It corresponds to RocketMQ's class ProduceAccumulator. A producer without that option has
-// a nil *openBatches, on which sendAll does nothing.
+// or has waited long enough. It corresponds to RocketMQ's class ProduceAccumulator. In a producer without Linger, the
+// *openBatches is nil. Calling sendAll on that nil pointer is safe.
 type openBatches struct {
 	p *Producer
 
@@ -92,9 +92,9 @@ func emptied[T any](s []T) []T {
 	return s[:0]
 }
 
-// add appends a copy of m to a batch, and returns the batch and the index of the copy in it. The copy is needed because
-// the application may reuse m before the batch is sent: canceling ctx fails the call at once, but leaves the message in
-// the batch.
+// add appends a copy of m to a batch, and returns the batch and the index of the copy in it. The copy protects the
+// batch if ctx is canceled: the send then fails at once and the application may reuse m, but the message stays in the
+// batch.
 //
 // For SendAsync, c holds the application's callback, which runs when the message has a result. For Send, c is nil, and
 // the caller gets the result from openBatch.wait.
@@ -119,7 +119,7 @@ func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openB
 	}
 	if b == nil {
 		b = &openBatch{part: batchPart{batchKey: key}, done: make(chan struct{}), lingering: lingerings.Get().(*lingering)}
-		o.p.sends.Add(1) // cannot race with the Wait in Close, because p.sends still counts the caller
+		o.p.sends.Add(1) // safe while Close waits for p.sends: the current send keeps the counter above 0
 		opened := b      // capturing b in the closure would cost an allocation for each message
 		b.timer = time.AfterFunc(o.p.cfg.linger, func() { o.send(opened) })
 		o.byKey[key] = b
@@ -217,7 +217,7 @@ func (b *openBatch) sendOrHalve(p *Producer, deadline time.Time, indexes []int) 
 	var again []int
 	for _, i := range indexes {
 		switch res := &b.results[i]; {
-		case res.Stored() && res.Status == Stored: // no error: this message was not in the request that failed
+		case res.Stored() && res.Status == Stored: // another request stored this message, so err does not apply
 		case halve && !res.Stored():
 			again = append(again, i)
 		default:

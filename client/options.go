@@ -193,12 +193,11 @@ func CallTimeout(d time.Duration) Option {
 // A [SimpleConsumer] accepts only Beginning and Latest, and its default is Latest. With Latest, the broker chooses
 // where to start in a queue in which the group has no progress:
 //   - Normally the group gets the newest stored message and all later messages.
-//   - If the queue's first message (queue offset 0) still exists and is recent, the group gets all messages. Setting
-//     initPopOffsetByCheckMsgInMem to false at the broker turns this rule off.
+//   - If the queue's first message (queue offset 0) still exists and the broker has stored little data since, the group
+//     gets all messages. Setting initPopOffsetByCheckMsgInMem to false at the broker turns this rule off.
 //
-// A message is recent until the data stored after it, in all topics together, exceeds 40% of the memory of the broker's
-// machine or container. With 10 GiB of memory, that is 4 GiB of data. The broker setting accessMessageInMemoryMaxRatio
-// changes the percentage.
+// "Little data" means at most 40% of the memory of the broker's machine or container, in all topics together. With
+// 10 GiB of memory, that is 4 GiB of data. The broker setting accessMessageInMemoryMaxRatio changes the percentage.
 func StartAt(s Start) PullOption {
 	return pullOption(func(c *pullConfig) { c.start = s })
 }

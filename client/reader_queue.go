@@ -62,8 +62,9 @@ func (q *readQueue) restartLocked(offset int64) {
 //
 // If d is accepted, q.ended records whether the queue has been read up to q.end (see the option UntilEnd).
 //
-// A pull can return no messages, for example because none matched the filter. The read position then moves to d.next
-// here, past the skipped messages. If d has messages, moveTo moves the position later, when the application gets them.
+// accept moves the read position only if d has no messages, for example because none matched the filter. The new
+// position is d.next, the offset after the skipped messages. If d has messages, moveTo moves the position later, when
+// the application gets them.
 func (q *readQueue) accept(d delivery) bool {
 	q.r.mu.Lock()
 	defer q.r.mu.Unlock()
@@ -177,9 +178,11 @@ func (q *readQueue) waitWhileRemoved(ctx context.Context, epoch int) (waited boo
 
 // deliverAll decompresses pulled messages and passes them to Poll. It returns false if ctx is canceled.
 //
-// The messages are spread over several calls of Poll if there are more than pullConfig.batch of them, or if the
-// decompressed bodies together exceed pullConfig.maxBody. If a body cannot be decompressed, Poll gets an error in place
-// of that message. The option PullBatch turns off the splitting by count.
+// The messages are spread over several calls of Poll in two cases:
+//   - There are more than pullConfig.batch of them, and the option PullBatch is not set.
+//   - The decompressed bodies together exceed pullConfig.maxBody.
+//
+// If a body cannot be decompressed, Poll gets an error in place of that message.
 func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	limit, bytes := q.r.cfg.pull.maxBody, 0
 	pulled, most := d.msgs, q.r.cfg.pull.batch
@@ -237,8 +240,10 @@ func upToEnd(msgs []*Received, end int64) []*Received {
 	return msgs
 }
 
-// retryLater pauses after a failed pull. Before the pause, it passes the error to Poll if the error is permanent, or if
-// the previous pull has failed too. It returns false if ctx is canceled.
+// retryLater pauses after a failed pull. It returns false if ctx is canceled.
+//
+// Before the pause, it passes the error to Poll if the previous pull has failed too. A permanent error, except
+// INVALID_PARAMETER, goes to Poll even on the first failure.
 func (q *readQueue) retryLater(ctx context.Context, epoch int, err *Error, failures int) bool {
 	// Do not treat the response code INVALID_PARAMETER as a permanent error. A broker also returns this code for a
 	// queue that was just removed, but is still in the route. In that case, the errors end when the route is updated.

@@ -45,8 +45,8 @@ const (
 // checks is the producer's handler for CHECK_TRANSACTION_STATE (39). With that request, a broker asks for the outcome
 // of a transaction.
 //
-// The method close must accept a nil receiver. Producer.Close calls it even without the option CheckTransaction, when
-// the field Producer.checks is nil.
+// Without the option CheckTransaction, Producer.checks is nil. Producer.Close still calls checks.close, so that method
+// must accept a nil receiver.
 type checks struct {
 	cfg    *producerConfig
 	ctx    context.Context // canceled by close

@@ -79,7 +79,8 @@ func (h *mergedHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	reply.memory = x.Conn.Account().Reservation()
 	if !reply.memory.GrowExact(len(req.Messages) * produce.MergedBytes) {
 		reply.release()
-		return nil, produce.ErrDeclined // ordinary sends of small messages still work when memory is short
+		// Make the client send each message separately. For small messages, that works even when memory is short.
+		return nil, produce.ErrDeclined
 	}
 	if err := h.sender.StartMerged(req, reply); err != nil {
 		reply.release()

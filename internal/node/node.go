@@ -156,9 +156,11 @@ type node struct {
 	// controller, it is a random number.
 	ownID  int64
 	member bool // the server already belonged to a cluster when it started
-	// joinedEarlier is true if the server had joined a cluster before this start, so that the cluster has a copy of its
-	// metadata. It is also true if the controller's state file is damaged. The field "member" is false in that case,
-	// because the controller has to join the cluster again.
+	// joinedEarlier is true if the server had joined a cluster before this start. Damaged metadata files then do not
+	// prevent the start, because the cluster has a copy of the metadata.
+	//
+	// If the controller's state file is damaged, joinedEarlier is true but "member" is false, because the controller
+	// has to join the cluster again.
 	joinedEarlier bool
 	// unjoined is a rate limiter for the log lines that say that another server could not join this one.
 	unjoined faultlog.Fault
@@ -177,8 +179,8 @@ type node struct {
 	// entrances holds the parts that pass clients' requests on to the brokers: the gRPC endpoint and the listeners. A
 	// listener lets a client reach all brokers at one port. These parts are stopped together.
 	entrances []*part
-	// restored is the name of the broker group whose store was restored from a backup into storePathRootDir, or "" if
-	// there is none. That group then uses this directory, which normally belongs to the cluster's first group.
+	// restored names the broker group that uses the directory storePathRootDir because its backup was restored there.
+	// Normally restored is "", and the directory belongs to the cluster's first group.
 	restored     string
 	brokerPort   int32          // the configured main port of the first broker
 	slavesPort   int32          // the configured replication port of the first broker
@@ -543,7 +545,8 @@ func (n *node) run(name string, r role, listeners ...net.Listener) *part {
 }
 
 // stopParts stops several parts, such as brokers, in parallel. They first pass their work to other servers, and then
-// finish their requests in progress. All calls share one time limit for these requests, finishTime.
+// finish their requests in progress. These requests get the share of finishTime that parts stopped earlier have not
+// used.
 func (n *node) stopParts(parts ...*part) error {
 	n.leaveParts(parts)
 	return n.finishParts(parts)

@@ -43,11 +43,11 @@ type watchKey struct {
 	// since is when the client first asked for messages of the topic. A broker that does not know the client yet
 	// delivers the messages that were stored from then on. It is set only for a group with deliver.to=all.
 	since time.Time
-	// filter is a checksum of the consumer's filter expression, or 0 if all messages match.
+	// filter gives consumers with different filters different watches. It is a checksum of the filter expression, or 0
+	// if all messages match.
 	//
-	// This field gives consumers with different filters different watches. When a broker rejects a request of a watch,
-	// all calls that wait on that watch can get the error. In a shared watch, one consumer's invalid filter would make
-	// the calls of other consumers fail.
+	// When a broker rejects a request, all calls that wait on the watch can get the error. So in a shared watch, one
+	// consumer's invalid filter would make the calls of other consumers fail.
 	filter  uint32
 	ordered bool
 }
@@ -78,9 +78,8 @@ type watch struct {
 // notifier is a function that sends a notification request to a master, in the background. The master responds when it
 // has a message, and the notifier then calls w.notified.
 //
-// The argument "shortest" is the minimum time from the request to the call of w.notified, and serves to slow down
-// retries. For example, if it is 8 ms and the master responds after 1 ms, the notifier waits another 7 ms before it
-// calls w.notified.
+// The argument "shortest" slows down retries: the notifier lets at least this much time pass between sending the
+// request and calling w.notified. If it is 8 ms and the master responds after 1 ms, the notifier waits another 7 ms.
 //
 // If the argument "wait" is false, the master answers at once, even if it has no message. Such a request has two uses.
 // It tests whether the master responds, and it makes the master set the start offsets of a new consumer group.
@@ -116,12 +115,11 @@ type source struct {
 // visit is the state of one ReceiveMessage call while that call waits for messages from several masters.
 type visit struct {
 	began time.Time
-	// repeats is true if this call asks for ordered messages and has an attempt id. Such a call may be the retry of a
-	// call whose response was lost. The broker must then deliver the messages of the lost response again.
+	// repeats is true if this call may be the retry of a call whose response was lost. That applies to every call that
+	// asks for ordered messages and has an attempt id.
 	//
-	// Normally, a call asks a master for messages (a pop) only after the master has reported new ones. But the messages
-	// of the lost response are not new, so the master would never report them. A call that may be a retry therefore
-	// sends one pop to each master without waiting for a report.
+	// Such a call sends one pop to each master that is neither failing nor slow, without waiting for a report of new
+	// messages. It must get the messages of the lost response again, and no master would report those as new.
 	repeats bool
 	tried   []*source
 }
@@ -258,7 +256,7 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 // The wait depends on the number of unsuccessful requests in a row. It is 0 for up to 4 such requests, and 2 ms after
 // the fifth. It then doubles with each further one, up to 256 ms.
 //
-// The wait is limited to 8 ms if the consumer has a filter and the last pop returned neither a message nor an error.
+// The doubling stops at 8 ms if the consumer has a filter and the last pop returned neither a message nor an error.
 // Empty pops are normal for such a consumer, because new messages often do not match. A longer wait would delay the
 // next matching message.
 func (w *watch) pause(s *source) time.Duration {

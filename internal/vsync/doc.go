@@ -23,5 +23,5 @@
 //  2. Test A unlocks, which wakes that goroutine.
 //  3. Package testing/synctest stops the program. It forbids one test to wake another through a sync.Cond.
 //
-// Package testing/synctest does allow one test to wake another by unlocking a sync.Mutex.
+// A shared sync.Mutex causes no such crash, because testing/synctest lets one test wake another by unlocking it.
 package vsync

@@ -29,8 +29,9 @@
 //   - The objects that hold these messages are listed in the catalog on the broker's own disk.
 //   - The archive reports none of those objects as missing.
 //
-// The lock order is: Tier.saving, Tier.committing, Tier.mu, the locks of the log. presence.mu is locked before
-// cache.mu, and neither of these two is held together with any other lock.
+// There are two separate lock orders:
+//   - Tier.saving, then Tier.committing, then Tier.mu, then the locks of the log.
+//   - presence.mu, then cache.mu. No third lock is held together with either of these.
 //
 // The corresponding class of RocketMQ is TieredMessageStore, which has no back end for S3.
 package tier

@@ -327,8 +327,8 @@ func (c *Conn) notePeer(cmd *Command) {
 
 // responseSerializer returns the header format for a response. The argument s is the format of the request.
 //
-// RocketMQ's servers by default answer every request in JSON. This method does the same once the peer has sent any JSON
-// header. Unlike in RocketMQ, a peer that has sent only binary headers gets binary headers, which are smaller.
+// A peer that has ever sent a JSON header on this connection gets JSON. A peer that has sent only binary headers gets
+// binary headers, which are smaller. RocketMQ's servers differ: by default, they answer every request in JSON.
 func (c *Conn) responseSerializer(s Serializer) Serializer {
 	if c.speaksJSON.Load() {
 		return JSON
