@@ -20,8 +20,13 @@ import (
 // returns one result per message, in the same order. It refuses delayed messages.
 //
 // Messages with the same topic and sharding key are sent in one request and stored consecutively in one queue. The
-// messages of a topic that have no sharding key also share a request. A request that would exceed [MaxMessageBytes] is
-// split into smaller requests. These requests may go to different queues if their messages have no sharding key.
+// messages of a topic that have no sharding key also share a request. A request is split in these cases:
+//   - It would exceed [MaxMessageBytes].
+//   - Its messages differ in [Message.NoWait].
+//   - Its messages have no sharding key, the topic deduplicates by [Message.Keys], and different broker groups are
+//     responsible for their keys.
+//
+// The smaller requests may go to different queues if their messages have no sharding key.
 //
 // If a request fails, SendBatch returns the error of that request. Messages that were not stored have a zero result,
 // see [SendResult.Stored].
@@ -84,9 +89,8 @@ func (p *Producer) sendBatch(ctx context.Context, batch []*Message) ([]SendResul
 
 // joinBatchErrors combines the errors of a batch that was sent in several requests into one error.
 //
-// The result wraps ErrNotDurable only if no request has failed in another way. ErrNotDurable tells the application that
-// all its messages are stored. If the result held both kinds of error, the application might not resend the messages
-// that failed.
+// ErrNotDurable promises the application that all its messages are stored. So the result leaves it out if any request
+// has failed with another error. Otherwise the application might not resend the messages that failed.
 //
 // The application must also learn whether a broker may have stored some of the failed messages. So errors with
 // MaybeStored come first in the result: errors.As finds only the first *Error.

@@ -43,10 +43,8 @@ func (c *Consumer) run(tasks []*task) {
 		}
 		if q.end() && c.handlerCtx.Err() == nil {
 			c.release(q)
-			// Request a rebalance, because this member may have to consume the queue again:
-			//  1. A rebalance takes the queue from this member while the handler is running.
-			//  2. A second rebalance gives the queue back, but cannot start it while q is still in c.queues.
-			//  3. The call above removes q from c.queues, so a third rebalance can start the queue.
+			// A rebalance may have given the queue back to this consumer while the handler was running. It could not
+			// start the queue, because q was still in c.queues. Now that release has removed q, rebalance again.
 			c.rebalanceSoon()
 		}
 	}()
@@ -138,8 +136,8 @@ func (c *Consumer) call(ctx context.Context, s *subscription, batch []*Received)
 }
 
 // canceled reports whether a handler was interrupted: either Close has canceled the handlers, or the handler returned
-// ErrUnfinished. An interruption does not count as a failure of the message. The message is neither retried nor marked
-// as done, so the consumer offset does not move past it.
+// ErrUnfinished. The message then counts as neither failed nor done: it is not sent back to the broker for a retry, and
+// the consumer offset does not move past it.
 func (c *Consumer) canceled(result error) bool {
 	return errors.Is(result, ErrUnfinished) || c.handlerCtx.Err() != nil
 }

@@ -390,11 +390,13 @@ const (
 	probeTimeout = time.Second
 )
 
-// findSuccessor keeps requests from waiting for their timeouts at a broker that is frozen or cut off. It is called when
-// requests wait on a connection that receives nothing, and works in the background. If the broker stays silent and is
-// no longer a master, findSuccessor closes the connection, so that the requests can go to the new master.
+// findSuccessor closes the connection to a former master that is frozen or cut off. The requests that wait there can
+// then go to the new master without waiting for their timeouts. findSuccessor is called when requests wait on a
+// connection that receives nothing, and works in the background.
 //
-// A client that is not a producer also closes the connection if it is already retired (not used for new requests).
+// A client that is not a producer first tests the broker with a heartbeat, and keeps the connection if the broker
+// answers. But if the connection is already retired (not used for new requests), such a client closes it without any
+// check, to end the pulls that still wait there.
 func (s *session) findSuccessor(silent *remoting.Conn) {
 	if !s.seeking.CompareAndSwap(false, true) {
 		return
@@ -619,8 +621,8 @@ func (s *session) unregister() {
 	})
 }
 
-// eachBroker calls f for the address of every master, and for consumers also of every slave. It
-// runs several calls at a time and waits for all.
+// eachBroker calls f for the address of every master in the cached routes or in s.all. For a consumer, it also calls f
+// for the slaves in those routes. It runs several calls at a time and waits for all.
 func (s *session) eachBroker(f func(addr string)) {
 	var addrs []string
 	if all := s.all.Load(); all != nil {

@@ -78,8 +78,8 @@ func (d *Decision) Request(req *remoting.Command) *remoting.Command {
 //
 // If a broker refuses the change, Decide returns that error, whatever the value of "required".
 //
-// Decide does nothing unless Conn.Shared is true. So fetch the list of brokers through this Conn first: that is how the
-// Conn learns whether the cluster has shared metadata.
+// Before calling Decide, fetch the list of brokers through this Conn. That is how the Conn learns whether the cluster
+// has shared metadata. Decide does nothing while Conn.Shared is false.
 func (a *Conn) Decide(
 	ctx context.Context, brokers []Broker, all, required bool, req *remoting.Command,
 ) (*Decision, error) {
@@ -170,8 +170,8 @@ const applyGap = 10 * time.Millisecond
 // ChangeAll makes the change in req, such as the creation of a topic, on the given masters. It returns the masters that
 // have applied the change.
 //
-// If a broker group has no master now, ChangeAll still succeeds as long as the controllers have recorded the change.
-// The group's next master will apply it.
+// An entry of masters with an empty Addr stands for a broker group that has no master now. ChangeAll still succeeds if
+// the controllers have recorded the change. The group's next master will apply it.
 //
 // If the argument "all" is true, the recorded change also applies to broker groups that the name servers do not list at
 // the moment.

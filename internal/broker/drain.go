@@ -50,9 +50,12 @@ func (s *Server) Drain() {
 	}
 }
 
-// HasSlowClients reports whether this master has clients that would be slow to find a new master. These are RocketMQ's
+// HasSlowClients reports whether this broker has clients that would be slow to find a new master. These are RocketMQ's
 // own clients that connect directly with the remoting protocol: they refresh their routes only every 30 s, even after
-// an error. Drain gives them time for that refresh. The result is always false if shutdownWaitTimeSeconds is 0.
+// an error. Drain gives them time for that refresh.
+//
+// The result is always false on a slave, or if shutdownWaitTimeSeconds is 0. A master that has just handed over its
+// role does not count as a slave.
 //
 // The following clients do not count as slow:
 //   - Goddard's SDK, which finds the new master at once.

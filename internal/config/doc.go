@@ -9,7 +9,7 @@
 // A layer is a list of settings from one source. Load records the source of each value. Later layers override earlier
 // ones, in this order:
 //  1. the defaults
-//  2. most Java options, which are the -DKEY=VALUE options for RocketMQ's JVM in variables such as JAVA_OPT
+//  2. the Java options (-DKEY=VALUE for RocketMQ's JVM, in variables such as JAVA_OPT), except those of layer 4
 //  3. the configuration file
 //  4. the Java options that ask for a safety or security feature, or set a limit of disk usage (see JavaOptions)
 //  5. the changes that admin requests have made at run time

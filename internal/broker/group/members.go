@@ -72,9 +72,9 @@ type Members struct {
 	conns map[Peer]*connGroups
 	// producing maps the client id of each producer to the producer's newest connection.
 	producing map[string]Peer
-	// moving holds the client ids of the producers that are expected to reconnect, so that reply messages for them can
-	// wait a limited time for the new connection (see ProducerMoves). A producer has to reconnect, or "move", when it
-	// reaches this broker through another server and that server stops.
+	// moving holds the client ids of the producers that are expected to reconnect ("move"), because the server through
+	// which they reached this broker is stopping. Reply messages for these producers wait a limited time for the new
+	// connection (see ProducerMoves).
 	//
 	// The value is a counter, because a producer may move again within that time. Each move adds 1, and starts a timer
 	// that subtracts 1 again. The entry is removed when the counter reaches 0.
@@ -226,9 +226,10 @@ const (
 	smallClient = 64 << 10
 )
 
-// Full reports whether a heartbeat of size bytes must be refused for lack of memory. Both of these must be true:
+// Full reports whether a heartbeat of size bytes must be refused for lack of memory. It returns true if both of these
+// conditions hold:
 //   - The groups and subscriptions of all clients together exceed MembersOptions.MaxSize.
-//   - The heartbeat and the memory that the client on conn already uses together exceed smallClient.
+//   - The client on conn is large: the memory that it already uses, plus size, exceeds smallClient.
 //
 // The second condition keeps a few large clients from locking out the small ones.
 func (m *Members) Full(conn Peer, size int) bool {

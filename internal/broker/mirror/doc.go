@@ -11,8 +11,8 @@
 //   - The promotion is the moment when a broker group of the mirror takes over: it stops copying its source, and gets
 //     a master of its own. The mirror's controllers make this decision.
 //
-// Clients identify a message by its broker group and its position. So a mirror uses the same broker group names as its
-// source, and stores each record at the same position.
+// A mirror uses the same broker group names as its source, and stores each record at the same offset, because clients
+// identify a message by broker group and offset.
 //
 // A mirror follows these rules while it copies:
 //

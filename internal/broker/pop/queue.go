@@ -23,7 +23,8 @@ type queue struct {
 	cursor  int64 // offset of the first message that was never popped
 	leases  leases
 	ordered bool // whether the last pop was an ordered pop
-	// attempt is the id that the client sent with the last ordered pop. A client that repeats a pop sends the same id.
+	// attempt lets the broker recognize a repeated ordered pop. It is the attempt id of the last ordered pop that got
+	// messages. A client that gets no response repeats its pop with the same id.
 	attempt string
 	// holders records which client is processing a popped message. It maps the message's queue offset to the client's
 	// id, and may be nil. The file holders.go explains how it is used.
@@ -44,9 +45,9 @@ type queue struct {
 	// reading is a mutex that a pop holds while it reads messages from the store and moves the cursor past them. It
 	// keeps two pops from taking the same messages.
 	reading vsync.Mutex
-	// contended limits how long pops wait for q.reading when their messages are only in tiered storage, which can be
-	// slow. It is the time at which the first such pop began to wait. All of them give up at this time plus
-	// maxContention. It is reset to nil when the pop that holds the mutex has finished reading.
+	// contended keeps pops from piling up behind a slow read from tiered storage. It is the time at which the first pop
+	// that needs tiered storage found q.reading locked. Once maxContention has passed since then, all such pops stop
+	// waiting for the mutex. The holder of the mutex resets contended to nil when it has finished reading.
 	contended atomic.Pointer[time.Time]
 	seen      observed
 	// users is the number of pops that are using this queue at this moment.
@@ -77,7 +78,8 @@ type demand struct {
 }
 
 // exhausted reports whether a message of an ordered queue has used up its retries, so that the current delivery is its
-// last one. The argument is the consumer group's maximum number of retries.
+// last one. The argument is the consumer group's maximum number of retries. The result is false if l.uncounted is set,
+// because the next delivery then does not count as a retry.
 func (l *lease) exhausted(retries int32) bool { return !l.uncounted && l.redeliveries >= retries }
 
 // nextRedeliveries returns the redelivery count that the message would have if it were delivered again now. Normally
@@ -254,8 +256,10 @@ type renewal struct {
 }
 
 // renew changes how long a delivered message stays invisible. The offset and popTime come from the message's receipt
-// handle. If the invisible time has already ended, renew changes nothing, because a background task may already be
-// copying the message to the retry or dead-letter topic.
+// handle.
+//
+// If the invisible time has already ended, renew changes nothing and returns the state "finished", because a background
+// task may already be copying the message to the retry or dead-letter topic.
 func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (lease, handleState) {
 	l, state := q.find(offset, popTime)
 	if state != current {
@@ -281,9 +285,9 @@ func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (le
 type expiry struct {
 	queue *queue
 	lease
-	// last is true if the message must go to the dead-letter topic, whatever the value of its ReconsumeTimes. For
-	// example, it is set when a message of an ordered queue has used up its retries. ReconsumeTimes cannot show that,
-	// because an ordered queue redelivers the same record unchanged.
+	// last is true if the message must go to the dead-letter topic, even if its ReconsumeTimes is below the retry
+	// limit. Ordered queues, for example, need this: they redeliver a message unchanged, so its ReconsumeTimes never
+	// grows.
 	last bool
 }
 
@@ -319,8 +323,8 @@ func (t *table) ended(now int64, limit int, retries func(group string) int32) (l
 	return list, ordered
 }
 
-// finish removes a lease, which is the record of a delivered but unacknowledged message. It is called when the message
-// has been copied to another topic, or is no longer in the store.
+// finish removes the lease l after its message has been copied to another topic, or has left the store. It does nothing
+// if the lease has changed since the caller got l.
 func (t *table) finish(q *queue, l lease) {
 	if q.has(l) {
 		t.do(q, atOffset(opRemove, l.offset))

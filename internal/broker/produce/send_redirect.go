@@ -43,7 +43,7 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	if err != nil {
 		return protocol.Errorf(protocol.SystemError, "delay level %.64q is not a number", p.delay)
 	}
-	// A send to a retry topic always waits for the disk and the slaves, even with the property WAIT=false. The retry
+	// Ignore the property WAIT=false (do not wait for the disk or the slaves) in a send to a retry topic. The retry
 	// must not be lost, because after the response the consumer commits an offset past the failed message.
 	//
 	// A consumer can send WAIT=false without meaning to. Like RocketMQ, the broker sets that property on a message that
@@ -130,8 +130,9 @@ func (h *Sender) deadLettered(group, topic string) {
 	h.d.Stats.Dead(group, topic)
 }
 
-// checkLimits returns an error if the body is too large, or if this single message is marked as an inner batch (a batch
-// that is stored as one record). For a message to light message queues, it also calls checkLMQs.
+// checkLimits checks a message that was not sent in a batch. It returns an error if the body is too large, or if the
+// message claims to be an inner batch (a batch that is stored as one record). If the message names light message queues
+// and these are enabled, it also calls checkLMQs.
 func (h *Sender) checkLimits(s *sending) error {
 	m := &s.message
 	if len(m.Body) > int(s.cfg.Store.MaxMessageBytes) || s.sent.innerNum || m.SysFlag&message.FlagInnerBatch != 0 {

@@ -17,10 +17,11 @@ import (
 // should look the queue up again and retry.
 var ErrQueueRemoved = errors.New("the queue was removed")
 
-// ErrDigits is returned by Append if a record's queue offset has more or fewer digits than the caller expected. Some
-// records hold their queue offset as decimal text in a property, and the caller reserves the digits before the offset
-// is assigned. For example, the caller expected offset 99 and reserved two digits, but another sender came first, and
-// the offset is now 100. The caller then calls NextOffset and builds the record again.
+// ErrDigits is returned by Append if the caller has reserved the wrong number of digits for a queue offset in a
+// record's properties. The caller should call NextOffset and build the record again.
+//
+// Some records hold their queue offset as decimal text, so the caller must reserve the digits before the offset is
+// assigned. For example, it reserves two digits for offset 99, but another sender comes first and the offset is 100.
 var ErrDigits = errors.New("the queue offset has another number of digits")
 
 // Digits returns the number of decimal digits of an offset.
@@ -211,8 +212,8 @@ func (l *Log) checkWritableLocked(c *Counter, total int) (Status, error) {
 	return OK, nil
 }
 
-// allocateRecordLocked returns a chunk of memory with room for the given number of bytes. The caller must copy the next
-// records into the chunk, after the bytes that the chunk already has.
+// allocateRecordLocked returns a chunk of memory with room for new records of "total" bytes. The caller must copy these
+// records into the chunk, starting at chunk.used.
 //
 // Each file must end with a blank record, which marks the rest of the file as unused. If the current file has no
 // room for both the new records and a blank record, allocateRecordLocked adds the blank record now, and the new
