@@ -106,8 +106,10 @@
 // Topics and consumer groups are looked up in copy-on-write maps, so a lookup takes no lock and allocates nothing.
 // Package nametable spreads the names over 1024 such maps, so that a change has little to copy.
 //
-// The members of consumer groups, the settings and the topics are immutable snapshots (group.Consumers, config.Live,
-// topic.Config). So a request sees the same state from beginning to end.
+// A request sees the same state from beginning to end, because it reads these values as immutable snapshots:
+//   - the settings of the broker (config.Live)
+//   - the settings of a topic (topic.Config)
+//   - the member list of a consumer group (group.Consumers)
 //
 // When a pull auto-creates a consumer group, group.Table.FindFor does not wait until the group is on disk. A crash that
 // loses the group does no harm. The next pull creates it again with the same default settings, and its offsets are

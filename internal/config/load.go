@@ -276,9 +276,8 @@ func (l *Loaded) validate() []error {
 	return faults
 }
 
-// discard resets the setting "at" to its default value if the validation error "faults" mentions its key. It then adds
-// a warning, validates the Config struct again, and returns the new error or nil. If the key is not mentioned, discard
-// returns "faults" unchanged.
+// discard resets a setting to its default, with a warning, if the given validation error names that setting. It returns
+// the validation errors that remain, or nil.
 func (l *Loaded) discard(at place, faults error) error {
 	for fault := range strings.Lines(faults.Error()) {
 		if !strings.Contains(fault, at.key) {

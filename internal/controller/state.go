@@ -129,8 +129,8 @@ type Replica struct {
 	// Lease is true if the broker, as master, needs a lease: a permission from the controllers to acknowledge messages
 	// for a limited time. Brokers that run with allAckInSyncStateSet=false need a lease.
 	Lease bool `json:"lease"`
-	// Since is the last epoch in which this broker must not be the master. With the value 5, the broker may be a
-	// follower from epoch 5 on, but the master only from epoch 6 on.
+	// Since is the epoch from which this broker may be a follower. It may be the master only in a later epoch. For
+	// example, with the value 5, it may be the master from epoch 6 on.
 	//
 	// The broker may have been the master of epoch 5 before, and have lost messages that it wrote then. If it continued
 	// as master in epoch 5, it would write different messages with the same epoch and offsets.
