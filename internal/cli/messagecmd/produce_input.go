@@ -58,7 +58,7 @@ func wholeText(in io.Reader) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		text, err := io.ReadAll(io.LimitReader(in, MaxLine+1))
 		if err == nil && len(text) > MaxLine {
-			err = fmt.Errorf("the input has more than %d bytes", MaxLine)
+			err = fmt.Errorf("the input has more than %d bytes, which is too much for a message: split it", MaxLine)
 		}
 		yield(string(text), err)
 	}
