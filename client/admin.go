@@ -79,11 +79,11 @@ func (a *Admin) Close() error {
 	return nil
 }
 
-// some is a method that selects the cluster for operations that need exactly one: all changes, and reading settings and
+// some selects the cluster for operations that need exactly one: all changes, and reading settings and
 // users. The option Cluster names that cluster. Without that option, the name servers must know only one cluster.
 func (a *Admin) some() admin.Target { return admin.Target{Cluster: a.cfg.target} }
 
-// any is a method that selects the clusters for lookups, such as the search for a message. It selects all clusters,
+// any selects the clusters for lookups, such as the search for a message. It selects all clusters,
 // unless the option Cluster names one.
 func (a *Admin) any() admin.Target {
 	if a.cfg.target == "" {

@@ -235,7 +235,7 @@ func (a *asyncSend) write() {
 	a.leave()
 }
 
-// message is a method that returns this send as one entry of a merged request.
+// message returns this send as one entry of a merged request.
 func (a *asyncSend) message() multisend.Message {
 	h := &a.out.header
 	return multisend.Message{
@@ -267,7 +267,7 @@ func (a *asyncSend) answered(resp *remoting.Command, err error) {
 	a.p.merger.noteOffer(a.out.topic, a.queue, a.trip.conn, resp)
 }
 
-// succeed is a method that sets the result of a message that the broker has stored. One request can carry several
+// succeed sets the result of a message that the broker has stored. One request can carry several
 // messages: resp is the response to the whole request, and h is the result for this message. If h is malformed, the
 // method returns false, and the send does not count as successful.
 func (a *asyncSend) succeed(resp *remoting.Command, h *protocol.SendResponse, now time.Time) bool {
@@ -292,7 +292,7 @@ func (a *asyncSend) decline() {
 	a.leave()
 }
 
-// leave is a method that releases one of the two references in a.users. It is called after the request has been
+// leave releases one of the two references in a.users. It is called after the request has been
 // written, and when the response or an error arrives, in any order. The second call acts on the outcome:
 //   - If the broker has stored the message, the send is complete.
 //   - If the broker does not accept this message as part of a merged request, the message is sent again alone.

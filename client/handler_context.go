@@ -34,7 +34,7 @@ func (c *handlerContext) end() {
 	}
 }
 
-// current is a method that returns the underlying context, which Err and Value use. That is c.parent until Done is
+// current returns the underlying context, which Err and Value use. That is c.parent until Done is
 // first called, and c.timed afterwards. The second result reports whether the handler has returned.
 func (c *handlerContext) current() (ctx context.Context, ended bool) {
 	c.mu.Lock()

@@ -125,7 +125,7 @@ func (r *mergedRequest) answered(resp *remoting.Command, err error) {
 	}
 }
 
-// each is a method that calls f for every send that has no outcome yet, with the send's index in the request. Before
+// each calls f for every send that has no outcome yet, with the send's index in the request. Before
 // calling f, it sets that element of r.sends to nil. A later timeout or cancellation finds nil there, and does nothing.
 //
 // f must therefore end the attempt, for example by calling a.answered or a.decline. Otherwise the send waits forever.

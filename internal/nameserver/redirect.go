@@ -190,7 +190,7 @@ func (r *redirector) addTo(routes []router.Route, disk *router.Lane) []router.Ro
 	)
 }
 
-// before is a method that wraps the handler of a name server query. The returned handler forwards some queries to the
+// before wraps the handler of a name server query. The returned handler forwards some queries to the
 // mirror's name servers, and passes the rest to the original handler. What it forwards depends on how far the move of
 // the clients to the mirror has progressed:
 //  1. While no redirect is set, the handler forwards nothing.

@@ -100,7 +100,7 @@ func (k *keySearch) QueryTags(
 // damaged, or if the index is rebuilt during the search.
 const maxQueryAttempts = 8
 
-// query is a method that searches the given topics, in up to maxQueryAttempts attempts. It tries again in two cases, in
+// query searches the given topics, in up to maxQueryAttempts attempts. It tries again in two cases, in
 // which an attempt may have missed messages:
 //   - The attempt has found the key index damaged. The method first rebuilds the index.
 //   - Another goroutine has rebuilt the index during the attempt.
@@ -226,7 +226,7 @@ type search struct {
 	scratch []byte
 }
 
-// topic is a method that searches one of the query's topics, and adds the matching messages to q.found. It returns true
+// topic searches one of the query's topics, and adds the matching messages to q.found. It returns true
 // if it has found every match that the key index has.
 func (q *search) topic(topic string) (all bool, err error) {
 	k := q.keys
