@@ -61,7 +61,8 @@ var (
 	ruleNotApplied   = newRule("deletion not applied yet", "operate/metadata.md", "clients with an old route can read a deleted topic")
 	ruleLateDeletion = newRule("late deletion", "operate/metadata.md", "removes only the messages that it stored before the last confirmation")
 	ruleLateRest     = newRule("rest of a late deletion", "operate/metadata.md", "Timed messages, open transactions and retries of the old topic stay")
-	ruleGroupsCopy   = newRule("copy of a consumer group", "operate/metadata.md", "stay: dead letters, the retries of consumer groups that pull, and messages that clients have already fetched")
+	ruleGroupsCopy   = newRule("copy of a consumer group", "operate/metadata.md", "The brokers keep its dead letters, and the retries of consumer groups that do not use POP. "+
+		"A client may also still process messages that it fetched before the deletion")
 )
 
 // Why the messages of a key may be in several queues.
