@@ -243,10 +243,6 @@ func ApplyDefinitions(ctx context.Context, a *admin.Conn, t admin.Target, old *D
 		if order := orders[t.Config.TopicName]; order != nil {
 			at := slices.DeleteFunc(slices.Clone(done), func(b admin.Broker) bool { return !slices.Contains(t.Brokers, b.Name) })
 			err = errors.Join(err, order.Follow(ctx, at, func(admin.Broker) int32 { return t.Config.WriteQueueNums }, true))
-			order = topicadmin.OrderConfOf(ctx, a, t.Config.TopicName)
-			if order != nil { // for another entry of this topic
-				orders[t.Config.TopicName].Listed = order.Listed
-			}
 		}
 	}
 	return err

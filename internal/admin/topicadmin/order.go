@@ -22,12 +22,16 @@ import (
 type OrderConf struct {
 	admin  *admin.Conn
 	topic  string
-	Listed map[string]int32 // queues by broker name
+	listed map[string]int32 // queues by broker name
 	before map[string]int32 // write queues of the topic before the change
+	// readErr is the reason why the entry could not be read, or nil.
+	readErr error
 }
 
-// OrderConfOf is called before the queues of a topic change. It returns nil if the topic has no entry, or if that cannot be read: the change
-// itself needs no name server.
+// OrderConfOf reads the entry of a topic before the topic's queues change. It returns nil if the topic has no entry.
+//
+// A failure to read the entry must not stop the change, which needs no name server. So OrderConfOf returns no error.
+// Instead, Follow warns the user after the change.
 func OrderConfOf(ctx context.Context, a *admin.Conn, topic string) *OrderConf {
 	text, _, err := a.KeyValue(ctx, protocol.NamespaceOrderTopics, topic)
 	old := new(protocol.TopicRouteData)
@@ -36,14 +40,18 @@ func OrderConfOf(ctx context.Context, a *admin.Conn, topic string) *OrderConf {
 			old, err = new(protocol.TopicRouteData), nil
 		}
 	}
-	if err != nil && ctx.Err() == nil {
-		a.Notice("cannot check whether ORDER_TOPIC_CONFIG lists the queues of topic %s, so that list is not updated. "+
-			"This matters only with orderMessageEnable=true. Cause: %v", topic, err)
+	if err != nil {
+		return &OrderConf{admin: a, topic: topic, readErr: err}
 	}
-	if text == "" || err != nil {
+	if text == "" {
 		return nil
 	}
-	return &OrderConf{a, topic, WriteQueues(protocol.ParseOrderConf(text)), WriteQueues(old.QueueDatas)}
+	return &OrderConf{
+		admin:  a,
+		topic:  topic,
+		listed: WriteQueues(protocol.ParseOrderConf(text)),
+		before: WriteQueues(old.QueueDatas),
+	}
 }
 
 // WriteQueues returns the numbers of queues for writing by broker group.
@@ -58,24 +66,30 @@ func WriteQueues(all []protocol.QueueData) map[string]int32 {
 // Follow changes the entry for brokers that get a number of write queues. An entry that leaves out brokers or queues may be intended, so it gets
 // more only where the topic has got more. With expand, it also gets the brokers that did not have the topic.
 func (o *OrderConf) Follow(ctx context.Context, done []admin.Broker, queues func(admin.Broker) int32, expand bool) error {
-	if o == nil {
+	if o == nil || len(done) == 0 {
 		return nil
 	}
-	next := maps.Clone(o.Listed)
+	if o.readErr != nil {
+		o.admin.Notice("cannot check whether ORDER_TOPIC_CONFIG lists the queues of topic %s, so that list is not updated. "+
+			"This matters only with orderMessageEnable=true. Cause: %v", o.topic, o.readErr)
+		return nil
+	}
+	next := maps.Clone(o.listed)
 	for _, b := range done {
-		listed, isListed := o.Listed[b.Name]
+		listed, isListed := o.listed[b.Name]
 		before, had := o.before[b.Name]
 		if now := queues(b); isListed && (now < listed || had && now > before) || expand && !had {
 			next[b.Name] = now
 		}
 	}
-	if maps.Equal(next, o.Listed) {
+	if maps.Equal(next, o.listed) {
 		return nil
 	}
 	text := protocol.FormatOrderConf(next)
 	if err := o.admin.SetKeyValue(ctx, protocol.NamespaceOrderTopics, o.topic, text); err != nil {
 		return fmt.Errorf("ORDER_TOPIC_CONFIG does not have the new queues of topic %s: run 'goddard mqadmin updateOrderConf -m put -t %[1]s -v \"%s\"': %w", o.topic, text, err)
 	}
+	o.listed = next // A later call for other brokers must keep this change.
 	return nil
 }
 
