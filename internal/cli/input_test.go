@@ -51,6 +51,10 @@ func TestProduceReadsTextOfEditors(t *testing.T) {
 	if got := run(t, c, "a\n"+strings.Repeat("x", messagecmd.MaxLine)+"\nb", "produce", "long"); got.code != exitFailed || !strings.Contains(got.err, "line 2: the line has more than") {
 		t.Errorf("a line that is too long: %+v", got)
 	}
+	whole := run(t, c, strings.Repeat("x", messagecmd.MaxLine+1), "produce", "long", "--whole")
+	if whole.code != exitFailed || !strings.Contains(whole.err, "too much for a message: split it") {
+		t.Errorf("an input that is too long for --whole: %+v", whole)
+	}
 	if got := bodies(t, c, "long"); !slices.Equal(got, []string{"a", "b"}) {
 		t.Errorf("around a line that is too long: %q", got)
 	}
