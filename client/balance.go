@@ -60,8 +60,8 @@ func MachineRooms(rooms ...string) Balance { return Balance{assign.MachineRoom{R
 // same room. The queues of a room without members are shared by all members. RocketMQ calls this strategy
 // AllocateMachineRoomNearby.
 //
-// The first argument is the strategy that divides the queues of one room among the members that share them.
-// roomOfBroker returns the room for a broker name, and roomOfMember returns the room for a client id.
+// The inner strategy divides the queues of one room among the members that share them. roomOfBroker returns the room
+// for a broker name, and roomOfMember returns the room for a client id.
 func MachineRoomNearby(inner Balance, roomOfBroker, roomOfMember func(string) string) Balance {
 	if inner.strategy == nil {
 		inner = Average
@@ -73,9 +73,10 @@ func MachineRoomNearby(inner Balance, roomOfBroker, roomOfMember func(string) st
 	}}
 }
 
-// BalanceFunc returns a strategy that calls f for each topic, including the group's retry topic. The first argument of
-// f is the client id of the calling member, and f returns the queues that are assigned to that member. Every member
-// calls f with the same sorted lists of queues and members, and f must give every queue to exactly one member.
+// BalanceFunc returns a strategy that lets the function f assign the queues. Every member calls f for each topic,
+// including the group's retry topic. The member passes its own client id, and f returns the queues for that member.
+//
+// All members pass the same sorted lists of queues and members. f must give every queue to exactly one member.
 func BalanceFunc(f func(self string, queues []Queue, members []string) []Queue) Balance {
 	return Balance{balanceFunc(f)}
 }

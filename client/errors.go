@@ -18,8 +18,7 @@ import (
 // queue: the topic is read-only, or none of its brokers has a registered master.
 var ErrNotWritable = errors.New("the topic exists, but no queue can be written: it is read-only, or no master broker is registered")
 
-// ErrClosed is wrapped by the error of a call on a producer, reader or consumer that was closed
-// before or during the call.
+// ErrClosed is wrapped by the error of a call on a client that was closed before or during the call.
 var ErrClosed = errors.New("client closed")
 
 // ErrNotDurable is wrapped by the error of a send whose message was stored, but was not flushed to disk or not
@@ -119,8 +118,7 @@ type Error struct {
 	// broker did not respond or did not know the outcome. If the message is sent again, consumers may
 	// receive it twice.
 	MaybeStored bool
-	// Result is nil unless the error wraps ErrNotDurable. In that case, it describes where the broker has stored the
-	// message.
+	// Result describes where the broker has stored the message. It is set only if the error wraps ErrNotDurable.
 	Result *SendResult
 
 	// explained is true if the text of Err already says what Code means. The error text then leaves out the code.
@@ -221,8 +219,7 @@ func (e *Error) maybeExecuted() bool {
 	return (e.isNetwork() || errors.Is(e.Err, context.Canceled)) && !errors.As(e.Err, new(dialFailure)) && !errors.Is(e.Err, remoting.ErrNotSent)
 }
 
-// isPermanent reports whether repeating the request would fail again, unless somebody changes the
-// configuration.
+// isPermanent reports whether the request will keep failing until somebody changes the configuration.
 func (e *Error) isPermanent() bool {
 	switch int32(e.Code) {
 	case protocol.NoPermission, protocol.TopicNotExist, protocol.SubscriptionParseFailed,

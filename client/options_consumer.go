@@ -27,9 +27,9 @@ func Subscribe(topic string, f Filter, h Handler) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.subscriptions = append(c.subscriptions, s) })
 }
 
-// SubscribeBatch is like [Subscribe], but passes several messages to each call of the handler. The argument "batch" is
-// the maximum number of messages in one call. RocketMQ calls this limit consumeMessageBatchMaxSize. The messages of one
-// call come from the same queue and are in order. The consumer does not wait until a batch is full.
+// SubscribeBatch is like [Subscribe], but passes several messages to each call of the handler, up to the given batch
+// size. RocketMQ calls this limit consumeMessageBatchMaxSize. The messages of one call come from the same queue and are
+// in order. The consumer does not wait until a batch is full.
 func SubscribeBatch(topic string, f Filter, batch int, h BatchHandler) ConsumerOption {
 	s := subscription{topic: topic, filter: f, batch: batch, handler: h}
 	return consumerOption(func(c *consumerConfig) { c.subscriptions = append(c.subscriptions, s) })
@@ -60,11 +60,11 @@ func Orderly(retryDelay time.Duration) ConsumerOption {
 // Broadcast delivers each message to every consumer of the group, instead of to only one consumer. RocketMQ calls this
 // mode MessageModel.BROADCASTING.
 //
-// Each consumer stores its own progress in a local file, see [OffsetDir]. If several consumers of a group run on one
-// machine, give each a different [Instance] name, or they would use the same file. The name is part of the client id,
-// and so of the file's path. With Broadcast, the name defaults to DEFAULT, so that a restarted consumer finds its file.
+// Each consumer stores its own progress in a local file, see [OffsetDir]. The path of the file contains the consumer's
+// [Instance] name. With Broadcast, that name defaults to DEFAULT, so that a restarted consumer finds its file. If
+// several consumers of a group run on one machine, give each a different name.
 //
-// A message whose handler fails is logged and not delivered again, unless the consumer is [Orderly].
+// If a handler fails, the message is logged and not delivered again. Only an [Orderly] consumer retries it.
 func Broadcast() ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.broadcast = true })
 }
@@ -133,13 +133,13 @@ func CachedSpan(n int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.maxSpan = n })
 }
 
-// CachedBytes limits the total body size, in bytes, of the messages that wait for a handler. The first argument is the
-// limit for one queue, and the second is the limit for all queues of the consumer together. Pulling pauses when a limit
-// is reached. Each limit must be at least 1 MiB. The defaults are 100 MiB and 512 MiB. RocketMQ's closest settings are
-// pullThresholdSizeForQueue and pullThresholdSizeForTopic.
+// CachedBytes limits the total body size, in bytes, of the messages that wait for a handler. There is one limit per
+// queue, and one for all queues of the consumer together. Pulling pauses when a limit is reached. Each limit must be at
+// least 1 MiB. The defaults are 100 MiB and 512 MiB. RocketMQ's closest settings are pullThresholdSizeForQueue and
+// pullThresholdSizeForTopic.
 //
-// The total limit has one exception, so that busy queues cannot block the others: the consumer still pulls from a queue
-// if it holds no messages of that queue. Such a pull fetches at most 256 KiB, or a single message if that is larger.
+// A queue with no waiting messages may always pull, even above the total limit, so that busy queues cannot block it.
+// That pull fetches at most 256 KiB, or a single message if that is larger.
 func CachedBytes(perQueue, total int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.cachedBytes, c.cachedTotal = perQueue, total })
 }

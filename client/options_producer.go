@@ -44,7 +44,8 @@ func TryTimeout(d time.Duration) ProducerOption {
 // SYSTEM_BUSY. The default is 2. The option covers two settings of RocketMQ, retryTimesWhenSendFailed and
 // retryTimesWhenSendAsyncFailed.
 //
-// If no broker of the topic can be reached, a send keeps trying until [SendTimeout] has passed, unless n is 0.
+// Attempts at an unreachable broker do not count: if no broker of the topic can be reached, a send keeps trying until
+// [SendTimeout] has passed. The value 0 turns these attempts off too.
 func SendRetries(n int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.retries = n })
 }
