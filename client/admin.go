@@ -79,17 +79,17 @@ func (a *Admin) Close() error {
 	return nil
 }
 
-// some selects the cluster for operations that need exactly one: all changes, and reading settings and
-// users. The option Cluster names that cluster. Without that option, the name servers must know only one cluster.
-func (a *Admin) some() admin.Target { return admin.Target{Cluster: a.cfg.target} }
+// oneCluster selects the cluster for all changes, and for reading settings and users. It is the cluster that the option
+// Cluster names. Without that option, the name servers must know exactly one cluster.
+func (a *Admin) oneCluster() admin.Target { return admin.Target{Cluster: a.cfg.target} }
 
-// any selects the clusters for lookups, such as the search for a message. It selects all clusters,
-// unless the option Cluster names one.
-func (a *Admin) any() admin.Target {
+// lookupClusters selects the clusters for lookups, such as the search for a message. By default, it selects all
+// clusters. With the option Cluster, it selects only that one.
+func (a *Admin) lookupClusters() admin.Target {
 	if a.cfg.target == "" {
 		return admin.AllClusters
 	}
-	return a.some()
+	return a.oneCluster()
 }
 
 // CreateTopic creates a topic with the given number of queues on each broker, and blocks until clients can use the
@@ -102,13 +102,13 @@ func (a *Admin) CreateTopic(ctx context.Context, topic string, queues int) error
 	}
 	cfg := protocol.NewTopicConfig(a.cfg.cluster.fullName(topic))
 	cfg.ReadQueueNums, cfg.WriteQueueNums = int32(queues), int32(queues)
-	return a.failure(op, topicadmin.AddTopic(ctx, a.a, a.some(), cfg))
+	return a.failure(op, topicadmin.AddTopic(ctx, a.a, a.oneCluster(), cfg))
 }
 
 // DeleteTopic deletes a topic and its messages. If the topic does not exist, the error has the code
 // [CodeTopicNotExist].
 func (a *Admin) DeleteTopic(ctx context.Context, topic string) error {
-	_, err := topicadmin.DeleteTopic(ctx, a.a, a.some(), a.cfg.cluster.fullName(topic))
+	_, err := topicadmin.DeleteTopic(ctx, a.a, a.oneCluster(), a.cfg.cluster.fullName(topic))
 	return a.failure("delete topic "+topic, err)
 }
 
@@ -135,7 +135,7 @@ func (a *Admin) Topics(ctx context.Context) ([]string, error) {
 // A delayed message can be found only after its delay has ended.
 func (a *Admin) Message(ctx context.Context, topic, id string) (*Received, error) {
 	op := "find message " + id + " in topic " + topic
-	found, err := messageadmin.ByID(ctx, a.a, a.any(), messageadmin.KeyQuery{Topic: a.cfg.cluster.fullName(topic), Key: id, Unique: true})
+	found, err := messageadmin.ByID(ctx, a.a, a.lookupClusters(), messageadmin.KeyQuery{Topic: a.cfg.cluster.fullName(topic), Key: id, Unique: true})
 	if len(found) == 0 && err == nil {
 		err = messageadmin.ErrNoMessage
 	}
@@ -150,7 +150,7 @@ func (a *Admin) Message(ctx context.Context, topic, id string) (*Received, error
 // they were stored. It returns at most the newest 64 messages of each broker. If some brokers fail, it returns the
 // messages of the other brokers together with an error.
 func (a *Admin) MessagesByKey(ctx context.Context, topic, key string) ([]*Received, error) {
-	found, err := messageadmin.ByKey(ctx, a.a, a.any(), messageadmin.KeyQuery{Topic: a.cfg.cluster.fullName(topic), Key: key})
+	found, err := messageadmin.ByKey(ctx, a.a, a.lookupClusters(), messageadmin.KeyQuery{Topic: a.cfg.cluster.fullName(topic), Key: key})
 	errs := []error{err}
 	var messages []*Received
 	for _, s := range found {
@@ -178,8 +178,8 @@ func (a *Admin) received(s *messageadmin.Stored) (*Received, error) {
 type Progress struct {
 	// Queue is a queue of a topic that the group reads, or of the group's retry topic.
 	//
-	// If the group reads lite topics (lightweight subtopics), one Progress covers those of one parent topic at one
-	// broker. Queue.ID is then -1, and Committed and End are sums over these lite topics.
+	// Lite topics (lightweight subtopics) are not listed one by one. A single Progress covers all lite topics that have
+	// the same parent topic and broker. Its Queue.ID is -1, and its Committed and End are sums.
 	Queue Queue
 	// Committed is the offset of the next message that the group will consume.
 	Committed int64
@@ -202,9 +202,9 @@ func (p Progress) Lag() int64 { return max(p.End-p.Committed-p.Finished, 0) }
 func (a *Admin) Progress(ctx context.Context, group string) ([]Progress, error) {
 	op := "progress of group " + group
 	group = a.cfg.cluster.fullName(group)
-	offsets, err := groupadmin.Progress(ctx, a.a, a.any(), group)
+	offsets, err := groupadmin.Progress(ctx, a.a, a.lookupClusters(), group)
 	if len(offsets) == 0 && err == nil {
-		_, err = groupadmin.Group(ctx, a.a, a.any(), group)
+		_, err = groupadmin.Group(ctx, a.a, a.lookupClusters(), group)
 	}
 	var all []Progress
 	for q, p := range offsets {

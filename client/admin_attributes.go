@@ -25,17 +25,16 @@ var ErrExists = errors.New("it already exists")
 // values.
 type Attributes map[string]string
 
-// changes converts the attributes to the form in which brokers expect an update. An attribute with a value gets the key
-// "+name", which sets it. An attribute with an empty value gets the key "-name", which removes it.
-//
-// The argument "old" holds the current attributes of the topic or group. A removal is left out if the attribute is not
-// among them.
-func (attributes Attributes) changes(old map[string]string) map[string]string {
+// changes converts the attributes to the form in which brokers expect an update:
+//   - The key "+name" sets an attribute that has a value.
+//   - The key "-name" removes an attribute whose value is empty. It is sent only for attributes that the topic or group
+//     currently has.
+func (attributes Attributes) changes(current map[string]string) map[string]string {
 	changes := map[string]string{}
 	for name, value := range attributes {
 		if value != "" {
 			changes["+"+name] = value
-		} else if _, found := old[name]; found {
+		} else if _, found := current[name]; found {
 			changes["-"+name] = ""
 		}
 	}
@@ -52,7 +51,7 @@ func (a *Admin) CreateTopicWith(ctx context.Context, topic string, queues int, a
 	cfg := protocol.NewTopicConfig(a.cfg.cluster.fullName(topic))
 	cfg.ReadQueueNums, cfg.WriteQueueNums = int32(queues), int32(queues)
 	cfg.Attributes = attributes.changes(nil)
-	_, err := topicadmin.CreateTopic(ctx, a.a, a.some(), cfg)
+	_, err := topicadmin.CreateTopic(ctx, a.a, a.oneCluster(), cfg)
 	return a.creationFailure(op, err)
 }
 
@@ -67,7 +66,7 @@ func (a *Admin) creationFailure(op string, err error) error {
 // TopicAttributes returns the attributes that are set for a topic. If the brokers differ, it returns the attributes at
 // the broker whose name sorts first. If the topic does not exist, the error has the code [CodeTopicNotExist].
 func (a *Admin) TopicAttributes(ctx context.Context, topic string) (Attributes, error) {
-	configs, err := topicadmin.TopicConfigs(ctx, a.a, a.some(), a.cfg.cluster.fullName(topic))
+	configs, err := topicadmin.TopicConfigs(ctx, a.a, a.oneCluster(), a.cfg.cluster.fullName(topic))
 	if err != nil || len(configs) == 0 {
 		return nil, a.failure("attributes of topic "+topic, cmp.Or(err, admin.ErrNoTopic))
 	}
@@ -78,7 +77,7 @@ func (a *Admin) TopicAttributes(ctx context.Context, topic string) (Attributes, 
 // change deletes messages, for example if it shortens "reserve.time", the topic's retention time.
 func (a *Admin) SetTopicAttributes(ctx context.Context, topic string, attributes Attributes) error {
 	op := "set attributes of topic " + topic
-	configs, err := topicadmin.TopicConfigsToChange(ctx, a.a, a.some(), a.cfg.cluster.fullName(topic))
+	configs, err := topicadmin.TopicConfigsToChange(ctx, a.a, a.oneCluster(), a.cfg.cluster.fullName(topic))
 	if err != nil {
 		return a.failure(op, err)
 	}
@@ -88,6 +87,6 @@ func (a *Admin) SetTopicAttributes(ctx context.Context, topic string, attributes
 		cfg.Attributes = attributes.changes(old.Attributes)
 		configs[broker] = cfg
 	}
-	_, err = topicadmin.UpdateTopic(ctx, a.a, a.some(), configs)
+	_, err = topicadmin.UpdateTopic(ctx, a.a, a.oneCluster(), configs)
 	return a.failure(op, err)
 }

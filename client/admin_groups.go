@@ -48,12 +48,12 @@ func renameAttributes(attributes Attributes, rename func(string) string) Attribu
 	return renamed
 }
 
-// groupRequest returns the request that changes a group's settings. The request is a copy of the current settings (the
-// first argument), with the changes from s.
+// groupRequest returns the request that changes a consumer group's settings: a copy of the current settings, with the
+// changes from s applied.
 func (a *Admin) groupRequest(
-	old *protocol.SubscriptionGroupConfig, s GroupSettings,
+	current *protocol.SubscriptionGroupConfig, s GroupSettings,
 ) (*protocol.SubscriptionGroupConfig, error) {
-	cfg := old.Clone()
+	cfg := current.Clone()
 	if s.MaxRetries != nil {
 		if err := between("MaxRetries", *s.MaxRetries, 0, math.MaxInt32); err != nil {
 			return nil, err
@@ -66,7 +66,7 @@ func (a *Admin) groupRequest(
 	if s.Disabled != nil {
 		cfg.ConsumeEnable = !*s.Disabled
 	}
-	cfg.Attributes = renameAttributes(s.Attributes, a.cfg.cluster.fullName).changes(old.Attributes)
+	cfg.Attributes = renameAttributes(s.Attributes, a.cfg.cluster.fullName).changes(current.Attributes)
 	return cfg, nil
 }
 
@@ -81,7 +81,7 @@ func (a *Admin) CreateGroup(ctx context.Context, group string, settings GroupSet
 	group = a.cfg.cluster.fullName(group)
 	defaults := protocol.NewSubscriptionGroupConfig(group)
 	if base := settings.Attributes[protocol.AttrLaneOf]; base != "" {
-		if defaults, err = groupadmin.NewLane(ctx, a.a, a.some(), group, a.cfg.cluster.fullName(base)); err != nil {
+		if defaults, err = groupadmin.NewLane(ctx, a.a, a.oneCluster(), group, a.cfg.cluster.fullName(base)); err != nil {
 			return a.failure(op, err)
 		}
 	}
@@ -92,7 +92,7 @@ func (a *Admin) CreateGroup(ctx context.Context, group string, settings GroupSet
 	for change, inherited := range defaults.Attributes {
 		cfg.Attributes[change] = cmp.Or(cfg.Attributes[change], inherited)
 	}
-	_, err = groupadmin.CreateGroup(ctx, a.a, a.some(), cfg)
+	_, err = groupadmin.CreateGroup(ctx, a.a, a.oneCluster(), cfg)
 	return a.creationFailure(op, err)
 }
 
@@ -100,7 +100,7 @@ func (a *Admin) CreateGroup(ctx context.Context, group string, settings GroupSet
 // the code [CodeGroupNotExist].
 func (a *Admin) UpdateGroup(ctx context.Context, group string, settings GroupSettings) error {
 	op := "update group " + group
-	configs, err := groupadmin.Group(ctx, a.a, a.some(), a.cfg.cluster.fullName(group))
+	configs, err := groupadmin.Group(ctx, a.a, a.oneCluster(), a.cfg.cluster.fullName(group))
 	if err != nil {
 		return a.failure(op, err)
 	}
@@ -109,21 +109,21 @@ func (a *Admin) UpdateGroup(ctx context.Context, group string, settings GroupSet
 			return invalid(op, err)
 		}
 	}
-	_, err = groupadmin.UpdateGroup(ctx, a.a, a.some(), configs)
+	_, err = groupadmin.UpdateGroup(ctx, a.a, a.oneCluster(), configs)
 	return a.failure(op, err)
 }
 
 // DeleteGroup deletes a consumer group with its offsets and its retry topic. Its dead letters remain. If the group does
 // not exist, the error has the code [CodeGroupNotExist].
 func (a *Admin) DeleteGroup(ctx context.Context, group string) error {
-	_, err := groupadmin.DeleteGroup(ctx, a.a, a.some(), a.cfg.cluster.fullName(group), true)
+	_, err := groupadmin.DeleteGroup(ctx, a.a, a.oneCluster(), a.cfg.cluster.fullName(group), true)
 	return a.failure("delete group "+group, err)
 }
 
 // Group returns the settings of a consumer group. If the settings differ between brokers, it returns those of the
 // broker whose name sorts first. If the group does not exist, the error has the code [CodeGroupNotExist].
 func (a *Admin) Group(ctx context.Context, group string) (GroupInfo, error) {
-	configs, err := groupadmin.Group(ctx, a.a, a.some(), a.cfg.cluster.fullName(group))
+	configs, err := groupadmin.Group(ctx, a.a, a.oneCluster(), a.cfg.cluster.fullName(group))
 	if err != nil {
 		return GroupInfo{}, a.failure("settings of group "+group, err)
 	}
@@ -140,7 +140,7 @@ func (a *Admin) Group(ctx context.Context, group string) (GroupInfo, error) {
 // [Namespace], it returns only the groups of that namespace. If some brokers fail, it returns the groups of the other
 // brokers together with an error.
 func (a *Admin) Groups(ctx context.Context) ([]string, error) {
-	all, err := groupadmin.Groups(ctx, a.a, a.any())
+	all, err := groupadmin.Groups(ctx, a.a, a.lookupClusters())
 	var groups []string
 	for _, group := range admin.SortedKeys(all) {
 		ofSystem := protocol.IsPredefinedGroup(group) || strings.HasPrefix(group, protocol.SystemGroupPrefix)

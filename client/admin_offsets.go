@@ -68,7 +68,7 @@ func (a *Admin) resetOffsets(
 		position.At = to.at
 	}
 	full := a.cfg.cluster.fullName
-	plan, err := groupadmin.PlanReset(ctx, a.a, a.some(), full(group), full(topic), queue, position)
+	plan, err := groupadmin.PlanReset(ctx, a.a, a.oneCluster(), full(group), full(topic), queue, position)
 	if err != nil {
 		return nil, a.failure(op, err)
 	}
@@ -80,7 +80,7 @@ func (a *Admin) resetOffsets(
 func (a *Admin) CopyOffsets(ctx context.Context, source, target, topic string) ([]OffsetChange, error) {
 	op := "copy offsets of group " + source + " to group " + target
 	full := a.cfg.cluster.fullName
-	plan, err := groupadmin.PlanClone(ctx, a.a, a.some(), full(source), full(target), full(topic))
+	plan, err := groupadmin.PlanClone(ctx, a.a, a.oneCluster(), full(source), full(target), full(topic))
 	if err != nil {
 		return nil, a.failure(op, err)
 	}

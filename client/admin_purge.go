@@ -32,7 +32,7 @@ func (a *Admin) PurgeTopicBefore(ctx context.Context, topic string, before time.
 
 func (a *Admin) purge(ctx context.Context, topic string, before *time.Time) (int64, error) {
 	name := a.cfg.cluster.fullName(topic)
-	parts, err := topicadmin.PlanPurge(ctx, a.a, a.some(), name, before)
+	parts, err := topicadmin.PlanPurge(ctx, a.a, a.oneCluster(), name, before)
 	if err == nil {
 		parts, err = topicadmin.Purge(ctx, a.a, name, parts)
 	}

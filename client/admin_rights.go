@@ -91,8 +91,8 @@ func (a *Admin) Revoke(ctx context.Context, user string, rights ...Right) error 
 	return err
 }
 
-// overlaps reports whether the two rights have the same Resource and Deny, and at least one action in common. r is a
-// right to be revoked, and the argument is a right that the user has.
+// overlaps reports whether revoking r would take something away from a right that the user holds. The two rights must
+// have the same Resource and Deny, and at least one action in common.
 func (r Right) overlaps(held Right) bool {
 	isHeld := func(action Action) bool {
 		return action == ActionAll || slices.Contains(held.Actions, action) || slices.Contains(held.Actions, ActionAll)

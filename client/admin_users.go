@@ -37,7 +37,7 @@ type User struct {
 //
 // All methods for users and rights need Goddard servers with access control, and the keys of a user with [RoleAdmin].
 func (a *Admin) Users(ctx context.Context) ([]User, error) {
-	listing, err := userrequest.AskAny[userrequest.Listing](ctx, a.a, a.some(), protocol.ListUsers, nil)
+	listing, err := userrequest.AskAny[userrequest.Listing](ctx, a.a, a.oneCluster(), protocol.ListUsers, nil)
 	if err != nil {
 		return nil, a.failure("list users", err)
 	}
@@ -90,7 +90,7 @@ func (a *Admin) changeUser(ctx context.Context, c userrequest.Command) (keys Cre
 	if c.Role != nil && !slices.Contains([]Role{RoleNone, RoleViewer, RoleOperator, RoleAdmin}, Role(*c.Role)) {
 		return keys, invalid(op, fmt.Errorf("unknown role %.40q: use a constant such as RoleViewer", *c.Role))
 	}
-	out, err := userrequest.Change[userrequest.User](ctx, a.a, a.some(), c, c.Op == "delete")
+	out, err := userrequest.Change[userrequest.User](ctx, a.a, a.oneCluster(), c, c.Op == "delete")
 	if out.SecretSet {
 		keys = Credentials{AccessKey: c.Name, SecretKey: c.Secret}
 	}

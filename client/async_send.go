@@ -31,13 +31,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// asyncCall holds the state of one call of SendAsync, until the application's callback has returned. A call of
-// Send also gets an asyncCall if its message may share a request with other messages, see Producer.sendMerged.
+// asyncCall holds the state of one call of SendAsync, until the application's callback has returned. Send also uses an
+// asyncCall when its message may share a request with other messages (see Producer.sendMerged).
 type asyncCall struct {
-	ctx        context.Context
-	done       func(SendResult, error)
-	generation *generation
-	traced     bool // whether the tracers were told about the start of the send
+	ctx    context.Context
+	done   func(SendResult, error)
+	period *flushPeriod
+	traced bool // whether the tracers were told about the start of the send
 	// finished is nil for SendAsync. For Send, it is closed when the call has its result.
 	finished chan struct{}
 
@@ -68,7 +68,7 @@ func (p *Producer) complete(c *asyncCall, res SendResult, err error) {
 func (p *Producer) report(c *asyncCall) {
 	// Tell Producer.Flush and Producer.Close, which wait for all earlier calls of SendAsync, that this call has ended.
 	// The statement is deferred so that it also runs if the application's callback calls runtime.Goexit.
-	defer c.generation.calls.Done()
+	defer c.period.calls.Done()
 	if c.traced {
 		for _, tracer := range p.cfg.tracers {
 			tracer.SendEnd(c.ctx, c.result, c.err)
@@ -81,8 +81,8 @@ func (p *Producer) report(c *asyncCall) {
 	asyncCalls.Put(c)
 }
 
-// firstAttempt passes the outcome of a failed attempt from SendAsync to the retry code of Send. SendAsync itself makes
-// only the first attempt to send a message. If that attempt fails, the retry code handles the error.
+// firstAttempt describes SendAsync's first attempt to send a message. SendAsync makes only this one attempt itself. If
+// the attempt fails, SendAsync passes the firstAttempt to the retry code of Send.
 type firstAttempt struct {
 	queue Queue
 	// trip describes the round trip to the broker: the connection that was used, and the response or error. trip.conn
@@ -108,22 +108,21 @@ type asyncSend struct {
 	result          SendResult
 	noWait          bool // a copy of Message.NoWait
 	alone           bool // whether the message must not be merged with others
-	declined        bool // whether asyncSend.leave must send the message again, in a request of its own
-	// timer makes the attempt fail at attemptDeadline. It is needed only if this message shares a request with other
-	// messages, and has an earlier deadline than that request. Otherwise the request's own timeout is enough, and this
-	// field is nil.
+	declined        bool // whether the broker has declined the message as part of a merged request
+	// timer makes the attempt fail at attemptDeadline. It is usually nil, because the request has its own timeout. It
+	// is set for a message that must time out earlier than the merged request that carries it.
 	timer *time.Timer
 	// unwatch cancels the context.AfterFunc that fails this send when the caller's context ends. It is nil if that
 	// context can never be canceled.
 	unwatch func() bool
 
-	// users is a reference count that keeps the send from completing while the message body is being copied. A timeout
+	// refs is a reference count that keeps the send from completing while the message body is being copied. A timeout
 	// can arrive during the copy, and the application may overwrite the body as soon as the send completes.
 	//
 	// The count starts at 2. Each of these events subtracts 1, in either order:
-	//   - asyncSend.write or writeMerged has finished copying the message to the connection's write buffer.
+	//   - The message has been copied to the connection's write buffer.
 	//   - The response or an error has arrived.
-	users atomic.Int32
+	refs atomic.Int32
 	// onAnswer caches a method value (asyncSend.answered). Creating a method value allocates memory, so the value is
 	// created once and reused for each message.
 	onAnswer func(*remoting.Command, error)
@@ -148,9 +147,8 @@ func (p *Producer) sendUnbatched(c *asyncCall, m *Message) *Error {
 	}
 	o.async = c.finished == nil
 	r, ok := p.s.routes.Cached(o.topic)
-	// Send the message on its own goroutine if choosing its queue may block, because SendAsync must not block here.
-	// That is the case if the topic's route has to be requested from a name server, or if the application has a
-	// SelectQueue function.
+	// SendAsync must not block here, so use a separate goroutine if choosing the queue may block. It may block in a
+	// request for the topic's route, or in the application's SelectQueue function.
 	if !ok || len(r.Write) == 0 || p.cfg.selectQueue != nil {
 		own := m.clone() // a copy, because the caller may reuse m for its next message
 		go func() {
@@ -186,7 +184,7 @@ func (a *asyncSend) chooseQueue(m *Message, now time.Time) time.Time {
 			o.home = p.homeFor(r, o)
 			a.queue = p.homeQueue(r, o.home)
 		}
-		return p.repeatDeadline(a.deadline, p.cfg.retriesOf(o))
+		return p.dedupTryDeadline(a.deadline, p.cfg.retriesOf(o))
 	case m.ShardingKey != "":
 		return a.deadline
 	}
@@ -208,22 +206,22 @@ func (a *asyncSend) begin(now time.Time) bool {
 	}
 	a.trip = trip{addr: addr, conn: conn, begin: now, received: conn.Received()}
 	if !p.merger.add(a) {
-		a.write()
+		a.writeAlone()
 		p.flusher.add(conn)
 	}
 	return true
 }
 
-// write is the method that sends this message in a request of its own. It only adds the request to the connection's
-// write buffer, so the caller must flush the connection.
+// writeAlone sends this message in a request of its own. It only adds the request to the connection's write buffer, so
+// the caller must flush the connection.
 //
 // The caller must not use this asyncSend afterwards. The send can finish at any moment, and the asyncSend is then
 // reused for another message.
-func (a *asyncSend) write() {
+func (a *asyncSend) writeAlone() {
 	ctx := a.call.ctx
 	conn := a.trip.conn
 	a.request = a.out.request(a.queue)
-	a.users.Store(2)
+	a.refs.Store(2)
 	id, err := conn.Begin(a.p.cfg.cluster.credentials.sign(&a.request), a.attemptDeadline, a.onAnswer)
 	if err != nil {
 		a.resumeUnsent()
@@ -232,7 +230,7 @@ func (a *asyncSend) write() {
 	if ctx.Done() != nil {
 		a.unwatch = context.AfterFunc(ctx, func() { conn.Cancel(id, ctx.Err()) })
 	}
-	a.leave()
+	a.dropRef()
 }
 
 // message returns this send as one entry of a merged request.
@@ -251,15 +249,15 @@ func (a *asyncSend) message() multisend.Message {
 // answered is the callback that receives the response to the message, or the error of its request. It must not block.
 // resp is valid only during the call.
 func (a *asyncSend) answered(resp *remoting.Command, err error) {
-	defer a.leave()
+	defer a.dropRef()
 	a.trip.err = err
 	if err != nil {
 		return
 	}
-	// If the broker has refused the message, or its response cannot be decoded, keep a copy of the response.
-	// asyncSend.resume then reads that copy on another goroutine, and retries the send or reports the error.
+	// Handle only a plain success here. For any other response, keep a copy. asyncSend.resume reads the copy on another
+	// goroutine, and retries the send or reports the error.
 	var h protocol.SendResponse
-	if resp.Code != protocol.Success || h.Decode(resp.Fields) != nil || !a.succeed(resp, &h, time.Now()) {
+	if resp.Code != protocol.Success || h.Decode(resp.Fields) != nil || !a.setResult(resp, &h, time.Now()) {
 		a.trip.resp = resp.Clone()
 		return
 	}
@@ -267,10 +265,11 @@ func (a *asyncSend) answered(resp *remoting.Command, err error) {
 	a.p.merger.noteOffer(a.out.topic, a.queue, a.trip.conn, resp)
 }
 
-// succeed sets the result of a message that the broker has stored. One request can carry several
-// messages: resp is the response to the whole request, and h is the result for this message. If h is malformed, the
-// method returns false, and the send does not count as successful.
-func (a *asyncSend) succeed(resp *remoting.Command, h *protocol.SendResponse, now time.Time) bool {
+// setResult sets the result of a message that the broker has stored. It returns false if h is malformed.
+//
+// One request can carry several messages: resp is the response to the whole request, and h is the result for this
+// message.
+func (a *asyncSend) setResult(resp *remoting.Command, h *protocol.SendResponse, now time.Time) bool {
 	p := a.p
 	var err error
 	if a.result, err = storedResult(&a.out, p.cfg.cluster.shortQueue(a.queue), protocol.Success, h); err != nil {
@@ -282,23 +281,22 @@ func (a *asyncSend) succeed(resp *remoting.Command, h *protocol.SendResponse, no
 	return true
 }
 
-// decline arranges for the message to be written again, in a request of its own. It is called if the broker has
-// declined to take the message as part of a merged request. The broker has not stored the message, so the second write
-// uses up no retry.
+// decline is called if the broker does not accept this message as part of a merged request. The message is then sent
+// again in a request of its own. That does not count as a retry.
 //
-// For each write, call either decline or asyncSend.answered, never both: they release the same reference in a.users.
+// Call decline instead of asyncSend.answered, never both, because each of them subtracts 1 from a.refs.
 func (a *asyncSend) decline() {
 	a.declined = true
-	a.leave()
+	a.dropRef()
 }
 
-// leave releases one of the two references in a.users. It is called after the request has been
-// written, and when the response or an error arrives, in any order. The second call acts on the outcome:
+// dropRef subtracts 1 from a.refs. It is called twice, in either order: after the request has been written, and when
+// the response or an error arrives. The second call acts on the outcome:
 //   - If the broker has stored the message, the send is complete.
-//   - If the broker does not accept this message as part of a merged request, the message is sent again alone.
+//   - If the broker has declined the message as part of a merged request, the message is sent again alone.
 //   - After any other outcome, a new goroutine retries the send or reports the error.
-func (a *asyncSend) leave() {
-	if a.users.Add(-1) > 0 {
+func (a *asyncSend) dropRef() {
+	if a.refs.Add(-1) > 0 {
 		return
 	}
 	if a.unwatch != nil {

@@ -87,13 +87,11 @@ func (p *Producer) sendBatch(ctx context.Context, batch []*Message) ([]SendResul
 	return results, joinBatchErrors(errs)
 }
 
-// joinBatchErrors combines the errors of a batch that was sent in several requests into one error.
-//
-// ErrNotDurable promises the application that all its messages are stored. So the result leaves it out if any request
-// has failed with another error. Otherwise the application might not resend the messages that failed.
-//
-// The application must also learn whether a broker may have stored some of the failed messages. So errors with
-// MaybeStored come first in the result: errors.As finds only the first *Error.
+// joinBatchErrors combines the errors of a batch that was sent in several requests. It follows two rules:
+//   - Real failures hide ErrNotDurable. That error promises that all messages are stored, so an application that sees
+//     it would not resend the failed messages.
+//   - Errors with MaybeStored come first, because errors.As finds only the first *Error. The application must learn
+//     that some of the failed messages may be stored.
 func joinBatchErrors(parts []*Error) error {
 	var failed, notDurable []error
 	for _, err := range parts {
@@ -118,7 +116,7 @@ func joinBatchErrors(parts []*Error) error {
 type batchPart struct {
 	batchKey
 	messages []int  // indexes in the batch
-	home     string // the broker group that deduplicates these messages, or "" if it is not chosen yet
+	home     string // the broker group that must check these messages for duplicates, or "" if not chosen yet
 }
 
 // batchKey is what messages must have in common to be sent in one request.
@@ -163,10 +161,10 @@ func (p *Producer) keyOf(ctx context.Context, deadline time.Time, m *Message) (b
 	return key, err
 }
 
-// sendPart sends the messages of the batch that are listed in part. It stores the result for batch[i] in results[i].
+// sendPart sends those messages of the batch that part.messages lists. It stores the result for batch[i] in results[i].
 //
-// The messages may need several requests. sendPart stops at the first request that fails, so that later messages are
-// not stored ahead of the failed messages. It continues after ErrNotDurable, because those messages are stored.
+// The messages may need several requests. sendPart stops at the first request that fails, so that later messages do not
+// overtake the failed ones. ErrNotDurable does not stop it, because those messages are stored.
 func (p *Producer) sendPart(ctx context.Context, deadline time.Time, part batchPart, batch []*Message, results []SendResult) *Error {
 	r, failed := p.route(ctx, deadline, p.cfg.cluster.fullName(part.topic))
 	if failed != nil {
@@ -183,11 +181,10 @@ func (p *Producer) sendPart(ctx context.Context, deadline time.Time, part batchP
 	return notDurable
 }
 
-// sendRequests sends batch[i] for each index i in part.messages, and stores the result in results[i]. The messages all
-// have the same topic. If part.queue is set, they all go to that queue.
+// sendRequests sends messages of a batch that can all go to the same queue. They share one request, or several
+// consecutive requests if together they exceed MaxMessageBytes. The result for batch[i] is stored in results[i].
 //
-// The messages share one request, or several consecutive requests if together they exceed MaxMessageBytes. Sending
-// stops at the first error other than ErrNotDurable.
+// Sending stops at the first error other than ErrNotDurable.
 func (p *Producer) sendRequests(ctx context.Context, deadline time.Time, part batchPart, batch []*Message, results []SendResult) *Error {
 	var notDurable *Error
 	for left := part.messages; len(left) > 0; {
@@ -212,14 +209,13 @@ func (p *Producer) sendRequests(ctx context.Context, deadline time.Time, part ba
 	return notDurable
 }
 
-// outgoingBatch encodes the next request of a batch. "indexes" lists the positions in batch of the messages that remain
-// to be sent. The request holds the first n of them: as many as fit into MaxMessageBytes, but at least one. The caller
-// must call again for indexes[n:].
+// outgoingBatch encodes the next request of a batch. It takes the first n of the remaining messages, which are given as
+// indexes into batch. It takes as many as fit into MaxMessageBytes, but at least one.
 //
-// If n is 1, the request is an ordinary send and not a batch. The caller must have validated the messages.
-func (c *producerConfig) outgoingBatch(batch []*Message, indexes []int, now time.Time) (o *outgoing, n int, err error) {
+// A single message is encoded as an ordinary send and not as a batch. The caller must have validated the messages.
+func (c *producerConfig) outgoingBatch(batch []*Message, remaining []int, now time.Time) (o *outgoing, n int, err error) {
 	size := 0
-	for _, i := range indexes {
+	for _, i := range remaining {
 		item := itemBytes(batch[i])
 		if n > 0 && size+item > c.maxBytes {
 			break
@@ -227,7 +223,7 @@ func (c *producerConfig) outgoingBatch(batch []*Message, indexes []int, now time
 		size += item
 		n++
 	}
-	first := batch[indexes[0]]
+	first := batch[remaining[0]]
 	if n == 1 {
 		o, err = c.outgoing(first, now)
 		return o, 1, err
@@ -235,7 +231,7 @@ func (c *producerConfig) outgoingBatch(batch []*Message, indexes []int, now time
 	mem := batchMemories.Get().(*batchMemory)
 	ids, properties, body := mem.ids[:0], mem.properties[:0], slices.Grow(mem.body[:0], size)
 	o = &outgoing{topic: c.cluster.fullName(first.Topic), code: protocol.SendBatchMessage, memory: mem}
-	for at, i := range indexes[:n] {
+	for at, i := range remaining[:n] {
 		m := batch[i]
 		if at > 0 {
 			ids = append(ids, ',')

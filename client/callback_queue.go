@@ -5,21 +5,21 @@ package client
 
 import "sync"
 
-// callbackQueue runs the callbacks that the application has passed to SendAsync. It needs only a few goroutines, but a
-// callback that blocks does not delay the other callbacks.
+// callbackQueue runs the callbacks that the application has passed to SendAsync. A callback that blocks does not delay
+// the other callbacks, yet the queue usually needs only a few goroutines.
 //
-// Whenever callbacks are waiting, the queue starts one spare goroutine for them, in case the running callbacks block.
-// Each goroutine runs one callback after another until the queue is empty. For example:
+// Each goroutine runs one callback after another until the queue is empty. Any callback may block, so whenever
+// callbacks are waiting, one spare goroutine is started for them. For example:
 //  1. Goroutine A takes a callback. More are waiting, so A starts the spare goroutine B, and then runs the callback.
 //  2. The Go scheduler needs a moment to run B. If A has emptied the queue by then, B ends.
-//  3. Otherwise B takes the next callback, and acts like A in step 1.
+//  3. If callbacks are still waiting, B takes the next one, and acts like A in step 1.
 type callbackQueue struct {
 	report func(*asyncCall)
 
 	// mu guards the fields below.
 	mu          sync.Mutex
 	first, last *asyncCall
-	spare       bool // a goroutine was started and has not looked at the queue yet
+	spare       bool // whether a goroutine has been started that has not looked at the queue yet
 }
 
 // add appends the callback of a finished send to the queue. It does not block.
@@ -31,14 +31,14 @@ func (q *callbackQueue) add(c *asyncCall) {
 		q.last.next = c
 	}
 	q.last = c
-	q.unlock()
+	q.unlockAndStartSpare()
 }
 
-// unlock releases q.mu. If callbacks are waiting and there is no spare goroutine, it starts one, because the other
-// goroutines may be blocked in callbacks. A spare goroutine is one that has not looked at the queue yet.
+// unlockAndStartSpare unlocks q.mu, and makes sure that a spare goroutine is on its way to run any waiting callbacks.
+// The spare is needed because all other goroutines may be blocked in callbacks.
 //
-// One spare is enough: after taking a callback, it calls unlock too, which starts the next spare if needed.
-func (q *callbackQueue) unlock() {
+// One spare is enough: when it takes a callback, it starts the next spare.
+func (q *callbackQueue) unlockAndStartSpare() {
 	start := q.first != nil && !q.spare
 	q.spare = q.spare || start
 	q.mu.Unlock()
@@ -53,7 +53,7 @@ func (q *callbackQueue) work() {
 	for q.first != nil {
 		c := q.first
 		q.first = c.next
-		q.unlock()
+		q.unlockAndStartSpare()
 		q.report(c)
 		q.mu.Lock()
 	}

@@ -68,9 +68,11 @@ func (c *clusterConfig) validate() error {
 	)
 }
 
-// validateMemberID returns an error if a part of the client id is not valid UTF-8. Brokers list the members of a
-// consumer group in JSON, which replaces invalid bytes. A consumer would then not find its own id in the list, and
-// would get no queues. Only consumers that share queues read this list, so other clients do not need the check.
+// validateMemberID returns an error if the client id is not valid UTF-8. Only consumers that share the queues of a
+// consumer group need this check.
+//
+// Brokers list the group's members in JSON, and the JSON encoding replaces invalid bytes. The consumer would not find
+// its own id in the list, and would get no queues.
 func (c *clusterConfig) validateMemberID() error {
 	for option, text := range map[string]string{"ClientIP": c.clientIP, "Instance": c.instance, "Unit": c.unit} {
 		if !utf8.ValidString(text) {
@@ -87,7 +89,7 @@ type producerConfig struct {
 	sendTimeout     time.Duration
 	tryTimeout      time.Duration // if 0, an attempt may use all that is left of sendTimeout
 	retries         int
-	asyncRetries    *int // if nil, the field "retries" also applies to SendAsync
+	asyncRetries    *int // retries of SendAsync; if nil, SendAsync retries as often as Send
 	retryNotDurable bool
 	compressOver    int
 	compression     Compression
@@ -143,21 +145,21 @@ func (c *producerConfig) validate() error {
 
 // pullConfig holds the options that readers and consumers share.
 type pullConfig struct {
-	start Start
-	batch int           // messages per pull request
-	hold  time.Duration // how long the broker may hold a pull
+	start     Start
+	batchSize int           // messages per pull request
+	hold      time.Duration // how long the broker may wait for new messages before it answers a pull
 
-	fixedBatch bool // whether PullBatch is set; if not, a pull may ask for more than "batch" during a backlog
+	fixedBatch bool // whether PullBatch is set; without it, pulls may exceed batchSize during a backlog
 	maxBody    int  // maximum size of a decompressed body in bytes
 }
 
 func defaultPull(start Start) pullConfig {
-	return pullConfig{start: start, batch: 32, hold: 15 * time.Second, maxBody: message.DefaultMaxDecompressed}
+	return pullConfig{start: start, batchSize: 32, hold: 15 * time.Second, maxBody: message.DefaultMaxDecompressed}
 }
 
 func (c *pullConfig) validate() error {
 	return errors.Join(
-		between("PullBatch", c.batch, 1, 1024),
+		between("PullBatch", c.batchSize, 1, 1024),
 		positive("PullHold", c.hold),
 		between("MaxMessageBytes", c.maxBody, 1, 1<<30),
 	)
@@ -214,7 +216,7 @@ type consumerConfig struct {
 	rebalance      time.Duration
 	cachedCount    int // limit on the number of pulled messages that are kept in memory, per queue
 	cachedBytes    int // limit on the bytes of pulled messages that are kept in memory, per queue
-	cachedTotal    int // like cachedBytes, but for all queues together
+	cachedTotal    int // limit on the bytes of pulled messages that are kept in memory, in all queues together
 	maxSpan        int
 	pullInterval   time.Duration
 	handlerTimeout time.Duration

@@ -76,9 +76,11 @@ type Consumer struct {
 	startedAt     time.Time
 	queuesAtStart map[Queue]bool // queues that the topics had when Start was called
 
-	// locking is held while an orderly consumer locks or unlocks queues at their brokers. Without this mutex, the
-	// periodic renewal of the locks could lock a queue again just after the consumer has unlocked it. The member that
-	// takes the queue over could then not lock it. Acquire this mutex before Consumer.mu.
+	// locking is held while an orderly consumer locks or unlocks queues at their brokers. It keeps the periodic renewal
+	// from locking a queue again that the consumer has just unlocked. That stray lock would keep the queue's next owner
+	// out.
+	//
+	// Acquire this mutex before Consumer.mu.
 	locking vsync.QueuedMutex
 
 	// mu guards the fields below.
@@ -88,8 +90,8 @@ type Consumer struct {
 	subscriptions map[string]*protocol.SubscriptionData
 	// queues holds the queues that are assigned to this member.
 	queues map[Queue]*groupQueue
-	// members lists the consumer group's members, as a broker has last reported them. A report that may be incomplete,
-	// because the broker has just restarted, does not replace this list.
+	// members is the last list of the consumer group's members that a broker has reported and Consumer.acceptMembers
+	// has accepted.
 	members memberList
 }
 
@@ -179,8 +181,10 @@ func (c *Consumer) Run(ctx context.Context) error {
 }
 
 // Start joins the consumer group and starts to consume. It normally blocks until this member has been assigned its
-// share of the queues. If a broker does not respond during that assignment, or if ctx ends during it, Start still
-// returns nil. The remaining queues are then assigned in the background.
+// share of the queues.
+//
+// Start also returns nil if that assignment is interrupted, because a broker does not respond or ctx ends. The
+// remaining queues are then assigned in the background.
 //
 // A topic that does not exist is not an error: the consumer begins to consume it once it has been created. After an
 // error, for example if no name server responds, Start may be called again.
@@ -221,9 +225,9 @@ func (c *Consumer) Start(ctx context.Context) error {
 	return nil
 }
 
-// findQueues records in c.queuesAtStart which queues the subscribed topics have now, so that the consumer can recognize
-// a queue that appears later. In such a queue, starting at the end would skip messages that were sent while the
-// consumer was already running. See Start.ofLaterQueues.
+// findQueues records in c.queuesAtStart which queues the subscribed topics have now. The consumer needs this to
+// recognize queues that appear later, because those have their own start position (see Start.ofLaterQueues). Starting
+// at their end would skip messages that were sent while the consumer was running.
 func (c *Consumer) findQueues(ctx context.Context, op string) error {
 	c.queuesAtStart = map[Queue]bool{}
 	for topic := range c.handlers {
@@ -400,21 +404,20 @@ func (c *Consumer) commitLoop() {
 	}
 }
 
-// commitAll stores the consumer offsets of this member's queues. It normally skips unchanged offsets. If "last" is
-// true, as in Close, it stores unchanged offsets too, because a broker may have lost them in a crash. See
-// groupQueue.commit for the exceptions.
-//
-// After a network error at a broker, commitAll skips the remaining queues of that broker. Their requests would probably
-// fail too, and each could take as long as CallTimeout.
-func (c *Consumer) commitAll(ctx context.Context, last bool) []error {
+// commitAll stores the consumer offsets of this member's queues. It normally skips unchanged offsets. A member that is
+// leaving the group stores those too, because a broker may have lost them in a crash. groupQueue.commit has the
+// details.
+func (c *Consumer) commitAll(ctx context.Context, leaving bool) []error {
 	queues := c.assignedQueues()
 	errs := make([]error, len(queues)+1)
 	var failed sync.Map // set of the names of brokers that had a network error
 	parallel.Each(maxParallelCalls, queues, func(i int, q *groupQueue) {
+		// After a network error, skip the broker's remaining queues. Their requests would probably fail too, and each
+		// could take as long as CallTimeout.
 		if _, skip := failed.Load(q.queue.Broker); skip {
 			return
 		}
-		errs[i] = q.commit(ctx, last)
+		errs[i] = q.commit(ctx, leaving)
 		if errs[i] != nil {
 			c.s.refreshSoon(q.queue.Topic) // refresh the route, because another broker may have become the master
 		}

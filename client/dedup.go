@@ -28,10 +28,10 @@ import (
 var ErrDuplicate = errors.New("the deduplication window of the topic has a message with the same keys")
 
 // refuseDuplicate returns an error that wraps ErrDuplicate if the broker has dropped o as a duplicate of another
-// message. The error text ends with the last argument, which explains the effect on the application.
+// message. The given consequence ends the error text, and tells the application what the drop means for it.
 //
-// The broker also reports a duplicate when a retry finds that an earlier attempt of the same send was stored. The
-// stored message then has the id of o. That send has succeeded, so refuseDuplicate returns nil.
+// A duplicate with the same id as o is not an error. It only shows that an earlier attempt of this send was stored, so
+// the send has succeeded.
 func refuseDuplicate(op string, o *outgoing, res SendResult, consequence string) *Error {
 	if !res.Duplicate || res.ID == o.id {
 		return nil
@@ -39,38 +39,40 @@ func refuseDuplicate(op string, o *outgoing, res SendResult, consequence string)
 	return &Error{Code: CodeClient, Op: op, Err: fmt.Errorf("%w, %s: %s", ErrDuplicate, res.ID, consequence)}
 }
 
-// homeOf computes the name of the broker group that must receive a message and all its duplicates. It uses the message
-// keys if the topic deduplicates by key and the message has keys. Otherwise it uses the message id. It returns "" if no
+// homeOf returns the name of the broker group that must receive a message and all its duplicates. It returns "" if no
 // broker group accepts messages.
+//
+// The message id normally determines the broker group. In a topic that deduplicates by key, the message keys determine
+// it, if there are any.
 func (p *Producer) homeOf(r *route.Route, keys []string, id string) string {
 	return p.homes.Of(r, r.Identity(id, strings.Join(keys, message.KeySeparator)), time.Now())
 }
 
-// homeFor returns the name of the broker group to which o is sent in a topic with deduplication. That is o.home, if a
-// batch send or an asynchronous send has already chosen the group. Otherwise Producer.homeOf chooses. If it finds no
-// group, homeFor uses the group of the first writable queue.
+// homeFor returns the name of the broker group that must receive o in a topic with deduplication. It uses the first of
+// these that exists:
+//  1. The broker group that a batch send or an asynchronous send has already chosen.
+//  2. The broker group that the message's keys or id determine.
+//  3. The broker group of the first writable queue.
 func (p *Producer) homeFor(r *route.Route, o *outgoing) string {
 	return cmp.Or(o.home, p.homeOf(r, o.keys, o.id), r.Write[0].BrokerName)
 }
 
-// repeatDeadline returns the deadline for one attempt to send to a topic whose brokers drop duplicates. If TryTimeout
-// is set and retries remain, the attempt ends after TryTimeout, to leave time for a retry. The result is never later
-// than the given deadline of the whole send.
-func (p *Producer) repeatDeadline(deadline time.Time, retries int) time.Time {
+// dedupTryDeadline returns the deadline for one attempt to send to a topic whose brokers drop duplicates. The attempt
+// normally ends after TryTimeout, to leave time for a retry. The last attempt may use all the time up to the deadline
+// of the whole send.
+func (p *Producer) dedupTryDeadline(deadline time.Time, retries int) time.Time {
 	if try := time.Now().Add(p.cfg.tryTimeout); p.cfg.tryTimeout > 0 && retries > 0 && try.Before(deadline) {
 		return try
 	}
 	return deadline
 }
 
-// homeQueue chooses a writable queue of the given broker group, by round robin. It never chooses another group, because
-// only the group that has stored a message can recognize a retry as a duplicate.
-//
-// The route may show no writable queue in that group, for example during a failover. The result then has the queue id
-// protocol.AnyQueue. If the attempt reaches a master of the group, that master chooses the queue. Otherwise the attempt
-// fails, and the caller can retry at the same group.
+// homeQueue chooses a writable queue of the given broker group, by round robin. It never chooses another broker group,
+// because only the brokers that have stored a message can recognize a retry as a duplicate.
 func (p *Producer) homeQueue(r *route.Route, home string) Queue {
 	q := p.rotation.next(r.Topic, r.Write, func(broker string) bool { return broker == home })
+	// The route shows no writable queue in this broker group, for example during a failover. Try the group anyway, and
+	// let its master choose the queue. If there is no master, the attempt fails and can be retried.
 	if q.BrokerName != home {
 		q.BrokerName, q.QueueID = home, protocol.AnyQueue
 	}
@@ -78,11 +80,10 @@ func (p *Producer) homeQueue(r *route.Route, home string) Queue {
 }
 
 // sendDeduplicated sends o to the queue q of a topic whose brokers drop duplicates. If q is the zero Queue, it uses any
-// queue of the broker group that Producer.homeFor selects for the message.
+// queue of the broker group that Producer.homeFor selects.
 //
-// All retries go to the same broker group, which drops duplicates. So the send is retried even if a failed attempt may
-// have stored the message. While the broker group cannot be reached or has no master, the retries continue until the
-// deadline, unless SendRetries is 0.
+// All retries go to the same broker group, which drops duplicates. So it is safe to retry even if a failed attempt may
+// have stored the message.
 func (p *Producer) sendDeduplicated(ctx context.Context, deadline time.Time, o *outgoing, r *route.Route, q Queue) (SendResult, *Error) {
 	home := ""
 	if q == (Queue{}) {
@@ -94,24 +95,23 @@ func (p *Producer) sendDeduplicated(ctx context.Context, deadline time.Time, o *
 		if home != "" {
 			q = o.nextQueue(func() Queue { return p.homeQueue(r, home) })
 		}
-		res, err := p.sendOnce(ctx, p.repeatDeadline(deadline, retries), o, r, q)
+		res, err := p.sendOnce(ctx, p.dedupTryDeadline(deadline, retries), o, r, q)
 		if err == nil || err.Result != nil {
 			return res, err
 		}
 		attempts++
 		maybeStored = maybeStored || err.MaybeStored
-		// Choose the error to return if all attempts fail. Normally that is the newest error. But keep the previous
-		// error if this attempt timed out before its request was sent (CodeTimeout without MaybeStored). Such a timeout
-		// only means that no time was left to connect. The previous error shows the real cause.
+		// Remember the newest error, to return it if all attempts fail. Skip a timeout that happened before the request
+		// was sent: it only means that no time was left to connect, while the previous error shows the real cause.
 		if last == nil || err.Code != CodeTimeout || err.MaybeStored {
 			last = err
 		}
 		if !err.retryable() || retries == 0 || !waitForMaster(ctx, deadline) {
 			break
 		}
-		// While the broker is unreachable or unavailable, keep trying until the deadline, and do not count the
-		// attempts. The master may have failed, and a few retries could be used up before the failover ends. The send
-		// must wait for the new master, because another broker group could not recognize a duplicate.
+		// Attempts at an unreachable or unavailable broker use up no retry, so they continue until the deadline. The
+		// master may have failed, and a failover can outlast a few retries. The send must wait for the new master,
+		// because another broker group could not recognize a duplicate.
 		if !err.isNetwork() && !err.unreachable() && int32(err.Code) != protocol.ServiceNotAvailable {
 			retries--
 		}
@@ -157,12 +157,12 @@ func (r *SendResult) setPlace(p protocol.SentPlace) {
 	r.ID, r.Queue.ID, r.Offset, r.Duplicate = cmp.Or(p.FirstID, r.ID), int(p.QueueID), p.QueueOffset, p.Duplicate
 }
 
-// setPlaces corrects the results of a batch in which the broker has found duplicates. A duplicate gets the queue and
-// the offset of its original message, so the broker reports these separately for each message of the batch. places[i]
-// is the report for message i of the request, and setPlaces copies it to results[indexes[i]].
+// setPlaces corrects the results of a batch in which the broker has found duplicates. It copies places[i], the queue
+// and offset of the request's message i, to results[indexes[i]].
 //
-// For a batch without duplicates, "places" is empty and setPlaces does nothing. The offsets of such a batch are
-// consecutive, so the broker reports only the first one.
+// The messages of a batch normally have consecutive offsets, and the broker reports only the first. setPlaces then does
+// nothing. But a duplicate has the queue and offset of its original message, so a response with duplicates lists every
+// message.
 func setPlaces(results []SendResult, indexes []int, places []protocol.SentPlace) {
 	if len(places) != len(indexes) {
 		return

@@ -20,20 +20,20 @@ import (
 // so one slow message holds the progress back. For example, if message 5 is still running and messages 6 to 9 are done,
 // the progress is 5. After a crash, messages 5 to 9 are then all delivered again.
 //
-// An orderly consumer cannot give up a queue at once. It must keep the queue locked at the broker until the running
-// handler has returned, so that no other member handles the queue at the same time. Giving up a queue therefore has two
-// steps:
+// A consumer gives up a queue in two steps:
 //
-//  1. Drop: no further message is pulled or handled.
-//  2. Release: the progress is stored, the queue is unlocked at the broker, and the consumer forgets the queue.
-//     An orderly consumer takes this step only when no handler of the queue is running.
+//  1. groupQueue.drop stops pulling and handling messages.
+//  2. Consumer.handOver stores the progress, unlocks the queue at the broker, and forgets the queue.
+//
+// Between these steps, an orderly consumer waits for the queue's running handler to return. The queue stays locked
+// during that time, so that no other member handles it too.
 type groupQueue struct {
 	c            *Consumer
 	queue        Queue
 	subscription *protocol.SubscriptionData
 	start        int64
-	// found is true if the consumer group already had a stored offset when this member got the queue.
-	found bool
+	// hadStoredOffset is true if the consumer group already had a stored offset when this member got the queue.
+	hadStoredOffset bool
 	// room wakes pullLoop, which pauses while too many messages wait for handlers. room gets a signal when enough of
 	// these messages are done.
 	room  chan struct{}
@@ -46,31 +46,30 @@ type groupQueue struct {
 	handlerCtx     context.Context
 	cancelHandlers context.CancelFunc
 
-	// committing is a mutex that lets only one goroutine store the progress at a time. Without it, an older offset
-	// could reach the broker after a newer one, and move the progress backwards. The mutex guards the fields "waiting"
-	// and "stored".
+	// committing lets only one goroutine store the progress at a time. Without it, an older offset could reach the
+	// broker after a newer one, and move the progress backwards. It guards the next two fields.
 	committing vsync.QueuedMutex
-	// waiting is true just after a rebalance, while this member gives the queue's previous owner time to store its
-	// progress. During that time, this member neither pulls from the queue nor stores the progress.
-	waiting bool
-	stored  int64 // the progress that was last stored, or -1 if that is unknown
+	// awaitsPreviousOwner is true just after a rebalance, while this member gives the queue's previous owner time to
+	// store its progress. During that time, this member neither pulls from the queue nor stores the progress.
+	awaitsPreviousOwner bool
+	storedOffset        int64 // the progress that was last stored, or -1 if that is unknown
 
 	// mu guards the fields below.
 	mu sync.Mutex
 	// pending holds the pulled messages in offset order, starting with the first message that is not done.
-	pending  []*task
-	bytes    int   // total body size of the pending messages
-	next     int64 // offset after the last pulled message
-	running  int   // number of handler calls in progress
-	blocked  bool  // whether pulling has paused because too many messages wait
-	dropped  bool
-	released bool
-	// final is true if the consumer offset is frozen, because another member of the group may have taken over the
-	// queue. A handler that finishes after this point does not advance the offset.
-	final bool
-	// lost is true if this orderly consumer no longer holds the queue's lock at the broker. The progress must not be
-	// stored then, because it could overwrite the progress of the member that has the lock now.
-	lost     bool
+	pending         []*task
+	bytes           int   // total body size of the pending messages
+	next            int64 // offset after the last pulled message
+	running         int   // number of handler calls in progress
+	blocked         bool  // whether pulling has paused because too many messages wait
+	dropped         bool
+	handOverClaimed bool
+	// offsetFrozen is true once handlers that finish no longer advance the consumer offset. It is set when another
+	// member of the group may have taken over the queue, and after an offset reset.
+	offsetFrozen bool
+	// lockLost is true if this orderly consumer no longer holds the queue's lock at the broker. The progress must not
+	// be stored then, because it could overwrite the progress of the member that has the lock now.
+	lockLost bool
 	lockedAt time.Time
 
 	// pulledAt and finishedAt are the times of the last pull and of the last finished message. They are reported in
@@ -84,13 +83,13 @@ type task struct {
 	// m is the message. It is set to nil when the task is done, to free the memory of the message early. The task
 	// itself stays in groupQueue.pending until all earlier tasks are done too.
 	m *Received
-	// s is the subscription whose handler processes the message. It is nil if this consumer does not subscribe to the
-	// message's topic. That can happen as follows:
+	// subscription has the handler for the message. It is nil if this consumer does not subscribe to the message's
+	// topic. That can happen as follows:
 	//  1. Another member of the group subscribes to that topic, and its handler fails.
 	//  2. The message goes to the retry topic, which all members share.
 	//  3. This consumer pulls the message from the retry topic.
-	s      *subscription
-	offset int64
+	subscription *subscription
+	offset       int64
 	// bytes is the size of the body as it was pulled, before any decompression.
 	bytes int
 	done  bool
@@ -109,7 +108,7 @@ func newGroupQueue(c *Consumer, q Queue, subscription *protocol.SubscriptionData
 		subscription: subscription,
 		start:        start,
 		next:         start,
-		stored:       start,
+		storedOffset: start,
 		room:         make(chan struct{}, 1),
 	}
 	g.tasks = c.pool.newTaskQueue(q.Topic)
@@ -124,33 +123,30 @@ func newGroupQueue(c *Consumer, q Queue, subscription *protocol.SubscriptionData
 
 // drop begins to give up the queue: it stops pulling, and discards the messages that wait for a handler.
 //
-// The result says who must call Consumer.release, which stores the consumer offset:
-//   - True: the caller of drop must call it now.
-//   - False: another goroutine is responsible. For example, a worker calls it later, when its handler has returned.
-//
-// A running handler may finish its message after drop has returned. In that case:
-//   - An orderly consumer advances the consumer offset, because it still has the queue locked at the broker.
-//   - Any other consumer leaves the offset unchanged, because another member may already be consuming the queue.
+// If drop returns true, the caller must finish giving up the queue, normally by calling Consumer.handOver. If it
+// returns false, another goroutine does that, for example a worker whose handler is still running.
 func (q *groupQueue) drop() bool {
 	q.stop()
 	q.c.pool.closeTaskQueue(q.tasks)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.dropped = true
+	// Another member may start to consume the queue at any moment, so running handlers must not advance the offset any
+	// more. In an orderly consumer they may, because the queue is still locked at the broker.
 	if !q.c.cfg.orderly {
-		q.finalizeLocked()
+		q.freezeOffsetLocked()
 	}
-	return q.releasableLocked()
+	return q.claimHandOverLocked()
 }
 
-// abandon stops consuming the queue after the consumer has lost the queue's lock at the broker. It also cancels the
-// running handlers, because another member may now consume the queue.
+// dropAfterLockLoss stops consuming the queue after the consumer has lost the queue's lock at the broker. It also
+// cancels the running handlers, because another member may now consume the queue.
 //
-// If abandon returns true, the caller must call Consumer.release, which makes the consumer forget the queue.
-func (q *groupQueue) abandon() bool {
+// If the result is true, the caller must call Consumer.handOver, which makes the consumer forget the queue.
+func (q *groupQueue) dropAfterLockLoss() bool {
 	q.mu.Lock()
-	q.lost = true
-	q.finalizeLocked()
+	q.lockLost = true
+	q.freezeOffsetLocked()
 	q.mu.Unlock()
 	q.cancelHandlers()
 	return q.drop()
@@ -159,18 +155,18 @@ func (q *groupQueue) abandon() bool {
 // dropAt is the first step of an offset reset. It stops consuming the queue, and sets the progress (the consumer
 // offset) to the given offset. Handlers that return later do not change the progress any more.
 //
-// If dropAt returns true, the caller must call Consumer.release, which stores the progress and forgets the queue.
+// If dropAt returns true, the caller must call Consumer.handOver, which stores the progress and forgets the queue.
 func (q *groupQueue) dropAt(offset int64) bool {
 	q.committing.Lock()
-	q.waiting = false
-	// Force the next commit to send the new offset, even if that offset equals q.stored. A pull request can also commit
-	// an offset, so q.stored may be outdated. Without this line:
-	//  1. q.stored is 10. A pull request commits the offset 20.
+	q.awaitsPreviousOwner = false
+	// Force the next commit to send the new offset. Pull requests also commit offsets, but do not update
+	// q.storedOffset. Without this line, the reset could be lost:
+	//  1. q.storedOffset is 10. A pull request commits the offset 20.
 	//  2. The broker's response resets the consumer to offset 10. The offset stored at the broker is still 20.
-	//  3. The consumer skips the commit of 10, because 10 equals q.stored.
-	q.stored = -1
+	//  3. The consumer skips the commit of 10, because the offset seems unchanged.
+	q.storedOffset = -1
 	q.mu.Lock()
-	q.finalizeLocked()
+	q.freezeOffsetLocked()
 	q.pending = nil
 	q.next = offset
 	q.mu.Unlock()
@@ -178,47 +174,45 @@ func (q *groupQueue) dropAt(offset int64) bool {
 	return q.drop()
 }
 
-// finalizeLocked freezes the queue's consumer offset, so that handlers that return later do not advance it. It also
+// freezeOffsetLocked freezes the queue's consumer offset, so that handlers that return later do not advance it. It also
 // stops counting the queue's messages towards the CachedBytes limits.
-func (q *groupQueue) finalizeLocked() {
-	q.final = true
+func (q *groupQueue) freezeOffsetLocked() {
+	q.offsetFrozen = true
 	q.addBytesLocked(-q.bytes)
 }
 
-// finalize freezes the consumer offset, so that handlers that finish later do not advance it. In an orderly consumer,
-// it also cancels the queue's handlers.
+// freezeAndCancel freezes the consumer offset, so that handlers that finish later do not advance it. In an orderly
+// consumer, it also cancels the queue's handlers.
 //
-// finalize returns true unless the consumer has lost the queue's lock at the broker. After a result of false, the
-// caller must not unlock the queue, because another member may hold the lock now.
-func (q *groupQueue) finalize() (locked bool) {
+// It returns false if the consumer has lost the queue's lock at the broker. The caller must then not unlock the queue,
+// because another member may hold the lock now.
+func (q *groupQueue) freezeAndCancel() (locked bool) {
 	q.cancelHandlers()
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.finalizeLocked()
-	return !q.lost
+	q.freezeOffsetLocked()
+	return !q.lockLost
 }
 
-// releasableLocked reports whether the caller must now call Consumer.release. That method stores the progress, gives up
-// the queue's lock at the broker, and removes the queue from the consumer.
+// claimHandOverLocked decides which goroutine calls Consumer.handOver, the last step of giving up a queue. It returns
+// true only once, to the first caller that finds the queue ready.
 //
-// A queue can be released only after groupQueue.drop has stopped the consumption. An orderly consumer must also wait
-// until the queue's running handler has returned.
-//
-// releasableLocked returns true at most once for a queue, so that Consumer.release is not called twice.
-func (q *groupQueue) releasableLocked() bool {
-	if !q.dropped || q.released || (q.c.cfg.orderly && q.running > 0) {
+// The queue is ready after groupQueue.drop has stopped the consumption. In an orderly consumer, the queue's running
+// handler must also have returned.
+func (q *groupQueue) claimHandOverLocked() bool {
+	if !q.dropped || q.handOverClaimed || (q.c.cfg.orderly && q.running > 0) {
 		return false
 	}
-	q.released = true
+	q.handOverClaimed = true
 	return true
 }
 
-// begin records that a handler is about to be called. It returns false, and the handler must not be called, if the
-// consumer has stopped consuming the queue or another member may own it.
+// begin records that a handler is about to be called. It returns false if the consumer is giving up the queue. The
+// handler must then not be called.
 func (q *groupQueue) begin() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.dropped || q.final {
+	if q.dropped || q.offsetFrozen {
 		return false
 	}
 	q.running++
@@ -226,12 +220,12 @@ func (q *groupQueue) begin() bool {
 }
 
 // end records that a handler has returned. It returns true if an orderly consumer is giving up the queue and was
-// waiting only for this handler. The caller must then call Consumer.release.
+// waiting only for this handler. The caller must then call Consumer.handOver.
 func (q *groupQueue) end() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.running--
-	return q.releasableLocked()
+	return q.claimHandOverLocked()
 }
 
 func (q *groupQueue) isDropped() bool {
@@ -240,10 +234,10 @@ func (q *groupQueue) isDropped() bool {
 	return q.dropped
 }
 
-func (q *groupQueue) isFinal() bool {
+func (q *groupQueue) isOffsetFrozen() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.final
+	return q.offsetFrozen
 }
 
 func (q *groupQueue) lockRenewed(at time.Time) {
@@ -273,7 +267,7 @@ func (q *groupQueue) pullLoop() {
 			continue
 		}
 		req.commit = -1
-		req.large = min(req.large, q.pullRoom())
+		req.largeBatchSize = min(req.largeBatchSize, q.pullRoom())
 		if p := q.progress(); p > 0 && !q.c.cfg.broadcast {
 			req.commit = p
 		}
@@ -311,7 +305,7 @@ func (q *groupQueue) pullLoop() {
 // owner has finished. It returns false if this member gives up the queue in the meantime.
 func (q *groupQueue) waitForPreviousOwner() bool {
 	q.committing.Lock()
-	waiting := q.waiting
+	waiting := q.awaitsPreviousOwner
 	q.committing.Unlock()
 	if !waiting {
 		return true
@@ -323,29 +317,29 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	q.committing.Lock()
 	defer q.committing.Unlock()
 	if q.ctx.Err() != nil {
-		// This member is giving up the queue. It still has the offset that it loaded before the sleep above. The
-		// previous owner may have stored a newer offset since then, which must not be overwritten. So q.waiting stays
-		// true, which makes groupQueue.commit store nothing.
+		// This member is giving up the queue without having consumed it. Leave q.awaitsPreviousOwner true, so that
+		// groupQueue.commit stores nothing. This member's offset dates from before the wait, and could overwrite a
+		// newer offset of the previous owner.
 		return false
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if err == nil && found && !q.final {
-		q.start, q.next, q.stored = offset, offset, offset
+	if err == nil && found && !q.offsetFrozen {
+		q.start, q.next, q.storedOffset = offset, offset, offset
 	}
-	q.waiting = false
+	q.awaitsPreviousOwner = false
 	return true
 }
 
-// skipTo moves a new consumer group from offset 0 to oldest, the offset of the first message that the broker has not
-// yet deleted.
+// skipTo moves a new consumer group from offset 0 to the oldest message that the broker has not deleted yet. It reports
+// whether it has done so.
 //
-// It returns false and changes nothing if the group had a stored offset in the queue, if this consumer is already past
-// offset 0, or if the progress is frozen (q.final).
+// Only a group that has never consumed the queue can skip like this. For any other group, the caller must treat the
+// missing offset as an offset reset.
 func (q *groupQueue) skipTo(oldest int64) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.found || q.next != 0 || q.final {
+	if q.hadStoredOffset || q.next != 0 || q.offsetFrozen {
 		return false
 	}
 	q.next = oldest
@@ -385,11 +379,10 @@ func (q *groupQueue) pullFailed(err *Error) {
 	}
 }
 
-// waitForRoom blocks until the handlers have finished enough of this queue's messages, so that there is room for the
-// messages of another pull.
+// waitForRoom blocks until the handlers have finished enough of this queue's messages to make room for another pull.
 //
-// waitForRoom returns after pullFullDelay at the latest, so that the caller can check again whether it may pull. The
-// timeout is needed because two events allow pulling again, but do not wake this method:
+// It returns after pullFullDelay at the latest, and the caller must check again whether it may pull. The timeout is
+// needed because two events allow pulling again, but do not wake this method:
 //   - The application calls Consumer.Resume.
 //   - Handlers finish messages of other queues, so the consumer drops below the total limit of CachedBytes.
 func (q *groupQueue) waitForRoom() {
@@ -433,14 +426,14 @@ func (q *groupQueue) add(a *pullResult) {
 	tasks := make([]*task, len(a.messages))
 	block := make([]task, len(a.messages)) // one allocation for all tasks
 	q.mu.Lock()
-	if q.final {
+	if q.offsetFrozen {
 		q.mu.Unlock()
 		return
 	}
 	for i, m := range a.messages {
 		restoreTopic(m)
 		t := &block[i]
-		*t = task{q: q, m: m, s: q.c.handlers[m.Topic], offset: m.Offset, bytes: len(m.Body)}
+		*t = task{q: q, m: m, subscription: q.c.handlers[m.Topic], offset: m.Offset, bytes: len(m.Body)}
 		if m.packed != nil {
 			t.bytes = len(m.packed.bytes)
 		}
@@ -454,14 +447,12 @@ func (q *groupQueue) add(a *pullResult) {
 	q.c.pool.add(q.tasks, tasks...)
 }
 
-// finish marks the message of a task as done, and advances the progress to the first unfinished message.
-//
-// If q.final is true, another member may have taken over the queue. The progress must then stay as it is, so the method
-// does nothing.
+// finish marks the message of a task as done, and advances the progress to the first unfinished message. It does
+// nothing once the offset is frozen, because another member may have taken over the queue.
 func (q *groupQueue) finish(t *task) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.final {
+	if q.offsetFrozen {
 		return
 	}
 	t.done = true
@@ -493,28 +484,28 @@ func (q *groupQueue) progress() int64 {
 	return q.next
 }
 
-// commit stores the progress (the consumer offset) if it has changed. It stores nothing if the queue's lock at the
-// broker is lost, or while this member waits for the queue's previous owner.
+// commit stores the progress (the consumer offset) if it has changed. The caller passes leaving = true when this member
+// is giving up the queue.
 //
-// The caller sets "last" when it is giving up the queue. commit then stores even an unchanged progress, provided that
-// the group already had a stored offset when this member got the queue.
-func (q *groupQueue) commit(ctx context.Context, last bool) error {
+// commit stores nothing while the offset may belong to another member: during the wait for the queue's previous owner,
+// and after the queue's lock at the broker is lost.
+func (q *groupQueue) commit(ctx context.Context, leaving bool) error {
 	q.committing.Lock()
 	defer q.committing.Unlock()
 	q.mu.Lock()
-	lost := q.lost
+	lost := q.lockLost
 	q.mu.Unlock()
 	p := q.progress()
 	// The broker may have crashed and lost the offset that this member loaded when it got the queue. So store the
 	// offset again before giving up the queue, even if it has not changed.
-	storeAgain := last && q.found
-	if lost || q.waiting || (p == q.stored && !storeAgain) {
+	storeAgain := leaving && q.hadStoredOffset
+	if lost || q.awaitsPreviousOwner || (p == q.storedOffset && !storeAgain) {
 		return nil
 	}
 	if err := q.c.progress.store(ctx, q.queue, p); err != nil {
 		return err
 	}
-	q.stored = p
+	q.storedOffset = p
 	return nil
 }
 
@@ -527,7 +518,7 @@ func (q *groupQueue) reset(offset int64) {
 	q.c.s.cfg.logger.Warn("offset reset", "topic", q.queue.Topic, "broker", q.queue.Broker, "queue", q.queue.ID,
 		"group", q.c.cfg.group, "from", q.progress(), "offset", offset)
 	if q.dropAt(offset) {
-		q.c.release(q)
+		q.c.handOver(q)
 	}
 	q.c.rebalanceSoon()
 }

@@ -28,34 +28,34 @@ func (c *Consumer) run(tasks []*task) {
 	if !q.begin() {
 		return
 	}
-	exact := len(tasks) == 1
+	perMessageResults := len(tasks) == 1
 	// The handler may call runtime.Goexit, as testing.T.FailNow does, and then only deferred functions still run. So
 	// the results are processed in a deferred function.
 	defer func() {
 		switch {
-		case q.isFinal():
+		case q.isOffsetFrozen():
 			// This consumer has given up the queue, so ignore the handler's results. The queue's new owner receives
 			// the same messages again.
 		case c.cfg.orderly:
-			c.finishInOrder(q, tasks, exact)
+			c.finishInOrder(q, tasks, perMessageResults)
 		default:
 			c.finish(q, tasks)
 		}
 		if q.end() && c.handlerCtx.Err() == nil {
-			c.release(q)
-			// A rebalance may have given the queue back to this consumer while the handler was running. It could not
-			// start the queue, because q was still in c.queues. Now that release has removed q, rebalance again.
+			c.handOver(q)
+			// A rebalance may have assigned the queue to this consumer again while the handler was running. That
+			// rebalance skipped the queue, because q was still in c.queues. Now q is gone, so rebalance again.
 			c.rebalanceSoon()
 		}
 	}()
-	exact = c.handleTasks(q, tasks)
+	perMessageResults = c.handleTasks(q, tasks)
 }
 
 // handleTasks calls the handler with the messages of the tasks, and stores each message's result in its task.
 //
-// handleTasks returns true if the result of each message is known. It returns false if the handler returned one error
-// for several messages, without saying which message has failed.
-func (c *Consumer) handleTasks(q *groupQueue, tasks []*task) (exact bool) {
+// It returns false if the handler has returned one error for several messages. It is then unknown which of them has
+// failed.
+func (c *Consumer) handleTasks(q *groupQueue, tasks []*task) (perMessageResults bool) {
 	batch := make([]*Received, 0, len(tasks))
 	for _, t := range tasks {
 		var m *Received
@@ -82,7 +82,7 @@ func (c *Consumer) handleTasks(q *groupQueue, tasks []*task) (exact bool) {
 			}
 		}
 	}()
-	err = c.call(q.handlerCtx, tasks[0].s, batch)
+	err = c.call(q.handlerCtx, tasks[0].subscription, batch)
 	_, each := err.(BatchError)
 	return each || err == nil || len(batch) == 1
 }
@@ -136,8 +136,7 @@ func (c *Consumer) call(ctx context.Context, s *subscription, batch []*Received)
 }
 
 // canceled reports whether a handler was interrupted: either Close has canceled the handlers, or the handler returned
-// ErrUnfinished. The message then counts as neither failed nor done: it is not sent back to the broker for a retry, and
-// the consumer offset does not move past it.
+// ErrUnfinished. An interrupted message stays unfinished. It gets no retry, and the consumer offset stays before it.
 func (c *Consumer) canceled(result error) bool {
 	return errors.Is(result, ErrUnfinished) || c.handlerCtx.Err() != nil
 }
@@ -212,11 +211,7 @@ func (t *task) failedOnce() {
 
 // finishInOrder processes the handler's results in an orderly consumer. The first failed message and all messages after
 // it are put back at the front of the consumer's local task queue, so that they are handled again in the same order.
-//
-// The parameter "exact" is false if the handler returned one error for a whole batch. It is then unknown which message
-// has failed. The messages of that batch are therefore handled again one by one, so that only the message that really
-// fails can become a dead letter.
-func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, exact bool) {
+func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, perMessageResults bool) {
 	for i, t := range tasks {
 		if t.result == nil {
 			q.finish(t)
@@ -234,7 +229,9 @@ func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, exact bool) {
 			delay = retry.delay
 		}
 		switch {
-		case !exact:
+		case !perMessageResults:
+			// The handler returned one error for the whole batch, so it is unknown which message has failed. Handle the
+			// messages again one by one, so that only the one that really fails can become a dead letter.
 			for _, t := range rest {
 				t.failedOnce()
 				t.alone = true
@@ -257,11 +254,11 @@ func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, exact bool) {
 	}
 }
 
-// isLastAttempt reports whether the message of the failed task t will certainly become a dead letter. That is the case
-// if the handler has returned a DeadLetter error, or if the message has used up MaxAttempts.
+// isLastAttempt reports whether the client knows that the message of the failed task t becomes a dead letter: the
+// handler has returned a DeadLetter error, or the message has used up MaxAttempts.
 //
-// The message can become a dead letter even if isLastAttempt returns false. If the consumer is not orderly and
-// MaxAttempts is not set, the broker applies the retry limit of the consumer group, which the client does not know.
+// Without MaxAttempts, the broker applies the consumer group's retry limit, which the client does not know. So in a
+// consumer that is not orderly, a message can also become a dead letter after a result of false.
 func (c *Consumer) isLastAttempt(t *task) bool {
 	return retryLevel(t.result) < 0 || (c.cfg.maxAttempts > 0 && t.m.Attempt >= c.cfg.maxAttempts)
 }

@@ -20,10 +20,9 @@ var ErrUnreadable = errors.New("message body cannot be decompressed")
 // readRecords decodes the messages in the body of a pull response. The messages are copies, so the caller may reuse the
 // buffer. At the first record that cannot be decoded, readRecords stops, and returns the earlier messages and an error.
 //
-// Message bodies stay compressed until they are needed, see Received.unpacked. The exception is an inner batch (several
-// messages stored as one record), which must be decompressed here to separate its messages. The last argument is the
-// maximum decompressed size of each inner batch, in bytes.
-func readRecords(body []byte, broker string, limit int) ([]*Received, error) {
+// Message bodies stay compressed until Received.unpacked is called. The exception is a batch that is stored as one
+// record. It must be decompressed here to separate its messages, and may grow to at most maxBatchBytes.
+func readRecords(body []byte, broker string, maxBatchBytes int) ([]*Received, error) {
 	messages := make([]*Received, 0, 32)
 	topic := "" // reused from record to record, because all messages usually have the same topic
 	for pos := 0; pos < len(body); {
@@ -37,7 +36,7 @@ func readRecords(body []byte, broker string, limit int) ([]*Received, error) {
 			topic = string(r.Topic)
 		}
 		if r.SysFlag&message.FlagInnerBatch != 0 && r.SysFlag&message.FlagNeedUnwrap != 0 {
-			messages = append(messages, readInnerBatch(&r, topic, broker, limit)...)
+			messages = append(messages, readInnerBatch(&r, topic, broker, maxBatchBytes)...)
 			continue
 		}
 		messages = append(messages, readRecord(&r, topic, broker))
@@ -68,18 +67,18 @@ type packedBody struct {
 	err     error // set if the body is known to be damaged
 }
 
-// unpacked returns the message with its body decompressed. The error wraps ErrUnreadable if the body is damaged, or if
-// its decompressed size in bytes exceeds the given limit.
+// unpacked returns the message with its body decompressed. The error wraps ErrUnreadable if the body is damaged, or
+// would be larger than maxBytes.
 //
-// If the body is compressed, the result is a copy of m with the decompressed body. m itself keeps only the compressed
-// body, to save memory: the client may hold m for a long time, for example until a retry.
-func (m *Received) unpacked(limit int) (*Received, error) {
+// unpacked does not change m, but returns a copy if necessary. This saves memory: the client may keep m for a long
+// time, for example until a retry, and m holds only the compressed body.
+func (m *Received) unpacked(maxBytes int) (*Received, error) {
 	if m.packed == nil {
 		return m, nil
 	}
 	body, err := []byte(nil), m.packed.err
 	if err == nil {
-		body, err = message.Decompress(m.packed.bytes, m.packed.sysFlag, limit)
+		body, err = message.Decompress(m.packed.bytes, m.packed.sysFlag, maxBytes)
 	}
 	if errors.Is(err, message.ErrTooLarge) {
 		err = fmt.Errorf("%w (MaxMessageBytes)", err)

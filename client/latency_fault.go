@@ -46,9 +46,9 @@ type faults struct {
 	masters map[string]string    // for each broker name, the last known address of its master
 }
 
-// penalties lists how long a producer avoids a broker after a slow response. If the response took at least the time
-// "took", the broker is avoided for the time "out". RocketMQ calls these values latencyMax and notAvailableDuration.
-var penalties = []struct{ took, out time.Duration }{
+// penalties lists how long a producer avoids a broker after a slow response. The first row whose minLatency is reached
+// applies. RocketMQ calls the two columns latencyMax and notAvailableDuration.
+var penalties = []struct{ minLatency, avoidFor time.Duration }{
 	{15 * time.Second, 30 * time.Second},
 	{5 * time.Second, 10 * time.Second},
 	{3 * time.Second, 6 * time.Second},
@@ -79,7 +79,7 @@ func (f *faults) routeChanged(r *route.Route) {
 
 // Record implements LatencyFaultTolerance.
 func (f *faults) Record(broker string, latency time.Duration, err error) {
-	if err != nil || latency >= penalties[len(penalties)-1].took {
+	if err != nil || latency >= penalties[len(penalties)-1].minLatency {
 		f.record(broker, latency, err, time.Now())
 	}
 }
@@ -94,11 +94,11 @@ func (f *faults) record(broker string, latency time.Duration, err error, now tim
 		latency = max(latency, failureLatency)
 	}
 	for _, p := range penalties {
-		if latency >= p.took {
+		if latency >= p.minLatency {
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			// If the broker is already avoided until a later time, keep that time.
-			if until := now.Add(p.out); until.After(f.until[broker]) {
+			if until := now.Add(p.avoidFor); until.After(f.until[broker]) {
 				f.until[broker] = until
 			}
 			return

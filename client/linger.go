@@ -14,8 +14,9 @@ import (
 )
 
 // openBatches implements the option [Linger]: it collects messages into batches, and sends each batch when it is full
-// or has waited long enough. It corresponds to RocketMQ's class ProduceAccumulator. In a producer without Linger, the
-// *openBatches is nil. Calling sendAll on that nil pointer is safe.
+// or has waited long enough. It corresponds to RocketMQ's class ProduceAccumulator.
+//
+// A producer without Linger has a nil *openBatches, on which only sendAll may be called.
 type openBatches struct {
 	p *Producer
 
@@ -40,11 +41,11 @@ type openBatch struct {
 
 // lingering holds the messages of an openBatch. After the batch has been sent, a later batch reuses this memory.
 type lingering struct {
-	copies   []Message
-	bodies   []byte // the buffer that holds the bodies of the copied messages
-	messages []*Message
-	calls    []lingeringCall
-	spare    []SendResult // memory for openBatch.results; a later batch reuses it unless openBatch.awaited is set
+	copies       []Message
+	bodies       []byte // the buffer that holds the bodies of the copied messages
+	messages     []*Message
+	calls        []lingeringCall
+	resultBuffer []SendResult // memory for openBatch.results; not reused if a call of Send still needs the results
 }
 
 var lingerings = sync.Pool{New: func() any { return new(lingering) }}
@@ -56,8 +57,8 @@ type lingeringCall struct {
 	// unwatch stops the context.AfterFunc that fails this send when its context ends. It is nil if the context can
 	// never be canceled.
 	//
-	// Call unwatch before reporting the result of the send. If unwatch returns false, the application already gets the
-	// context's error, so no second result may be reported.
+	// Report the result of the send only if unwatch returns true. False means that the context has ended first, and
+	// that the application's callback gets the context's error instead.
 	unwatch func() bool
 }
 
@@ -82,7 +83,7 @@ func (l *lingering) release() {
 	if cap(l.bodies) > maxPooledBytes {
 		return
 	}
-	*l = lingering{copies: emptied(l.copies), bodies: l.bodies[:0], messages: emptied(l.messages), calls: emptied(l.calls), spare: emptied(l.spare)}
+	*l = lingering{copies: emptied(l.copies), bodies: l.bodies[:0], messages: emptied(l.messages), calls: emptied(l.calls), resultBuffer: emptied(l.resultBuffer)}
 	lingerings.Put(l)
 }
 
@@ -92,15 +93,13 @@ func emptied[T any](s []T) []T {
 	return s[:0]
 }
 
-// add appends a copy of m to a batch, and returns the batch and the index of the copy in it. The copy protects the
-// batch if ctx is canceled: the send then fails at once and the application may reuse m, but the message stays in the
-// batch.
+// add appends a copy of m to a batch, and returns the batch and the index of the copy in it. The copy is needed because
+// the batch can outlive the send: when ctx is canceled, the send fails at once and the application may reuse m.
 //
 // For SendAsync, c holds the application's callback, which runs when the message has a result. For Send, c is nil, and
 // the caller gets the result from openBatch.wait.
 //
-// The method blocks only to request the topic's route from a name server. It needs the route only if m has a sharding
-// key, or if the option SelectQueue is set.
+// If a sharding key or the SelectQueue function chooses the queue, add may block while it requests the topic's route.
 func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openBatch, int, *Error) {
 	if err := ctx.Err(); err != nil {
 		return nil, 0, wrap(opSend(m), "", err)
@@ -182,9 +181,9 @@ func (b *openBatch) send(p *Producer) {
 	for i := range b.copies {
 		b.messages = append(b.messages, &b.copies[i])
 	}
-	b.spare = slices.Grow(b.spare, len(b.copies))[:len(b.copies)]
-	if b.results = b.spare; b.awaited {
-		b.spare = nil
+	b.resultBuffer = slices.Grow(b.resultBuffer, len(b.copies))[:len(b.copies)]
+	if b.results = b.resultBuffer; b.awaited {
+		b.resultBuffer = nil
 	}
 	b.sendOrHalve(p, time.Now().Add(p.cfg.sendTimeout), b.part.messages)
 	close(b.done)

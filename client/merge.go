@@ -36,8 +36,8 @@ type merger struct {
 	outboxes map[string]*outbox // by topic
 	ready    []*outbox          // the outboxes that have sends
 	running  bool               // whether a goroutine executes merger.run
-	// written is the channel on which awaitWritten blocks, and is nil until awaitWritten needs it. merger.run takes the
-	// channel together with the waiting messages, sets this field to nil, and closes the channel after writing them.
+	// written is the channel on which awaitWritten blocks, or nil if nobody waits. merger.run takes the channel
+	// together with the waiting messages, and closes it after writing them.
 	written chan struct{}
 }
 
@@ -58,16 +58,15 @@ type outbox struct {
 	shares  queueShares
 }
 
-// maxOutboxes limits the number of topics that have an outbox (a list of messages that wait to be merged). Without a
-// limit, a producer that keeps sending to new topics would use more and more memory.
+// maxOutboxes limits the number of topics for which the merger keeps an outbox. Without a limit, a producer that keeps
+// sending to new topics would use more and more memory.
 //
-// At the limit, noteOffer deletes all outboxes before it adds a new one. The exception is while merger.run is running:
-// the outboxes may then hold messages, so they stay, and their number can exceed the limit.
+// At the limit, noteOffer deletes all outboxes. It cannot do so while they may hold messages, so a busy producer can
+// exceed the limit for a while.
 const maxOutboxes = 4096
 
-// noteOffer remembers that a broker accepts merged requests, if resp has the header field multisend.FieldOffer. resp is
-// the response to an ordinary send. Later sends for the same topic and broker may then be merged, as long as they use
-// the connection conn.
+// noteOffer checks whether resp, the response to an ordinary send, announces that the broker accepts merged requests.
+// If so, later sends for the same topic and broker may be merged, as long as they use the connection conn.
 //
 // conn is nil if the connection has closed since the response arrived. noteOffer then does nothing.
 func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *remoting.Command) {
@@ -93,9 +92,8 @@ func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *rem
 	box.offers[q.Broker] = conn.ID()
 }
 
-// withdrawOffer is called when a broker group has declined a merged request. From then on, each message that this
-// outbox sends to that group gets its own request. Merging resumes when the group announces again that it accepts
-// merged requests.
+// withdrawOffer stops merging the outbox's messages for a broker group that has declined a merged request. Merging
+// resumes when that broker group announces again that it accepts merged requests.
 func (m *merger) withdrawOffer(box *outbox, broker string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -183,12 +181,12 @@ func (m *merger) run() {
 	}
 }
 
-// takeReady collects the messages that merger.run must write next. It appends each outbox with waiting messages to the
-// given slice, and moves those messages to outbox.writing. If no message is waiting, it sets m.running to false, and
-// merger.run must return.
+// takeReady collects the messages that merger.run must write next. It moves the waiting messages of each outbox to
+// outbox.writing, and appends these outboxes to the given slice. If there are none, merger.run counts as stopped and
+// must return.
 //
-// The second result is nil if no goroutine is blocked in awaitWritten. Otherwise it is the channel on which those
-// goroutines wait, and the caller must close it after writing the messages.
+// If the returned channel is not nil, goroutines are blocked on it in awaitWritten. The caller must close it after
+// writing the messages.
 func (m *merger) takeReady(boxes []*outbox) (ready []*outbox, written chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -213,7 +211,7 @@ func (b *outbox) write(conns []*remoting.Conn) []*remoting.Conn {
 		}
 		n := mergeable(rest)
 		if n == 1 {
-			rest[0].write()
+			rest[0].writeAlone()
 		} else {
 			writeMerged(b, rest[:n])
 		}
@@ -247,12 +245,9 @@ func mergeable(sends []*asyncSend) int {
 // into shared requests. With fewer calls, passing the messages to another goroutine costs more than combining saves.
 const mergeSendsFrom = 8
 
-// mergesSend reports whether a call of Send passes its message to the merger, which combines several messages into one
-// request. The argument is the number of calls of Send that are in progress.
-//
-// The result is always false if the option SelectQueue is set, or if no broker has announced that it accepts merged
-// requests. Otherwise it is true in two cases:
-//   - There are enough concurrent calls to make merging faster.
+// mergesSend reports whether a call of Send should pass its message to the merger, which combines several messages into
+// one request. It should in two cases:
+//   - There are enough concurrent calls of Send to make merging faster.
 //   - The merger still has messages to write. A direct write could overtake the message of an earlier SendAsync.
 func (p *Producer) mergesSend(concurrent int) bool {
 	if p.cfg.selectQueue != nil || !p.merger.offered.Load() {

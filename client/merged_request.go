@@ -58,7 +58,7 @@ func writeMerged(box *outbox, sends []*asyncSend) {
 	for i, a := range sends {
 		m := a.message()
 		buffer.body = multisend.AppendMessage(buffer.body, &m)
-		a.users.Store(2)
+		a.refs.Store(2)
 		r.sends[i].Store(a)
 		if a.attemptDeadline.After(deadline) {
 			deadline = a.attemptDeadline
@@ -73,7 +73,7 @@ func writeMerged(box *outbox, sends []*asyncSend) {
 	}
 	for i, a := range sends {
 		r.watch(i, a, deadline)
-		a.leave()
+		a.dropRef()
 	}
 }
 
@@ -85,9 +85,8 @@ func writeMerged(box *outbox, sends []*asyncSend) {
 //   - A message with a deadline at 900 ms would fail 100 ms late. That exceeds deadlineSlack, so it gets its own timer.
 const deadlineSlack = 10 * time.Millisecond
 
-// watch arranges for message i of the request to fail if the caller's context ends or the message times out. The last
-// argument is the deadline of the whole request. If the message's deadline is more than deadlineSlack earlier, the
-// message gets its own timer.
+// watch makes message i of the request fail when its context ends or its own deadline passes. The given deadline is
+// that of the whole request. A message needs its own timer only if it must time out clearly before the request does.
 func (r *mergedRequest) watch(i int, a *asyncSend, deadline time.Time) {
 	if ctx := a.call.ctx; ctx.Done() != nil {
 		a.unwatch = context.AfterFunc(ctx, func() { r.fail(i, ctx.Err()) })
@@ -125,8 +124,8 @@ func (r *mergedRequest) answered(resp *remoting.Command, err error) {
 	}
 }
 
-// each calls f for every send that has no outcome yet, with the send's index in the request. Before
-// calling f, it sets that element of r.sends to nil. A later timeout or cancellation finds nil there, and does nothing.
+// each calls f for every send that has no outcome yet, with the send's index in the request. It first removes the send
+// from r.sends, so that a later timeout or cancellation cannot reach it.
 //
 // f must therefore end the attempt, for example by calling a.answered or a.decline. Otherwise the send waits forever.
 func (r *mergedRequest) each(f func(i int, a *asyncSend)) {
@@ -155,8 +154,8 @@ func (r *mergedRequest) passResults(resp *remoting.Command) {
 		switch {
 		case result.Code == multisend.Declined:
 			a.decline()
-		case result.Code == protocol.Success && a.succeed(resp, &result.Header, now):
-			a.leave()
+		case result.Code == protocol.Success && a.setResult(resp, &result.Header, now):
+			a.dropRef()
 		default:
 			single := remoting.Command{Code: result.Code, Remark: result.Remark, Fields: header.Collect(&result.Header)}
 			a.answered(&single, nil)

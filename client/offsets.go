@@ -51,11 +51,11 @@ func (s *session) offsetByTime(ctx context.Context, q Queue, ms int64) (int64, e
 		&protocol.SearchOffsetHeader{Topic: q.Topic, QueueID: int32(q.ID), Timestamp: ms})
 }
 
-// committed returns the stored offset of a consumer group in the queue q. found is false if the group has none.
+// committed returns the stored offset of a consumer group in the queue q, and whether the group has one.
 //
-// The request leaves SetZeroIfNotFound false on purpose, unlike that of a Java client. With true, the broker can answer
-// 0 instead of "not found" while the message at offset 0 still exists. A new group would take that for a stored offset,
-// and start at the oldest message even with the start position Latest.
+// Unlike a Java client, it leaves SetZeroIfNotFound false in the request. With true, the broker may answer 0 for a
+// group without an offset. A new group would take that for a stored offset, and start at the oldest message even if it
+// should start at Latest.
 func (s *session) committed(ctx context.Context, group string, q Queue) (offset int64, found bool, err error) {
 	op := "progress of group " + group + " in queue " + q.String()
 	b, _ := s.broker(q)

@@ -171,16 +171,17 @@ func CallTimeout(d time.Duration) Option {
 	return clusterOption(func(c *clusterConfig) { c.callTimeout = d })
 }
 
-// StartAt sets the position where reading starts. RocketMQ calls this setting consumeFromWhere. A [Reader] starts at
-// this position in every queue, and its default is [Beginning]. A [Consumer] starts at this position only in queues for
-// which its group has no stored progress, and its default is [Latest].
+// StartAt sets the position where reading starts. RocketMQ calls this setting consumeFromWhere.
+//   - A [Reader] starts at this position in every queue. Its default is [Beginning].
+//   - A [Consumer] or [SimpleConsumer] uses it only in queues for which its group has no stored progress. Their default
+//     is [Latest].
 //
-// A queue can appear while the client is running, because the queue is new or because its broker was down. In such a
-// queue, the client reads:
-//   - With [AtTime], the messages from the given time on.
-//   - With Latest, the messages that were stored at most one hour before the client was started, and all later ones.
-//     The extra hour ensures that no new message is missed if the broker's clock is up to an hour behind.
-//   - With any other position, all messages.
+// A queue can appear while a Reader or Consumer is running, because the queue is new or because its broker was down.
+// What the client reads from that queue depends on the position:
+//   - With [AtTime], it reads the messages from the given time on.
+//   - With Latest, it reads the messages from one hour before the client's start on. The extra hour ensures that no new
+//     message is missed if the broker's clock is up to an hour behind.
+//   - With any other position, it reads all messages.
 //
 // With Latest, a group can miss messages:
 //  1. Queues are added while no member of the group is running, so the group has no progress in them.
@@ -190,14 +191,15 @@ func CallTimeout(d time.Duration) Option {
 // To prevent this, give the consumers of existing groups StartAt(Beginning()) before you add queues or brokers. Queues
 // in which the group has progress are not read again.
 //
-// A [SimpleConsumer] accepts only Beginning and Latest, and its default is Latest. With Latest, the broker chooses
-// where to start in a queue in which the group has no progress:
-//   - Normally the group gets the newest stored message and all later messages.
-//   - If the queue's first message (queue offset 0) still exists and the broker has stored little data since, the group
-//     gets all messages. Setting initPopOffsetByCheckMsgInMem to false at the broker turns this rule off.
+// A SimpleConsumer refuses [AtOffset] and AtTime, and treats [Committed] like Beginning. With Latest, it normally gets
+// the newest stored message of each queue and all later messages. But the broker delivers a queue from its beginning if
+// both of these are true:
+//   - The queue's first message (queue offset 0) still exists.
+//   - Since that message, the broker has stored little data in all its topics together. The limit is 40% of the memory
+//     of its machine or container, for example 4 GiB of data with 10 GiB of memory.
 //
-// "Little data" means at most 40% of the memory of the broker's machine or container, in all topics together. With
-// 10 GiB of memory, that is 4 GiB of data. The broker setting accessMessageInMemoryMaxRatio changes the percentage.
+// The broker setting accessMessageInMemoryMaxRatio changes the percentage, and initPopOffsetByCheckMsgInMem=false turns
+// the rule off.
 func StartAt(s Start) PullOption {
 	return pullOption(func(c *pullConfig) { c.start = s })
 }
@@ -208,7 +210,7 @@ func StartAt(s Start) PullOption {
 // If neither this option nor [PullInterval] is set, the client asks a Goddard broker for more messages per pull while
 // the queue has a backlog, up to 1024.
 func PullBatch(n int) PullOption {
-	return pullOption(func(c *pullConfig) { c.batch, c.fixedBatch = n, true })
+	return pullOption(func(c *pullConfig) { c.batchSize, c.fixedBatch = n, true })
 }
 
 // PullHold sets how long a broker may wait for a new message before it answers a pull request (long polling). The

@@ -30,10 +30,8 @@ type outgoing struct {
 	// to a pool, so that later batches can reuse them.
 	memory *batchMemory
 	async  bool // whether SendAsync sends the message
-	// first holds SendAsync's first attempt to send the message, if that attempt did not succeed. Producer.sendOnce
-	// finishes the attempt, and sets the field back to nil:
-	//   - If the request was not sent, sendOnce sends it to the queue that SendAsync chose.
-	//   - If the request was sent, sendOnce processes the saved response or error.
+	// first is set when SendAsync passes an unsuccessful first attempt on to the retry code. Producer.sendOnce finishes
+	// that attempt, and sets the field back to nil.
 	first *firstAttempt
 	half  bool // whether this is a half message: the uncommitted message of a transaction
 	// events holds one trace event for each message. The events are completed and recorded after the send.
@@ -45,8 +43,7 @@ type outgoing struct {
 	// keys holds the message keys, such as an order id. It is not set for a batch.
 	keys []string
 	// home names the broker group that must receive every attempt to send the message, because only the brokers that
-	// have stored a message can recognize its duplicate. If home is empty, Producer.homeOf chooses the broker group
-	// from the message's keys or id.
+	// have stored a message can recognize its duplicate. It is empty if the broker group is not chosen in advance.
 	home string
 	// places holds the queue and the offset of each message of the request, for use in its SendResult. A duplicate gets
 	// the queue and the offset of its original. The broker reports this list only if the request contained a duplicate.
@@ -62,8 +59,7 @@ func (o *outgoing) command(q Queue) *remoting.Command {
 // request returns the request that sends the message to q. It returns a value and not a pointer, to avoid an
 // allocation.
 //
-// The result is valid only until the next call of this method or of o.command. All results point to the same o.header,
-// and each call overwrites that header.
+// All requests for o share o.header. So a request is valid only until the next one is built.
 func (o *outgoing) request(q Queue) remoting.Command {
 	o.header.QueueID = int32(q.ID)
 	o.header.BrokerName = readOnly(q.Broker)

@@ -47,11 +47,11 @@ type pool struct {
 	sleeping int  // number of workers that wait for the condition ready
 	waking   bool // whether a worker has been signaled, and has not looked for a task yet
 
-	// idleQueues and idleTopics determine how many free workers the pool keeps in reserve, see pool.reserved.
-	//   - idleQueues counts the queues that are expected to get messages (taskQueue.active), but have no worker now.
-	//   - idleTopics counts the topics that have such a queue, and no worker on any of their queues.
+	// idleQueues and idleTopics determine how many free workers the pool keeps in reserve (see pool.reserved).
+	//   - A queue is idle if it is expected to get messages, but has no worker now.
+	//   - A topic is idle if it has an idle queue, and no worker on any of its queues.
 	//
-	// Both also count the queues or topics that are about to be added, see pool.expect.
+	// The counts include the queues and topics that pool.expect has announced.
 	idleQueues, idleTopics int
 }
 
@@ -69,8 +69,8 @@ type taskQueue struct {
 	topic   *poolTopic
 	tasks   []*task
 	workers int
-	// turn records when this queue last got a worker, as a value of the rising counter pool.turn. If two queues have
-	// equal priority, the queue with the lower turn has waited longer and is served first.
+	// turn is the value that the counter pool.turn had when this queue last got a worker. Among queues of equal
+	// priority, the one with the lowest turn has waited longest and is served first.
 	turn uint64
 	// active is true if this queue is expected to get messages. The pool keeps free workers in reserve for active
 	// queues that have no worker. A closed queue is not active. A queue of a retry topic becomes active only with its
@@ -157,10 +157,6 @@ func (p *pool) workerDone() {
 
 // newTaskQueue returns an empty taskQueue, which will hold the pulled messages of one queue of the given topic. The
 // caller must close it with closeTaskQueue.
-//
-// Within the limits of pool.reserved, the pool keeps a worker free for the new queue, so that its messages do not wait
-// behind slow handlers of other queues. For a queue of a retry topic, this starts only with the first message, because
-// most consumer groups never retry a message.
 func (p *pool) newTaskQueue(topic string) *taskQueue {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -168,6 +164,8 @@ func (p *pool) newTaskQueue(topic string) *taskQueue {
 		p.topics[topic] = &poolTopic{}
 	}
 	l := &taskQueue{topic: p.topics[topic]}
+	// Keep a worker in reserve for the new queue, so that its messages do not wait behind slow handlers of other
+	// queues. A retry queue gets this reserve only with its first message, because most groups never retry.
 	p.setActiveLocked(l, !protocol.IsRetryTopic(topic))
 	return l
 }
@@ -227,12 +225,11 @@ func (p *pool) add(l *taskQueue, tasks ...*task) {
 	p.wakeLocked()
 }
 
-// wakeLocked wakes one sleeping worker if a task is available for that worker. Call wakeLocked after each change that
-// may make a task available. The call does nothing if a worker has already been woken and has not looked for a task
-// yet.
+// wakeLocked wakes one sleeping worker if there is a task for it. Call it after each change that may make a task
+// available.
 //
-// Waking one worker is enough, because that worker calls wakeLocked again after it has taken a task and before it runs
-// the handler. So even if the handler blocks, the next free worker wakes up and takes the next task.
+// Workers wake up one at a time, in a chain: each one calls wakeLocked again after it has taken a task, and before it
+// runs the handler. So a handler that blocks cannot keep the next task waiting.
 func (p *pool) wakeLocked() {
 	if p.waking || p.sleeping == 0 || p.nextLocked() < 0 {
 		return
@@ -302,14 +299,13 @@ func (p *pool) closeTaskQueue(l *taskQueue) {
 // next blocks until there are tasks for the calling worker, and returns them with their queue. It returns nil tasks if
 // the pool is closed.
 //
-// The argument "done" is the queue whose tasks the worker has just finished, or nil for a new worker. The worker no
-// longer counts as serving that queue.
-func (p *pool) next(done *taskQueue) (*taskQueue, []*task) {
+// justServed is the queue whose tasks the worker has just finished, or nil for a new worker.
+func (p *pool) next(justServed *taskQueue) (*taskQueue, []*task) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if done != nil {
-		p.addWorkersLocked(done, -1)
-		p.listLocked(done)
+	if justServed != nil {
+		p.addWorkersLocked(justServed, -1)
+		p.listLocked(justServed)
 	}
 	for !p.closed {
 		if i := p.nextLocked(); i >= 0 {
@@ -402,11 +398,11 @@ func (p *pool) beginLocked(i int) (*taskQueue, []*task) {
 // batchSize returns how many tasks from the front of the slice are passed to one call of a handler.
 func batchSize(tasks []*task) int {
 	first := tasks[0]
-	if first.s == nil || first.alone {
+	if first.subscription == nil || first.alone {
 		return 1
 	}
 	n := 1
-	for n < len(tasks) && n < first.s.batch && tasks[n].s == first.s && !tasks[n].alone {
+	for n < len(tasks) && n < first.subscription.batch && tasks[n].subscription == first.subscription && !tasks[n].alone {
 		n++
 	}
 	return n

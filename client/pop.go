@@ -25,16 +25,16 @@ func (c *SimpleConsumer) master(broker string) string {
 	return b.Master()
 }
 
-// call sends a request to the master of the named broker group. The argument "hold" is how long the broker may delay
-// its response, so the request times out after CallTimeout plus hold. The response codes in "also" count as success.
+// call sends a request to the master of the named broker group. The response codes in alsoOK count as success.
+// brokerWait is how long the broker may delay its response, and is added to CallTimeout.
 //
-// A retryable error triggers a route refresh, because the group may have a new master.
-func (c *SimpleConsumer) call(ctx context.Context, op, broker string, code int32, h header.Encoder, hold time.Duration, also ...int32) (*remoting.Command, error) {
+// A retryable error triggers a route refresh, because the broker group may have a new master.
+func (c *SimpleConsumer) call(ctx context.Context, op, broker string, code int32, h header.Encoder, brokerWait time.Duration, alsoOK ...int32) (*remoting.Command, error) {
 	if c.ctx.Err() != nil {
 		return nil, wrap(op, "", ErrClosed)
 	}
-	deadline := time.Now().Add(c.cfg.cluster.callTimeout + hold)
-	resp, err := c.s.callUntil(ctx, deadline, op, c.master(broker), newBrokerRequest(code, broker, h), also...)
+	deadline := time.Now().Add(c.cfg.cluster.callTimeout + brokerWait)
+	resp, err := c.s.callUntil(ctx, deadline, op, c.master(broker), newBrokerRequest(code, broker, h), alsoOK...)
 	if err != nil && ctx.Err() == nil && wrap(op, "", err).retryable() {
 		c.sources.unlessClosed(c.ctx, func() { c.s.refreshSoon(c.topic) })
 	}
@@ -47,12 +47,11 @@ func (c *SimpleConsumer) member() protocol.MemberFields {
 	return protocol.NewMemberFields(c.s.id, c.firstReceive(), time.Now())
 }
 
-// awaitMessages waits for messages at a broker, with a NOTIFICATION request. The broker holds the request until it sees
-// messages, but at most for the time set by the option PullHold.
+// awaitMessages waits for messages at a broker, with a NOTIFICATION request. The broker answers when it has messages,
+// or at the latest after the time set by the option PullHold.
 //
-// awaitMessages returns true if the broker has responded. The consumer then sends it a POP request. An error response
-// counts too, so that a lasting error, such as a missing topic, also fails the POP request and reaches the caller of
-// Receive.
+// awaitMessages returns true if the broker has responded, even with an error. The consumer then sends a POP request. A
+// lasting error, such as a missing topic, fails that request too, and so reaches the caller of Receive.
 func (c *SimpleConsumer) awaitMessages(ctx context.Context, broker, attempt string) bool {
 	resp, err := c.call(ctx, "wait for messages of topic "+c.topic, broker, protocol.Notification, header.Of(&protocol.NotificationHeader{
 		ConsumerGroup: c.group, Topic: c.topic, QueueID: protocol.AnyQueue, PollTime: c.cfg.pull.hold.Milliseconds(),
@@ -87,7 +86,7 @@ func (c *SimpleConsumer) pop(ctx context.Context, op string, from *popTurn, n in
 		h.InitMode = protocol.PopFromMax
 	}
 	if h.Order {
-		h.AttemptID = cmp.Or(from.attempt, message.NewUniqueID())
+		h.AttemptID = cmp.Or(from.failedAttemptID, message.NewUniqueID())
 	}
 	visibleAt := time.Now().Add(invisible)
 	resp, err := c.call(ctx, op, from.broker, protocol.PopMessage, header.Of(&h), 0, protocol.PollingTimeout, protocol.PollingFull, protocol.PullNotFound)
@@ -120,11 +119,11 @@ func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visib
 	for _, m := range messages {
 		lists, stored := head, m.Property(message.PropPopCK)
 		_, mark := protocol.SplitPopRetryTopic(c.group, m.Topic)
-		// A retried message comes from the retry topic. The broker normally changes such a message: it restores the
-		// original topic, and adds the receipt handle as a property.
+		// A retried message comes from the retry topic. The broker normally restores its original topic, and adds the
+		// receipt handle as a property.
 		//
-		// The broker makes neither change if the message's properties would then exceed their limit of 32,767 bytes.
-		// Such a message arrives with the name of the retry topic, and the consumer builds the handle here.
+		// If that would push the properties over their limit of 32,767 bytes, the broker leaves the message unchanged.
+		// It then arrives with the name of the retry topic, and the consumer must build the handle itself.
 		unchanged := m.Topic != c.topic && mark != protocol.NotRetried
 		if unchanged {
 			lists.StartOffsetInfo, lists.OrderCountInfo, stored = "", "", ""

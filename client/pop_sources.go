@@ -22,12 +22,11 @@ import (
 //
 // A broker that does not respond also gets a watcher instead of pops, so it does not delay the other brokers' messages.
 type popSources struct {
-	// await is a function that blocks until a broker may have messages, and then returns true. It returns false if the
-	// broker does not respond.
+	// await blocks until a broker may have messages, and then returns true. It returns false if the broker does not
+	// respond.
 	//
-	// The last argument is "", or the attempt id of a failed POP request in ordered mode (see popTurn.attempt). The
-	// broker may have executed that request and locked queues, although no response arrived. A NOTIFICATION request
-	// finds the messages in those queues only if it carries the same id.
+	// In ordered mode, a POP request whose response was lost may have locked queues. The broker reports the messages of
+	// those queues only to a request with the same attempt id. So await gets that id, or "" if there is none.
 	await    func(ctx context.Context, broker, attempt string) bool
 	filtered bool // the subscription does not match all messages
 	watchers sync.WaitGroup
@@ -40,19 +39,19 @@ type popSources struct {
 
 // popSource records the outcome of a SimpleConsumer's recent POP requests to one broker.
 type popSource struct {
-	idle    bool   // its last pop found nothing or failed
-	watched bool   // a goroutine is waiting for new messages at this broker
-	misses  int    // pops in a row that found nothing or failed
-	unheard string // the attempt id of an ordered pop without a response
+	idle            bool   // whether the last POP request found nothing or failed
+	watched         bool   // whether a goroutine is waiting for new messages at this broker
+	misses          int    // number of POP requests in a row that found nothing or failed
+	failedAttemptID string // the attempt id of a failed POP request in ordered mode, or ""
 }
 
-// popTurn names the broker to which the next pop is sent.
+// popTurn names the broker to which the next POP request is sent.
 type popTurn struct {
 	broker string
-	// attempt is the attempt id of an earlier POP request for ordered messages that has failed, or "" if there is none.
-	// The broker may have handed out messages in a response that was lost. The next request repeats the id to get those
-	// messages again. Otherwise they would block their queues until their invisible time ends.
-	attempt string
+	// failedAttemptID is the attempt id of an earlier POP request in ordered mode that has failed, or "" if there is
+	// none. The broker may have handed out messages in a response that was lost. The next request repeats the id to get
+	// those messages again. Otherwise they would block their queues until their invisible time ends.
+	failedAttemptID string
 }
 
 func newPopSources(await func(ctx context.Context, broker, attempt string) bool, filtered bool) *popSources {
@@ -83,7 +82,7 @@ func (s *popSources) next(ctx context.Context, r *route.Route) (*popTurn, <-chan
 			ready = append(ready, name)
 		case !b.watched && ctx.Err() == nil:
 			b.watched = true
-			misses, attempt := b.misses, b.unheard
+			misses, attempt := b.misses, b.failedAttemptID
 			s.watchers.Go(func() { s.watch(ctx, name, misses, attempt) })
 		}
 	}
@@ -92,21 +91,19 @@ func (s *popSources) next(ctx context.Context, r *route.Route) (*popTurn, <-chan
 	}
 	s.turn++
 	name := ready[s.turn%len(ready)]
-	t := &popTurn{broker: name, attempt: s.brokers[name].unheard}
-	s.brokers[name].unheard = ""
+	t := &popTurn{broker: name, failedAttemptID: s.brokers[name].failedAttemptID}
+	s.brokers[name].failedAttemptID = ""
 	return t, nil
 }
 
-// watch waits until the given broker may have messages, and then lets Receive send POP requests to it again. The
-// argument "misses" is the number of consecutive POP requests to that broker that were empty or failed.
+// watch waits until the given broker may have messages, and then lets Receive send POP requests to it again.
 func (s *popSources) watch(ctx context.Context, broker string, misses int, attempt string) {
 	began := time.Now()
 	found := s.await(ctx, broker, attempt)
-	// Pause if three or more pops in a row were empty or failed. The pause doubles with each further one, from 1 ms to
-	// 256 ms. The time spent in s.await counts as part of the pause.
+	// Pause after three or more misses (POP requests in a row that were empty or failed), to prevent a busy loop. The
+	// broker may keep reporting messages that no POP request gets, for example because too many are unacknowledged.
 	//
-	// The pause prevents a busy loop. A NOTIFICATION response may report messages that the next pop does not get, for
-	// example because too many messages are unacknowledged.
+	// The pause doubles with each further miss, from 1 ms to 256 ms. The time spent in s.await counts as part of it.
 	if misses > 2 {
 		sleep.For(ctx, time.Millisecond<<min(misses-3, 8)-time.Since(began))
 	}
@@ -121,25 +118,22 @@ func (s *popSources) watch(ctx context.Context, broker string, misses int, attem
 // normal for such a consumer, and must not cause long pauses. With 6 misses, popSources.watch pauses for 8 ms.
 const maxFilteredMisses = 6
 
-// popped is called after each POP request, to record the result. The argument "found" is true if the response contained
-// messages.
+// popped records the result of a POP request.
 //
-// The argument "unheard" is the attempt id of a request that has failed in ordered mode, and "" otherwise. The response
-// to that request may have been lost. The next request repeats the id, so that the broker returns the lost messages
-// again.
-func (s *popSources) popped(broker string, found bool, err error, unheard string) {
+// If the request has failed in ordered mode, the caller passes its attempt id. The next request repeats that id, so
+// that the broker returns the messages of a lost response again.
+func (s *popSources) popped(broker string, gotMessages bool, err error, failedAttemptID string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	b := s.brokers[broker]
-	if unheard != "" {
-		b.unheard = unheard
+	if failedAttemptID != "" {
+		b.failedAttemptID = failedAttemptID
 	}
 	switch {
-	case found:
+	case gotMessages:
 		b.misses = 0
-	// Cap b.misses, the count of empty or failed pops, if the consumer has a filter. Empty pops are then normal,
-	// because a NOTIFICATION response also reports messages that do not match. A high count would cause a long pause,
-	// and delay the next matching message.
+	// With a filter, empty responses are normal, because a NOTIFICATION response also reports messages that do not
+	// match. Keep the count of misses low. A high count would cause a long pause, and delay the next matching message.
 	case s.filtered && err == nil:
 		b.idle, b.misses = true, min(b.misses+1, maxFilteredMisses)
 	default:
@@ -161,15 +155,15 @@ func (s *popSources) signalLocked() {
 // close blocks until the goroutines that wait for messages at the brokers have returned. The caller must first cancel
 // the context that it has passed to popSources.next.
 func (s *popSources) close() {
-	// Call routeChanged only because it locks s.mu, and so waits for a running popSources.next to finish. Otherwise
-	// popSources.next could start a goroutine after s.watchers.Wait has returned.
+	// Wait for a running popSources.next, which could still start a watcher. routeChanged does this by locking s.mu.
 	s.routeChanged(nil)
 	s.watchers.Wait()
 }
 
-// unlessClosed calls f unless the consumer is being closed. ctx must be the context that SimpleConsumer.Close cancels.
+// unlessClosed calls f if the consumer is still open. ctx must be the context that SimpleConsumer.Close cancels. Close
+// waits for a running f.
 //
-// The function f runs with s.mu held, so f must not block. If f is already running, Close waits until f has returned.
+// f runs with s.mu held, so it must not block.
 func (s *popSources) unlessClosed(ctx context.Context, f func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -23,9 +23,9 @@ type Producer struct {
 	cfg      producerConfig
 	s        *session
 	rotation *roundRobin
-	// recent keeps each sharding key on the same queue during a short outage of a broker. It does so by remembering
-	// queues that have just disappeared from a topic's route. A key selects its queue from the list of all queues, so a
-	// shorter list would move keys to other queues.
+	// recent remembers queues that have just disappeared from a topic's route, so that sharding keys keep their queues
+	// during a short outage of a broker. A key selects its queue from the list of all queues, and a shorter list would
+	// give a different result.
 	recent *recentQueues
 	// homes is used for topics that have a deduplication window. It assigns each message to one broker group, called
 	// the message's home. All attempts to send the message go to that group, so that the group can recognize a
@@ -37,19 +37,16 @@ type Producer struct {
 	checks   *checks      // nil unless the option CheckTransaction is set
 	replies  *replies
 
-	// SendAsync uses the next three fields:
-	//   - "merger" combines several sends into one request, if the broker supports such requests.
-	//   - "flusher" writes ordinary send requests to the network, for brokers without that support.
-	//   - "callbacks" calls the application's functions with the results.
-	merger    merger
-	flusher   flusher
-	callbacks callbackQueue
-	// blocked counts the calls of Send and SendTo that are waiting for their result, except those in a Linger batch.
-	// When the count reaches mergeSendsFrom, Send may combine messages into one request, as SendAsync does.
-	blocked atomic.Int32
+	// The next three fields carry out the work of SendAsync.
+	merger    merger        // combines several sends into one request, if the broker supports that
+	flusher   flusher       // writes the requests that do not pass through the merger
+	callbacks callbackQueue // calls the application's functions with the results
+	// waitingSends counts the calls of Send and SendTo that wait for their result, outside of Linger batches. When the
+	// count reaches mergeSendsFrom, Send may combine messages into one request.
+	waitingSends atomic.Int32
 
-	// mu guards the field "closed". Each send holds mu for reading while it adds itself to the WaitGroup below. So no
-	// send can start after Close has begun to wait for that WaitGroup.
+	// mu guards the closed flag. A send holds mu for reading while it adds itself to the WaitGroup, so that no send can
+	// start after Close has begun to wait.
 	mu     sync.RWMutex
 	closed bool
 	sends  sync.WaitGroup
@@ -83,9 +80,8 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 	role := roles{producer: cfg.group, handler: producerRequests{c, waiting}, allBrokers: c != nil}
 	// Use binary request headers if possible, because JSON headers would take a fifth of the CPU time of a send.
 	//
-	// Binary headers need cfg.template, the name of the topic from which auto-created topics copy their settings. Every
-	// send request must have a header field for that name. The binary encoding leaves out empty fields, so with an
-	// empty name the broker would refuse the request.
+	// That is not possible if the option TopicTemplate is "". Brokers require the header field with the template's
+	// name, but the binary encoding leaves out empty fields.
 	if cfg.template != "" {
 		role.headers = remoting.Binary
 	}
@@ -121,7 +117,7 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 // Close waits for the producer's running work and then closes its connections. It waits for sends, which take at most
 // [SendTimeout], for the callbacks of SendAsync, for request-reply calls and for local transactions.
 //
-// After Close, the other methods fail with [ErrClosed]. Close always returns nil.
+// After Close, all methods that need a server fail with [ErrClosed]. Close always returns nil.
 func (p *Producer) Close() error {
 	p.mu.Lock()
 	closed := p.closed
@@ -171,33 +167,36 @@ func (p *Producer) closedError(m *Message) *Error {
 // flushing to disk and replication. If a broker is unreachable or refuses the message temporarily, Send retries at
 // other brokers, see [SendRetries].
 //
+// After some errors the message may be stored nevertheless, see [Error.MaybeStored] and [ErrNotDurable].
+//
 // If the message has a ShardingKey, the key determines the queue. Send then never tries another broker, and follows the
 // retry rules of [Producer.SendTo].
 //
+// # Topics with deduplication
+//
 // A topic may have a deduplication window: a period in which brokers recognize a repeated message and store it only
-// once, see [SendResult.Duplicate].
+// once, see [SendResult.Duplicate]. Only the broker group that has stored a message can recognize its duplicate, so all
+// attempts go to the same broker group. The first of these rules that applies selects it:
+//  1. If a ShardingKey or the [SelectQueue] function selects a queue, Send uses the broker group of that queue.
+//  2. If the topic deduplicates by key and the message has keys, the keys determine the broker group.
+//  3. Otherwise the message id determines the broker group.
 //
-// For such a topic, all attempts go to the same broker group. Only the group that has stored a message can recognize
-// its duplicate. The first of these rules that applies selects the group:
-//  1. If a ShardingKey or the [SelectQueue] function selects a queue, Send uses the group of that queue.
-//  2. If the topic deduplicates by key and the message has keys, the keys determine the group.
-//  3. Otherwise the message id determines the group.
+// While that broker group does not respond or has no master, Send keeps trying until [SendTimeout] has passed. Setting
+// [SendRetries] to 0 turns this off.
 //
-// While that group does not respond or has no master, Send keeps trying until [SendTimeout] has passed. It does not
-// retry if [SendRetries] is 0.
-//
-// Each call of Send gives the message a new id. So if the application itself calls Send again for a message,
-// brokers recognize the duplicate only if the topic deduplicates by message key.
-//
-// After some errors the message may be stored nevertheless, see [Error.MaybeStored] and [ErrNotDurable].
+// Each call of Send gives the message a new id. So if the application itself calls Send again for a message, brokers
+// recognize the duplicate only if the topic deduplicates by message key.
 func (p *Producer) Send(ctx context.Context, m *Message) (SendResult, error) {
 	return p.sendMessage(ctx, m, Queue{})
 }
 
 // SendTo sends a message to the given queue and blocks until the broker has stored it.
 //
-// While the broker cannot be reached, SendTo retries, at most until [SendTimeout] has passed. It makes no such retries
-// if [SendRetries] is 0. After other failures, SendTo retries only if the topic has a deduplication window.
+// SendTo retries in two cases:
+//   - The broker cannot be reached. SendTo then keeps trying until [SendTimeout] has passed.
+//   - The topic has a deduplication window. SendTo then retries other temporary failures too, like [Producer.Send].
+//
+// Setting [SendRetries] to 0 turns off all retries.
 func (p *Producer) SendTo(ctx context.Context, q Queue, m *Message) (SendResult, error) {
 	if m != nil && q.Topic != "" && q.Topic != m.Topic {
 		return SendResult{}, invalid(opSend(m), fmt.Errorf("queue %s does not belong to topic %s", q, m.Topic))
@@ -230,8 +229,8 @@ func (p *Producer) sendAndWait(ctx context.Context, m *Message, q Queue) (SendRe
 		}
 		return b.wait(ctx, i)
 	}
-	concurrent := p.blocked.Add(1)
-	defer p.blocked.Add(-1)
+	concurrent := p.waitingSends.Add(1)
+	defer p.waitingSends.Add(-1)
 	if q == (Queue{}) && p.mergesSend(int(concurrent)) {
 		return p.sendMerged(ctx, m)
 	}
@@ -351,12 +350,11 @@ func (p *Producer) sendByRoute(
 // sendToQueue sends the encoded message o to the queue q. While the broker cannot be reached or is shutting down,
 // sendToQueue tries again until the deadline. These retries cannot change the order of messages, because the failed
 // attempts have stored nothing.
-//
-// sendToQueue does not retry if the broker has been missing from the name servers' routes for more than one route
-// refresh interval. Such a broker is not expected to come back.
 func (p *Producer) sendToQueue(
 	ctx context.Context, deadline time.Time, o *outgoing, r *route.Route, q Queue,
 ) (SendResult, *Error) {
+	// Retry only at a broker that is in the routes, or has left them within the last route refresh interval. A broker
+	// that has been gone for longer is not expected to come back.
 	_, known := p.s.broker(q)
 	recent := p.recent.add(r, r.Write, time.Now())
 	known = known || slices.Contains(recent, q.wire())
@@ -390,9 +388,8 @@ func (p *Producer) sendWithRetries(
 		}
 		tried = append(tried, q.Broker)
 		maybeStored = maybeStored || err.MaybeStored
-		// Choose the error to return if all attempts fail. Normally that is the newest error. But keep the previous
-		// error if this attempt timed out before its request was sent (CodeTimeout without MaybeStored). Such a timeout
-		// only means that no time was left to connect. The previous error shows the real cause.
+		// Remember the newest error, to return it if all attempts fail. Skip a timeout that happened before the request
+		// was sent: it only means that no time was left to connect, while the previous error shows the real cause.
 		if last == nil || err.Code != CodeTimeout || err.MaybeStored {
 			last = err
 		}
@@ -437,9 +434,9 @@ func (p *Producer) sendWithRetries(
 	return SendResult{}, last
 }
 
-// tryDeadline returns the deadline for one attempt to send to the given broker. If the send can still be retried at
-// another broker, the attempt ends after TryTimeout, to leave time for that retry. If not, giving up early would gain
-// nothing, so the attempt may last until the deadline of the whole send.
+// tryDeadline returns the deadline for one attempt to send to the given broker. The attempt normally ends after
+// TryTimeout, to leave time for a retry at another broker. When that retry is impossible, the attempt may use all the
+// time up to the deadline of the whole send.
 func (p *Producer) tryDeadline(
 	now, deadline time.Time, r *route.Route, tried []string, broker string, retries int,
 ) time.Time {
@@ -467,9 +464,8 @@ func hasOther(r *route.Route, tried []string, broker string) bool {
 // also refreshes the cached route if the route is older than masterPoll.
 const masterPoll = 50 * time.Millisecond
 
-// waitForMaster pauses between two attempts to send, to give a broker time to restart or to become master. It returns
-// true after sleeping for the duration masterPoll. It returns false if that would pass the deadline, or if ctx is
-// canceled.
+// waitForMaster sleeps for masterPoll between two attempts to send, to give a broker time to restart or to become
+// master. It returns false if the send must give up, because the pause would pass the deadline or ctx has ended.
 func waitForMaster(ctx context.Context, deadline time.Time) bool {
 	return time.Now().Add(masterPoll).Before(deadline) && sleep.For(ctx, masterPoll)
 }
@@ -540,9 +536,9 @@ func (p *Producer) sendOnce(
 // attempted is called after each attempt to send to a broker. It records the outcome, so that later messages avoid a
 // broker that has failed.
 func (p *Producer) attempted(topic, broker, addr string, took time.Duration, failed *Error) {
-	// Do not tell the built-in LatencyFaultTolerance about the failure of a master that has since been replaced. It
-	// records failures by broker group, so the producer would avoid the group's healthy new master. An application's
-	// own LatencyFaultTolerance is told about every attempt.
+	// Hide the failure of a replaced master from the built-in LatencyFaultTolerance. It records failures by broker
+	// group, so the producer would avoid the healthy new master. An application's own implementation sees every
+	// attempt.
 	_, isDefault := p.cfg.faults.(*faults)
 	outdated := isDefault && failed != nil && p.replaced(topic, broker, addr)
 	if p.cfg.faults != nil && !outdated {

@@ -10,12 +10,8 @@ import (
 	"time"
 )
 
-// SendAsync sends a message like [Producer.Send], but does not wait for the result. It blocks only while [MaxInFlight]
-// messages have no result yet.
-//
-// If several messages are waiting for the same broker, the producer sends them in one network write. It never delays a
-// message to collect more. With a Goddard broker, it also combines the waiting messages of one topic into a single
-// request. Combined messages without a sharding key go to the same queue.
+// SendAsync sends a message like [Producer.Send], but does not wait for the result. The caller must not change the body
+// before the callback is called. Messages that are in flight at the same time may be stored in any order.
 //
 // SendAsync calls the callback exactly once, on another goroutine. If the callback is nil, the result is ignored.
 // Callbacks may run concurrently, and one that blocks does not delay the others. A callback must not call Flush or
@@ -24,12 +20,16 @@ import (
 // If ctx ends before the message has a result, the callback receives the error of ctx. So if the send must outlive a
 // request to a web server, wrap the context of that request with [context.WithoutCancel].
 //
-// Messages that are in flight at the same time may be stored in any order. The caller must not change the body before
-// the callback is called.
+// SendAsync blocks while [MaxInFlight] messages have no result yet. With [Linger], it may also wait for the topic's
+// route, if a sharding key or the [SelectQueue] function chooses the queue.
+//
+// If several messages are waiting for the same broker, the producer sends them in one network write. Without Linger, it
+// never delays a message to collect more. With a Goddard broker, it also combines the waiting messages of one topic
+// into a single request. Combined messages without a sharding key go to the same queue.
 func (p *Producer) SendAsync(ctx context.Context, m *Message, done func(SendResult, error)) {
 	ctx, m = p.cfg.tracers.sendStart(ctx, m)
 	c := asyncCalls.Get().(*asyncCall)
-	c.ctx, c.done, c.traced, c.generation = ctx, done, m != nil, p.inFlight.add()
+	c.ctx, c.done, c.traced, c.period = ctx, done, m != nil, p.inFlight.add()
 	if err := p.inFlight.begin(ctx); err != nil {
 		c.err = wrap(opSend(m), "", err)
 		p.callbacks.add(c)
@@ -42,8 +42,8 @@ func (p *Producer) SendAsync(ctx context.Context, m *Message, done func(SendResu
 // returns an error, the caller must report that error. Otherwise the send will report its own result, by calling
 // Producer.complete.
 //
-// If Close has already begun, beginAsync refuses the message. A later Close first waits for beginAsync to return
-// (p.sends), and then for the callback to return (c.generation.calls).
+// Once Close has begun, beginAsync refuses the message. For a message that was accepted, Close waits until its callback
+// has returned.
 func (p *Producer) beginAsync(c *asyncCall, m *Message) *Error {
 	if !p.register() {
 		return p.closedError(m)
@@ -73,25 +73,24 @@ type inFlight struct {
 	slots chan struct{} // holds one element per call; its capacity is MaxInFlight
 
 	mu      sync.Mutex
-	current *generation
+	current *flushPeriod
 }
 
-// generation counts the unfinished calls of SendAsync that began between two calls of Flush. Each Flush starts a new
-// generation and waits only for the older generations. So Flush can return even while other goroutines keep sending.
-type generation struct {
-	before <-chan struct{} // closed when the calls of earlier generations have ended
+// flushPeriod counts the unfinished calls of SendAsync that began between two calls of Flush. Each Flush starts a new
+// period and waits only for the earlier periods. So Flush can return even while other goroutines keep sending.
+type flushPeriod struct {
+	before <-chan struct{} // closed when the calls of earlier periods have ended
 	calls  sync.WaitGroup
 }
 
 func newInFlight(limit int) *inFlight {
 	none := make(chan struct{})
 	close(none)
-	return &inFlight{slots: make(chan struct{}, limit), current: &generation{before: none}}
+	return &inFlight{slots: make(chan struct{}, limit), current: &flushPeriod{before: none}}
 }
 
-// begin counts one more call of SendAsync as in flight. If the limit MaxInFlight is reached, it first waits until
-// another send has its result. Unless begin returns an error, the caller must call inFlight.end when its send has
-// ended.
+// begin counts one more call of SendAsync as in flight. At the limit MaxInFlight, it first waits until another send has
+// its result. If begin returns nil, the caller must call inFlight.end when its send has ended.
 func (f *inFlight) begin(ctx context.Context) error {
 	select {
 	case f.slots <- struct{}{}:
@@ -108,10 +107,9 @@ func (f *inFlight) begin(ctx context.Context) error {
 
 func (f *inFlight) end() { <-f.slots }
 
-// add records a new asynchronous send, so that a later Flush or Close waits for it. It returns the current generation,
-// which counts the sends since the last Flush. After the send's callback has returned, Done must be called on that
-// generation's WaitGroup.
-func (f *inFlight) add() *generation {
+// add records a new asynchronous send, so that a later Flush or Close waits for it. The caller must call Done on the
+// returned period's WaitGroup after the send's callback has returned.
+func (f *inFlight) add() *flushPeriod {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.current.calls.Add(1)
@@ -124,7 +122,7 @@ func (f *inFlight) flushed() <-chan struct{} {
 	done := make(chan struct{})
 	f.mu.Lock()
 	g := f.current
-	f.current = &generation{before: done}
+	f.current = &flushPeriod{before: done}
 	f.mu.Unlock()
 	go func() {
 		<-g.before

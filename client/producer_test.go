@@ -478,7 +478,7 @@ func TestTimeoutKeepsOtherCalls(t *testing.T) {
 		t.Fatal(err)
 	}
 	// The response to a heartbeat would show that the connection works.
-	await(t, "the first heartbeat", func() bool { return p.s.announced.Load() == p.s.routeChanges.Load() })
+	await(t, "the first heartbeat", func() bool { return p.s.routeChangesAtHeartbeat.Load() == p.s.routeChanges.Load() })
 	s.all(protocol.SendMessageV2, once(slow, silence, stored(protocol.Success)))
 	patient := make(chan error, 1)
 	go func() { patient <- second(p.Send(context.Background(), hello())) }()

@@ -21,7 +21,7 @@ import (
 // progressStore stores the progress of a consumer: the offset of the next message in each queue. It corresponds to
 // RocketMQ's interface OffsetStore.
 type progressStore interface {
-	// load returns the stored consumer offset for q. The result "found" is false if no offset is stored.
+	// load returns the stored consumer offset for q, and whether there is one.
 	load(ctx context.Context, q Queue) (offset int64, found bool, err error)
 	store(ctx context.Context, q Queue, offset int64) error
 	// flush saves all unsaved offsets. Until then, an offset passed to progressStore.store may be only in memory.

@@ -64,26 +64,24 @@ type pullRequest struct {
 	// from a heartbeat.
 	inline       bool
 	subscription *protocol.SubscriptionData
-	// large lets a consumer with a backlog catch up in fewer round trips. It is the number of messages to ask for
-	// instead of the usual batch size (pullConfig.batch). Such a request is called a large pull. The pull keeps the
-	// usual size if large does not exceed it, or if the application has set PullBatch.
+	// largeBatchSize is the number of messages to ask for while the queue has a backlog, so that the consumer catches
+	// up in fewer round trips. pullRequest.sizeNextPull sets it after each pull.
 	//
-	// After each pull, pullRequest.grow computes large from the queue's backlog.
-	large int
+	// It takes effect only if it exceeds the usual batch size. The option PullBatch turns it off.
+	largeBatchSize int
 	// brokerID selects the master or the slave to pull from. Each pull response suggests the broker for the next
 	// pull.
 	brokerID int64
 }
 
-// pullResult is the response to a pull. It holds the messages that match the filter, and three queue offsets:
-//   - "next" is the offset at which the next pull starts.
-//   - "min" is the offset of the oldest message in the queue.
-//   - "max" is the offset after the newest message.
+// pullResult is the response to a pull.
 type pullResult struct {
-	status         pullStatus
-	messages       []*Received
-	next, min, max int64
-	suggested      int64 // id of the broker to pull from next
+	status    pullStatus
+	messages  []*Received // the messages that match the filter
+	next      int64       // the offset at which the next pull starts
+	min       int64       // the offset of the oldest message in the queue
+	max       int64       // the offset after the newest message
+	suggested int64       // id of the broker to pull from next
 }
 
 // pull sends one pull request and blocks until the broker responds. If there are no new messages, the broker waits for
@@ -100,12 +98,12 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	deadline := time.Now().Add(cfg.hold + pullExtraTimeout)
 	req := &remoting.Command{Code: protocol.PullMessage, Header: cfg.header(r, slave)}
 	t := trip{addr: addr}
-	// With a backlog, expect a big response. So send the request with pullInto, which saves allocations by copying the
-	// response into a reused buffer. finishTrip then sends the request only if it is still unsent or must be repeated.
+	// With a backlog, the response will be big. Send the request with pullInto, which saves allocations by copying the
+	// response into a reused buffer.
 	//
-	// Without a backlog, let finishTrip send the request. That is faster for small pulls: several requests can share
-	// one system call, while pullInto makes one for each request.
-	if r.large > cfg.batch {
+	// Small pulls are left to finishTrip. There, several requests can share one system call, while pullInto makes one
+	// for each request.
+	if r.largeBatchSize > cfg.batchSize {
 		var buffer *pullBuffer
 		t, buffer = s.pullInto(ctx, deadline, addr, req)
 		defer buffer.release()
@@ -129,7 +127,7 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 		max:       h.MaxOffset,
 		suggested: h.SuggestBrokerID,
 	}
-	r.grow(a)
+	r.sizeNextPull(a)
 	if status != pullFound {
 		return a, nil
 	}
@@ -160,7 +158,7 @@ func (cfg *pullConfig) header(r *pullRequest, slave bool) *protocol.PullRequest 
 		Topic:          []byte(r.queue.Topic),
 		QueueID:        int32(r.queue.ID),
 		QueueOffset:    r.offset,
-		MaxMessages:    int32(cfg.batch),
+		MaxMessages:    int32(cfg.batchSize),
 		SysFlag:        protocol.PullSuspend,
 		SuspendTimeout: cfg.hold.Milliseconds(),
 		SubVersion:     r.subscription.SubVersion,
@@ -169,8 +167,8 @@ func (cfg *pullConfig) header(r *pullRequest, slave bool) *protocol.PullRequest 
 		RequestSource:  -1,
 		BrokerName:     []byte(r.queue.Broker),
 	}
-	if r.large > cfg.batch && !cfg.fixedBatch {
-		h.LargeMessages = int32(r.large)
+	if r.largeBatchSize > cfg.batchSize && !cfg.fixedBatch {
+		h.LargeMessages = int32(r.largeBatchSize)
 	}
 	if r.inline {
 		h.SysFlag |= protocol.PullSubscription
@@ -183,8 +181,8 @@ func (cfg *pullConfig) header(r *pullRequest, slave bool) *protocol.PullRequest 
 	return h
 }
 
-// readAddr returns the address of the broker from which to pull q. This is the broker with the given id. If the route
-// does not list that id, it is the master of the same broker group, or a slave if there is no master.
+// readAddr returns the address of the broker from which to pull q. It uses the first of these that the route lists: the
+// broker with the given id, the master, or a slave.
 func (s *session) readAddr(op string, q Queue, id int64) (addr string, slave bool, failed *Error) {
 	b, ok := s.broker(q)
 	if !ok || b.Addr(id) == "" {

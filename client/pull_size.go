@@ -10,19 +10,17 @@ package client
 // maxLargePull is the maximum number of messages that a consumer with a backlog asks for in one pull.
 const maxLargePull = 1024
 
-// grow sets the size of the next pull to twice the backlog that this pull has found. The factor leaves room for
-// messages that arrive in the meantime. grow must be called before r.offset is advanced.
-func (r *pullRequest) grow(a *pullResult) {
-	r.large = int(min(2*max(a.max-r.offset, 0), maxLargePull))
+// sizeNextPull sets the size of the next pull to twice the backlog that this pull has found. The factor leaves room for
+// messages that arrive in the meantime. It must be called before r.offset is advanced.
+func (r *pullRequest) sizeNextPull(a *pullResult) {
+	r.largeBatchSize = int(min(2*max(a.max-r.offset, 0), maxLargePull))
 }
 
-// pullRoom returns how many more messages of this queue the consumer has room for. Two options limit the pulled
-// messages that it keeps in memory: CachedMessages limits their number, and CachedSpan how far apart their offsets are.
-// If the application has set a pull interval, pullRoom returns 0, which turns large pulls off.
+// pullRoom returns how many more messages of this queue fit within the limits CachedMessages and CachedSpan. With the
+// option PullInterval, it returns 0.
 //
-// The result limits only large pulls. If the usual batch size is 32 and pullRoom returns 10, the pull still asks for 32
-// messages, and so can exceed the two limits. groupQueue.full then decides whether the consumer must stop pulling until
-// there is room again.
+// The result limits only the extra-large pulls during a backlog. A pull never shrinks below the usual batch size: if
+// that is 32 and pullRoom returns 10, the pull still asks for 32 messages.
 func (q *groupQueue) pullRoom() int {
 	cfg := &q.c.cfg
 	if cfg.pullInterval > 0 { // the application limits its rate by the number of pulls

@@ -136,8 +136,8 @@ func (c *Consumer) renewLocks(ctx context.Context) bool {
 func (c *Consumer) lockLost(q *groupQueue) {
 	c.s.cfg.logger.Warn("lock of a queue lost, its latest messages may be delivered again", "topic", q.queue.Topic,
 		"broker", q.queue.Broker, "queue", q.queue.ID, "group", c.cfg.group)
-	if q.abandon() {
-		c.release(q)
+	if q.dropAfterLockLoss() {
+		c.handOver(q)
 	}
 	c.rebalanceSoon()
 }

@@ -9,11 +9,11 @@ import "github.com/goddard-mq/goddard/internal/wire/multisend"
 // stored and pulled together, which takes fewer operations. Later bursts go to other queues, so that all queues get an
 // equal share over time. The zero value is ready to use.
 type queueShares struct {
-	// owed is the number of messages by which each queue is behind its equal share. For example, round robin assigns
-	// one message each to the queues A, B and C, but moveRun moves all three to A. The values are then -2 for A, and 1
-	// each for B and C.
-	owed map[queueOfTopic]int
-	run  []*asyncSend // the messages that gather has collected so far for one request
+	// behind holds the number of messages by which each queue is behind its equal share. For example, round robin
+	// assigns one message each to the queues A, B and C, but assignBurst moves all three to A. Then B and C are each
+	// behind by 1, and A by -2.
+	behind map[queueOfTopic]int
+	burst  []*asyncSend // the messages that gather has collected so far for one request
 }
 
 // queueOfTopic identifies a queue among those of one topic.
@@ -37,43 +37,42 @@ func (s *queueShares) gather(sends []*asyncSend) {
 			continue
 		}
 		m := a.message()
-		if len(s.run) == multisend.MaxMessages || size+m.Size() > multisend.MaxBytes {
-			s.moveRun()
+		if len(s.burst) == multisend.MaxMessages || size+m.Size() > multisend.MaxBytes {
+			s.assignBurst()
 			size = 0
 		}
-		s.run = append(s.run, a)
+		s.burst = append(s.burst, a)
 		size += m.Size()
 	}
-	s.moveRun()
+	s.assignBurst()
 }
 
-// moveRun gives one target queue to all messages in s.run, and empties s.run. That slice holds the messages that gather
-// has collected for one request.
+// assignBurst gives all messages in s.burst the same target queue, and empties s.burst.
 //
 // Round robin has already assigned a queue to each message. The target is one of these queues, because their brokers
-// are known to be connected and usable. To keep the load even, moveRun picks the queue that is furthest behind its
-// equal share of the messages (s.owed).
-func (s *queueShares) moveRun() {
-	defer func() { s.run = emptied(s.run) }()
-	if len(s.run) < 2 {
+// are known to be connected and usable. To keep the load even, it is the one that is furthest behind its equal share of
+// the messages.
+func (s *queueShares) assignBurst() {
+	defer func() { s.burst = emptied(s.burst) }()
+	if len(s.burst) < 2 {
 		return
 	}
-	if s.owed == nil {
-		s.owed = map[queueOfTopic]int{}
+	if s.behind == nil {
+		s.behind = map[queueOfTopic]int{}
 	}
 	var chosen *asyncSend
 	most := 0
-	for _, a := range s.run {
+	for _, a := range s.burst {
 		q := queueOfTopic{a.queue.Broker, a.queue.ID}
-		owed := s.owed[q] + 1
-		s.owed[q] = owed
+		owed := s.behind[q] + 1
+		s.behind[q] = owed
 		if chosen == nil || owed > most {
 			chosen = a
 			most = owed
 		}
 	}
-	s.owed[queueOfTopic{chosen.queue.Broker, chosen.queue.ID}] -= len(s.run)
-	for _, a := range s.run {
+	s.behind[queueOfTopic{chosen.queue.Broker, chosen.queue.ID}] -= len(s.burst)
+	for _, a := range s.burst {
 		a.queue = chosen.queue
 		a.trip.addr = chosen.trip.addr
 		a.trip.conn = chosen.trip.conn

@@ -37,18 +37,18 @@ type Reader struct {
 	cancel context.CancelFunc
 	work   sync.WaitGroup
 
-	startToken chan struct{} // a lock held by start; waiting for it can be canceled
+	startLock chan struct{} // held by Reader.start; a channel, so that waiting for it can be canceled
 	// startFailure is the error of the last attempt to start reading, and failedAt is the time when that attempt ended.
-	// The channel startToken is the mutex for both fields: a send locks it, and a receive unlocks it.
+	// startLock guards both fields.
 	startFailure error
 	failedAt     time.Time
 
 	// mu guards the fields below.
-	mu       sync.Mutex
-	started  bool
-	assigned bool // whether new queues of the topic are ignored, because of ReadQueues, Assign or UntilEnd
-	queues   map[Queue]*readQueue
-	returned []delivery // pulled messages left over when the application broke out of a loop over Messages
+	mu          sync.Mutex
+	started     bool
+	fixedQueues bool // whether new queues of the topic are ignored, because of ReadQueues, Assign or UntilEnd
+	queues      map[Queue]*readQueue
+	leftovers   []delivery // messages that were still unread when the application left a loop over Messages
 }
 
 // delivery is what a readQueue passes to Poll: messages, an error, or the end of the queue.
@@ -81,7 +81,7 @@ func NewReader(topic string, options ...ReaderOption) (*Reader, error) {
 	r := &Reader{
 		cfg: cfg, topic: topic, subscription: subscription,
 		deliveries: make(chan delivery), routeUpdated: make(chan struct{}, 1),
-		startToken: make(chan struct{}, 1), queues: map[Queue]*readQueue{},
+		startLock: make(chan struct{}, 1), queues: map[Queue]*readQueue{},
 	}
 	r.s, err = newSession(cfg.cluster, roles{changed: r.routeChanged})
 	if err != nil {
@@ -120,8 +120,8 @@ const startRetryDelay = time.Second
 func (r *Reader) start(ctx context.Context) error {
 	op := "read topic " + r.topic
 	select {
-	case r.startToken <- struct{}{}:
-		defer func() { <-r.startToken }()
+	case r.startLock <- struct{}{}:
+		defer func() { <-r.startLock }()
 	case <-ctx.Done():
 		return wrap(op, "", ctx.Err())
 	}
@@ -168,11 +168,11 @@ func (r *Reader) startOnce(ctx context.Context, op string) error {
 	return r.startReading(placed)
 }
 
-// checkQueues returns an error if any wanted queue is missing from "queues", the list of the topic's queues.
-func checkQueues(wanted, queues []Queue) error {
+// checkQueues returns an error if a wanted queue is not among the existing queues of the topic.
+func checkQueues(wanted, existing []Queue) error {
 	for _, q := range wanted {
-		if !slices.Contains(queues, q) {
-			return noQueue(q, queues)
+		if !slices.Contains(existing, q) {
+			return noQueue(q, existing)
 		}
 	}
 	return nil
@@ -205,7 +205,7 @@ func (r *Reader) startReading(placed []*readQueue) error {
 		return invalid("read topic "+r.topic, ErrClosed)
 	}
 	r.started = true
-	r.assigned = len(r.cfg.queues) > 0 || r.cfg.untilEnd
+	r.fixedQueues = len(r.cfg.queues) > 0 || r.cfg.untilEnd
 	r.addLocked(placed)
 	r.work.Go(r.followRoute)
 	return nil
@@ -217,9 +217,9 @@ func (r *Reader) isStarted() bool {
 	return r.started
 }
 
-// newReadQueues returns a readQueue for each given queue, but does not start to read. For each queue, it asks the
-// broker for the offset that corresponds to the argument start. Reading will begin at that offset. With the option
-// UntilEnd, it also asks for the queue's current end, where reading will stop.
+// newReadQueues returns a readQueue for each given queue, but does not start to read. It asks the brokers for the
+// offset of the start position in each queue. With the option UntilEnd, it also asks for each queue's current end,
+// where reading will stop.
 func (r *Reader) newReadQueues(ctx context.Context, queues []Queue, start Start) ([]*readQueue, error) {
 	placed := make([]*readQueue, len(queues))
 	errs := make([]error, len(queues))
@@ -260,13 +260,9 @@ func (r *Reader) addLocked(placed []*readQueue) {
 // followRoute starts to read the queues that appear in the topic's route after reading has begun. It runs until the
 // reader is closed.
 //
-// Such a queue is read from the position set by StartAt. Two positions would skip new messages, and are replaced:
-//   - Instead of AtOffset(n), reading begins at the queue's first message.
-//   - Instead of Latest(), reading begins with the messages stored one hour before the reader started. The hour allows
-//     for a broker whose clock is behind.
-//
-// An old queue also appears in the route when its broker comes back after an outage. With Latest(), the reader may then
-// return up to an hour of old messages.
+// Start.ofLaterQueues chooses where to start in these queues, so that no new message is skipped. An old queue also
+// appears when its broker comes back after an outage. With Latest(), the reader may then return messages from up to an
+// hour before its start.
 func (r *Reader) followRoute() {
 	start := r.cfg.pull.start.ofLaterQueues(time.Now())
 	for {
@@ -282,7 +278,7 @@ func (r *Reader) followRoute() {
 		var missing []Queue
 		r.mu.Lock()
 		for _, q := range queuesOf(rt.Read) {
-			if r.queues[q] == nil && !r.assigned {
+			if r.queues[q] == nil && !r.fixedQueues {
 				missing = append(missing, q)
 			}
 		}
@@ -296,7 +292,7 @@ func (r *Reader) followRoute() {
 			continue
 		}
 		r.mu.Lock()
-		if r.ctx.Err() == nil && !r.assigned {
+		if r.ctx.Err() == nil && !r.fixedQueues {
 			r.addLocked(placed)
 		}
 		r.mu.Unlock()
@@ -347,19 +343,18 @@ func (r *Reader) Messages(ctx context.Context) iter.Seq2[*Received, error] {
 				yield(nil, err)
 				return
 			}
-			if !r.each(d, yield) {
+			if !r.yieldAll(d, yield) {
 				return
 			}
 		}
 	}
 }
 
-// each is the inner loop of Reader.Messages. For every message of d, it advances the read position and calls the
-// function "yield". That function is the body of the application's range loop.
+// yieldAll passes the messages of d to the application's range loop over Reader.Messages. It advances the read position
+// for each message.
 //
-// If the application leaves its loop, the result is false. The remaining messages are saved for the next call of
-// Reader.poll.
-func (r *Reader) each(d delivery, yield func(*Received, error) bool) bool {
+// It returns false if the application leaves its loop. The remaining messages are then saved in r.leftovers.
+func (r *Reader) yieldAll(d delivery, yield func(*Received, error) bool) bool {
 	for i, m := range d.msgs {
 		next := d.next
 		if i+1 < len(d.msgs) {
@@ -374,24 +369,23 @@ func (r *Reader) each(d delivery, yield func(*Received, error) bool) bool {
 		if d.msgs = d.msgs[i+1:]; len(d.msgs) > 0 {
 			r.mu.Lock()
 			defer r.mu.Unlock()
-			r.returned = append(r.returned, d)
+			r.leftovers = append(r.leftovers, d)
 		}
 		return false
 	}
 	return true
 }
 
-// takeReturned removes the next entry from r.returned, and returns that entry. An entry holds the messages that were
-// still unread when the application left a range loop over Reader.Messages.
+// takeLeftovers removes and returns the next messages that were still unread when the application left a range loop
+// over Reader.Messages. If there are none, the result has no messages.
 //
-// takeReturned discards an entry if Seek, Pause or Assign has affected its queue since the messages were pulled. If no
-// entry is left, the result has no messages.
-func (r *Reader) takeReturned() delivery {
+// It discards messages that Seek, Pause or Assign has made outdated.
+func (r *Reader) takeLeftovers() delivery {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for len(r.returned) > 0 {
-		d := r.returned[0]
-		r.returned = r.returned[1:]
+	for len(r.leftovers) > 0 {
+		d := r.leftovers[0]
+		r.leftovers = r.leftovers[1:]
 		if d.epoch == d.q.epoch {
 			return d
 		}
@@ -409,7 +403,7 @@ func (r *Reader) poll(ctx context.Context) (delivery, error) {
 	if err := r.start(ctx); err != nil {
 		return delivery{}, err
 	}
-	if d := r.takeReturned(); len(d.msgs) > 0 {
+	if d := r.takeLeftovers(); len(d.msgs) > 0 {
 		return d, nil
 	}
 	for {
@@ -419,7 +413,7 @@ func (r *Reader) poll(ctx context.Context) (delivery, error) {
 		select {
 		case d := <-r.deliveries:
 			if !d.q.accept(d) {
-				continue // pulled before a Seek
+				continue // outdated by Seek, Pause or Assign
 			}
 			if d.err != nil || len(d.msgs) > 0 {
 				return d, d.err
@@ -550,7 +544,7 @@ func (r *Reader) Assign(ctx context.Context, queues ...Queue) error {
 	if r.ctx.Err() != nil {
 		return invalid(op, ErrClosed)
 	}
-	r.assigned = true
+	r.fixedQueues = true
 	for q, rq := range r.queues {
 		if !slices.Contains(queues, q) {
 			rq.stopLocked()
@@ -619,15 +613,13 @@ func (r *Reader) Commit(ctx context.Context) error {
 }
 
 // commitQueue stores offset as the consumer group's progress in the queue q.
-//
-// A broker refuses the offset if it does not know the consumer group. Brokers create a consumer group on its first pull
-// request, but the reader may never have pulled from a queue that had nothing to read. After this refusal, commitQueue
-// therefore sends one short pull to create the group, and then stores the offset again.
 func (r *Reader) commitQueue(ctx context.Context, q Queue, offset int64) error {
 	err := r.s.commit(ctx, r.cfg.group, q, offset)
 	if !errors.Is(err, CodeGroupNotExist) {
 		return err
 	}
+	// The broker does not know the consumer group. Brokers create a group on its first pull, but the reader may never
+	// have pulled from a queue that had nothing to read. Send one short pull, and then store the offset again.
 	pullCtx, cancel := context.WithTimeout(ctx, r.s.cfg.callTimeout)
 	defer cancel()
 	cfg := r.cfg.pull

@@ -58,19 +58,15 @@ func (q *readQueue) restartLocked(offset int64) {
 }
 
 // accept is called when Poll receives d from the goroutine that pulls from this queue. It returns false if Seek, Pause
-// or Assign has stopped that goroutine in the meantime, and Poll must then discard d.
-//
-// If d is accepted, q.ended records whether the queue has been read up to q.end (see the option UntilEnd).
-//
-// accept moves the read position only if d has no messages, for example because none matched the filter. The new
-// position is d.next, the offset after the skipped messages. If d has messages, moveTo moves the position later, when
-// the application gets them.
+// or Assign has stopped that goroutine in the meantime. Poll must then discard d.
 func (q *readQueue) accept(d delivery) bool {
 	q.r.mu.Lock()
 	defer q.r.mu.Unlock()
 	if d.epoch != q.epoch {
 		return false
 	}
+	// A delivery without messages only skips offsets, for example because none matched the filter. So move the read
+	// position now. For a delivery with messages, moveTo does that when the application gets them.
 	if d.next >= 0 && len(d.msgs) == 0 {
 		q.position = d.next
 	}
@@ -80,12 +76,12 @@ func (q *readQueue) accept(d delivery) bool {
 
 // moveTo sets the read position to the given offset. It is called when messages are passed to the application.
 //
-// q.epoch is a counter that Seek, Pause and Assign increase. The argument "epoch" is the counter's value when the
-// messages were pulled. If the two differ, the messages are outdated: moveTo then changes nothing and returns false.
-func (q *readQueue) moveTo(epoch int, offset int64) bool {
+// If Seek, Pause or Assign has stopped the queue since the messages were pulled, they are outdated. moveTo then changes
+// nothing and returns false.
+func (q *readQueue) moveTo(pulledInEpoch int, offset int64) bool {
 	q.r.mu.Lock()
 	defer q.r.mu.Unlock()
-	if epoch != q.epoch {
+	if pulledInEpoch != q.epoch {
 		return false
 	}
 	q.position = offset
@@ -158,13 +154,13 @@ func (q *readQueue) run(ctx context.Context, epoch int, offset int64) {
 // waitWhileRemoved blocks while the queue is missing from the topic's route, and reports whether it has waited. The
 // read position is kept, because the queue may be added again.
 //
-// If the reader has a fixed set of queues (Reader.assigned), the method does not wait. The broker then keeps refusing
-// the pulls with INVALID_PARAMETER, and Poll returns that error to the application.
+// A reader with a fixed set of queues does not wait. The broker keeps refusing its pulls with INVALID_PARAMETER, and
+// Poll returns that error to the application.
 func (q *readQueue) waitWhileRemoved(ctx context.Context, epoch int) (waited bool) {
 	_, _ = q.r.s.routes.Refresh(ctx, q.queue.Topic) // after an error the cached route stays in use
 	for ctx.Err() == nil {
 		q.r.mu.Lock()
-		assigned := q.r.assigned
+		assigned := q.r.fixedQueues
 		q.r.mu.Unlock()
 		if rt, ok := q.r.s.routes.Cached(q.queue.Topic); assigned || !ok || slices.Contains(queuesOf(rt.Read), q.queue) {
 			break
@@ -176,16 +172,14 @@ func (q *readQueue) waitWhileRemoved(ctx context.Context, epoch int) (waited boo
 	return waited
 }
 
-// deliverAll decompresses pulled messages and passes them to Poll. It returns false if ctx is canceled.
+// deliverAll decompresses pulled messages and passes them to Poll. It returns false if ctx is canceled. If a body
+// cannot be decompressed, Poll gets an error in place of that message.
 //
-// The messages are spread over several calls of Poll in two cases:
-//   - There are more than pullConfig.batch of them, and the option PullBatch is not set.
-//   - The decompressed bodies together exceed pullConfig.maxBody.
-//
-// If a body cannot be decompressed, Poll gets an error in place of that message.
+// The messages may be spread over several calls of Poll, to keep each result within two limits: the usual batch size,
+// and MaxMessageBytes for the decompressed bodies together.
 func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	limit, bytes := q.r.cfg.pull.maxBody, 0
-	pulled, most := d.msgs, q.r.cfg.pull.batch
+	pulled, most := d.msgs, q.r.cfg.pull.batchSize
 	if q.r.cfg.pull.fixedBatch {
 		// The option PullBatch(n) has already limited the pull to n messages, so do not split the response by count.
 		// The response has more than n messages only if the broker has stored a producer's batch as one record. Such a
@@ -227,7 +221,7 @@ func (q *readQueue) setFailure(epoch int, err error) {
 	}
 }
 
-// upToEnd returns the messages whose offset is less than "end". If "end" is negative, it returns all messages.
+// upToEnd returns the messages before the end offset. A negative end offset means no limit.
 func upToEnd(msgs []*Received, end int64) []*Received {
 	if end < 0 {
 		return msgs
@@ -242,8 +236,8 @@ func upToEnd(msgs []*Received, end int64) []*Received {
 
 // retryLater pauses after a failed pull. It returns false if ctx is canceled.
 //
-// Before the pause, it passes the error to Poll if the previous pull has failed too. A permanent error, except
-// INVALID_PARAMETER, goes to Poll even on the first failure.
+// Before the pause, it may pass the error to Poll. A permanent error is passed at once, and any other error from the
+// second failure in a row on.
 func (q *readQueue) retryLater(ctx context.Context, epoch int, err *Error, failures int) bool {
 	// Do not treat the response code INVALID_PARAMETER as a permanent error. A broker also returns this code for a
 	// queue that was just removed, but is still in the route. In that case, the errors end when the route is updated.

@@ -79,8 +79,8 @@ func (c *Consumer) rebalance(ctx context.Context) bool {
 }
 
 // rebalanceTopic determines which queues of a topic belong to this member, and starts or stops consuming queues
-// accordingly. If it cannot get the topic's route or the list of the group's members, the member keeps its queues. The
-// result "complete" is false if the rebalance must be repeated.
+// accordingly. If the topic's route or the list of the group's members is unavailable, the member keeps its queues. The
+// caller must repeat a rebalance that is not complete.
 func (c *Consumer) rebalanceTopic(ctx context.Context, topic string) (complete, changed bool) {
 	log := c.s.cfg.logger.With("topic", topic, "group", c.cfg.group)
 	r, err := c.s.routes.Get(ctx, topic)
@@ -196,15 +196,15 @@ func (c *Consumer) groupMembers(ctx context.Context, r *route.Route) ([]string, 
 // acceptMembers reports whether a broker's list of the group's members can be used for a rebalance, and stores the list
 // if so.
 //
-// It returns false if members have disappeared from the list and the consumer has just reconnected to the broker. The
-// broker may have restarted, and then it does not know the other members until their next heartbeats. They still
-// consume their queues, so taking those queues over would deliver messages twice.
+// It refuses a list that has lost members just after a reconnect. The broker may have restarted, and then it does not
+// know the other members until their next heartbeats. They still consume their queues, so taking those queues over
+// would deliver messages twice.
 func (c *Consumer) acceptMembers(members []string, conn *remoting.Conn) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
-	if c.members.since.IsZero() {
-		c.members.since = now
+	if c.members.firstListAt.IsZero() {
+		c.members.firstListAt = now
 	}
 	if conn != nil && c.members.mayBeIncomplete(members, conn.Opened(), now) {
 		return false
@@ -215,28 +215,26 @@ func (c *Consumer) acceptMembers(members []string, conn *remoting.Conn) bool {
 
 // memberList holds the client ids of a group's members, as a broker returned them.
 type memberList struct {
-	ids   []string
-	since time.Time // when the first list was received
+	ids         []string
+	firstListAt time.Time // when the first list was received
 }
 
-// mayBeIncomplete reports whether a broker restart could explain why members are missing from "next", the new list of
-// client ids. A restarted broker does not know a member until that member's next heartbeat.
+// mayBeIncomplete reports whether a broker restart could explain why members are missing from newIDs. A restarted
+// broker does not know a member until that member's next heartbeat.
 //
-// A restart is assumed if the consumer has reconnected less than registrationTime ago. The argument "opened" is when
-// the current connection was opened. It counts as a reconnect if the consumer had already received a list of members by
-// then.
-func (l memberList) mayBeIncomplete(next []string, opened, now time.Time) bool {
-	return opened.After(l.since) && now.Sub(opened) < registrationTime &&
-		slices.ContainsFunc(l.ids, func(id string) bool { return !slices.Contains(next, id) })
+// A recent reconnect is taken as the sign of a restart. A connection counts as a reconnect if it was opened after the
+// first list of members arrived. It is recent for the duration registrationTime.
+func (l memberList) mayBeIncomplete(newIDs []string, connectedAt, now time.Time) bool {
+	return connectedAt.After(l.firstListAt) && now.Sub(connectedAt) < registrationTime &&
+		slices.ContainsFunc(l.ids, func(id string) bool { return !slices.Contains(newIDs, id) })
 }
 
-// assignQueues drops and adds queues of a topic, so that this member consumes exactly the queues listed in "share". The
-// result "complete" is false if a queue could not be added.
+// assignQueues drops and adds queues of a topic, so that this member consumes exactly the given share. The assignment
+// is not complete if a queue could not be added.
 //
-// The argument "shared" is true if the group may have other members. One of them may still be consuming an added queue.
-// This consumer then delays its first pull of the queue, so that the other member can store its progress. An orderly
-// consumer needs no delay, because it waits for the queue's lock instead.
-func (c *Consumer) assignQueues(ctx context.Context, topic string, share []Queue, shared bool) (complete, changed bool) {
+// If an added queue may have a previous owner, the first pull is delayed, so that this owner can store its progress. An
+// orderly consumer needs no delay, because it waits for the queue's lock instead.
+func (c *Consumer) assignQueues(ctx context.Context, topic string, share []Queue, mayHavePreviousOwner bool) (complete, changed bool) {
 	var removed []*groupQueue
 	for _, q := range c.assignedQueues() {
 		if q.queue.Topic == topic && !slices.Contains(share, q.queue) && !q.isDropped() {
@@ -245,7 +243,7 @@ func (c *Consumer) assignQueues(ctx context.Context, topic string, share []Queue
 	}
 	parallel.Each(maxParallelCalls, removed, func(_ int, q *groupQueue) {
 		if q.drop() {
-			c.release(q)
+			c.handOver(q)
 		}
 	})
 	var missing []Queue
@@ -257,13 +255,13 @@ func (c *Consumer) assignQueues(ctx context.Context, topic string, share []Queue
 	}
 	subscription := c.subscriptions[topic]
 	c.mu.Unlock()
-	added := c.addQueues(ctx, missing, subscription, shared && !c.cfg.orderly)
+	added := c.addQueues(ctx, missing, subscription, mayHavePreviousOwner && !c.cfg.orderly)
 	return added == len(missing), len(removed)+added > 0
 }
 
 // addQueues starts to consume the given queues, and returns for how many of them that has succeeded. An orderly
 // consumer first locks the queues at their brokers, and skips those that it cannot lock.
-func (c *Consumer) addQueues(ctx context.Context, queues []Queue, subscription *protocol.SubscriptionData, shared bool) int {
+func (c *Consumer) addQueues(ctx context.Context, queues []Queue, subscription *protocol.SubscriptionData, mayHavePreviousOwner bool) int {
 	if len(queues) == 0 {
 		return 0
 	}
@@ -278,7 +276,7 @@ func (c *Consumer) addQueues(ctx context.Context, queues []Queue, subscription *
 	defer c.pool.expect(0, len(queues))()
 	added := make([]bool, len(queues))
 	parallel.Each(maxParallelCalls, queues, func(i int, q Queue) {
-		added[i] = c.addQueue(ctx, q, subscription, shared, lockedAt)
+		added[i] = c.addQueue(ctx, q, subscription, mayHavePreviousOwner, lockedAt)
 	})
 	var failed []Queue // the consumer is closing, or their progress is unknown
 	for i, q := range queues {
@@ -292,15 +290,15 @@ func (c *Consumer) addQueues(ctx context.Context, queues []Queue, subscription *
 	return len(queues) - len(failed)
 }
 
-// release hands over a queue that this member has stopped consuming. It stores the consumer offset for the queue's next
-// owner, releases the lock at the broker if it holds one, and removes the queue from c.queues. Consumer.Close does not
-// cancel these requests.
-func (c *Consumer) release(q *groupQueue) {
+// handOver is the last step of giving up a queue, after this member has stopped consuming it. It stores the consumer
+// offset for the queue's next owner, unlocks the queue at the broker if it is locked, and removes the queue from
+// c.queues. Consumer.Close does not cancel these requests.
+func (c *Consumer) handOver(q *groupQueue) {
 	if err := q.commit(c.s.ctx, true); err != nil {
 		c.s.cfg.logger.Warn("cannot store progress, messages will be delivered again", "topic", q.queue.Topic,
 			"broker", q.queue.Broker, "queue", q.queue.ID, "group", c.cfg.group, "err", err)
 	}
-	if locked := q.finalize(); c.locksQueues() {
+	if locked := q.freezeAndCancel(); c.locksQueues() {
 		c.locking.Lock()
 		defer c.locking.Unlock()
 		if locked {
@@ -317,11 +315,8 @@ func (c *Consumer) release(q *groupQueue) {
 // addQueue starts to consume q from the offset that groupStart returns. It returns false if it has not added the queue,
 // for example because that offset could not be fetched or stored.
 //
-// The argument "shared" is true if another member of the group may still be consuming q. If the group has an offset in
-// q, the first pull is then delayed, so that the other member can store its progress.
-//
 // For an orderly consumer, lockedAt is the time when it asked the broker to lock q.
-func (c *Consumer) addQueue(ctx context.Context, q Queue, subscription *protocol.SubscriptionData, shared bool, lockedAt time.Time) bool {
+func (c *Consumer) addQueue(ctx context.Context, q Queue, subscription *protocol.SubscriptionData, mayHavePreviousOwner bool, lockedAt time.Time) bool {
 	offset, found, err := c.groupStart(ctx, q)
 	if ctx.Err() != nil {
 		return false
@@ -350,24 +345,20 @@ func (c *Consumer) addQueue(ctx context.Context, q Queue, subscription *protocol
 		return false
 	}
 	g := newGroupQueue(c, q, subscription, offset)
-	g.waiting, g.found, g.lockedAt = shared && found, found, lockedAt
+	// A previous owner may still be consuming q, so give it time to store its progress before the first pull.
+	g.awaitsPreviousOwner, g.hadStoredOffset, g.lockedAt = mayHavePreviousOwner && found, found, lockedAt
 	c.queues[q] = g
 	c.work.Go(g.pullLoop)
 	return true
 }
 
-// groupStart returns the offset at which the group starts in a queue. If the group has a stored consumer offset,
-// groupStart returns that offset, and "found" is true.
+// groupStart returns the offset at which the consumer group starts in a queue, and whether the group had that offset
+// stored.
 //
-// Otherwise the option StartAt decides, with three exceptions:
+// Without a stored offset, the option StartAt decides. Two kinds of queue start differently:
 //   - A queue of the retry topic is always read from its first message.
-//   - With AtOffset(n), a queue that appeared after the consumer's start is read from its first message.
-//   - With Latest(), such a queue is read from one hour before the consumer's start. The extra hour allows for a broker
-//     whose clock is behind (see maxClockSkew).
-//
-// The last two rules ensure that the consumer gets every message sent since its start. Latest() does not go back to the
-// first message, because a queue that appears late may hold old messages: its broker may have been down when the
-// consumer started.
+//   - A queue that appeared after the consumer's start is read from a position that skips no message sent since that
+//     start. Start.ofLaterQueues chooses the position.
 func (c *Consumer) groupStart(ctx context.Context, q Queue) (offset int64, found bool, err error) {
 	offset, found, err = c.progress.load(ctx, q)
 	if err != nil || found {

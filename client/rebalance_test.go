@@ -38,13 +38,13 @@ func TestQueueIsRemovedBeforeProgressIsKnown(t *testing.T) {
 	s := newScripted(t, "a")
 	c := s.consumer((&inbox{}).handle)
 	q := newGroupQueue(c, Queue{Topic: "T", Broker: "a", ID: 9}, c.subscriptionsNow()["T"], 100)
-	q.waiting, q.found = true, true
+	q.awaitsPreviousOwner, q.hadStoredOffset = true, true
 	s.brokers["a"].on(protocol.QueryConsumerOffset, func(*remoting.Exchange) { q.stop() })
 	if q.waitForPreviousOwner() {
 		t.Error("the removed queue is used")
 	}
 	q.drop()
-	c.release(q)
+	c.handOver(q)
 	for _, x := range s.brokers["a"].requests(protocol.UpdateConsumerOffset) {
 		if f := x.Request.Fields; f.Text("queueId") == "9" {
 			t.Errorf("offset %s was stored", f.Text("commitOffset"))

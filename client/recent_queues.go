@@ -13,8 +13,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// recentQueues holds the queues of each topic. When a broker disappears from a topic's route, recentQueues keeps its
-// queues for one route refresh interval, because the broker is probably just restarting.
+// recentQueues remembers the queues of a broker that has disappeared from a topic's route, because the broker is
+// probably just restarting. It keeps them for one route refresh interval.
 //
 // Name servers remove a broker from the routes as soon as its connection breaks. Keeping the broker's queues avoids two
 // problems:

@@ -62,14 +62,11 @@ func (e BatchError) Error() string { return fmt.Sprint(errors.Join(e...)) }
 // Unwrap returns the elements of e, for errors.Is and errors.As.
 func (e BatchError) Unwrap() []error { return e }
 
-// batchResult checks the error that a handler has returned for a batch of n messages. For a BatchError, the result
-// depends on the number of elements:
-//   - With no elements, the result is nil.
-//   - With n elements, the result is nil if all of them are nil. Otherwise it is the BatchError.
-//   - With any other number, it is unclear which messages have failed. The result is an ordinary error that fails the
-//     whole batch.
-//
-// Errors of other types are returned unchanged.
+// batchResult checks the error that a handler has returned for a batch of n messages. It returns the error unchanged,
+// except for two kinds of BatchError:
+//   - One with the wrong number of elements does not show which messages have failed. It becomes an ordinary error that
+//     fails the whole batch.
+//   - One that is empty, or holds only nil errors, becomes nil.
 func batchResult(err error, n int) error {
 	each, ok := err.(BatchError)
 	switch {

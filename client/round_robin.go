@@ -21,19 +21,19 @@ func newRoundRobin() *roundRobin { return &roundRobin{counts: map[string]uint32{
 
 // next chooses one of the given queues by round robin. The list must not be empty.
 //
-// The functions in "tests" select preferred brokers, with the strongest preference first. next chooses among the queues
-// whose broker passes the first test. If there are none, it tries the second test, and so on. If no broker passes any
-// test, it chooses among all queues.
-func (r *roundRobin) next(topic string, queues []protocol.MessageQueue, tests ...func(broker string) bool) protocol.MessageQueue {
+// Each preference is a function that accepts or rejects a broker. next uses the first preference that accepts any
+// broker, and chooses among the queues of the accepted brokers. If all preferences reject all brokers, it chooses among
+// all queues.
+func (r *roundRobin) next(topic string, queues []protocol.MessageQueue, preferences ...func(broker string) bool) protocol.MessageQueue {
 	n := r.count(topic)
 	q := queues[n%uint32(len(queues))]
-	for _, test := range tests {
-		if test(q.BrokerName) {
+	for _, prefers := range preferences {
+		if prefers(q.BrokerName) {
 			return q
 		}
 		var passed []protocol.MessageQueue
 		for _, other := range queues {
-			if test(other.BrokerName) {
+			if prefers(other.BrokerName) {
 				passed = append(passed, other)
 			}
 		}

@@ -71,7 +71,7 @@ func (q *groupQueue) info() protocol.ProcessQueueInfo {
 	info := protocol.ProcessQueueInfo{
 		CachedMsgCount: int32(len(q.pending)), CachedMsgSizeInMiB: int32(q.bytes >> 20), CommitOffset: commit, Droped: q.dropped,
 		LastPullTimestamp: millis(q.pulledAt), LastConsumeTimestamp: millis(q.finishedAt),
-		Locked: q.c.locksQueues() && !q.lost, LastLockTimestamp: millis(q.lockedAt),
+		Locked: q.c.locksQueues() && !q.lockLost, LastLockTimestamp: millis(q.lockedAt),
 	}
 	if n := len(q.pending); n > 0 {
 		info.CachedMsgMinOffset, info.CachedMsgMaxOffset = q.pending[0].offset, q.pending[n-1].offset

@@ -64,8 +64,7 @@ func (c *Consumer) sendBack(m *Received, cause error) error {
 // onlyLacksSlave reports whether a send-back request has failed only because the RocketMQ broker has no connected
 // slave. The broker has still stored the message, so the consumer must treat this error as success.
 //
-// Otherwise the consumer would send a second copy. Each failure in the handler would then turn one copy into two,
-// giving 2 copies, then 4, then 8.
+// If the consumer sent the message again, each failure of the handler would double it: 2 copies, then 4, then 8.
 func onlyLacksSlave(err error) bool {
 	return wrap("", "", err).Remark == protocol.ResponseName(protocol.SlaveNotAvailable)
 }

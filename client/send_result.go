@@ -72,8 +72,8 @@ func sendResult(addr string, o *outgoing, q Queue, resp *remoting.Command) (Send
 	return res, nil
 }
 
-// storedResult builds the SendResult for the message o, which the broker has stored in the queue q. The arguments code
-// and h are the code and the header of the broker's response. storedResult returns an error if h is malformed.
+// storedResult builds the SendResult for the message o from the code and the header of the broker's response. The
+// broker has stored the message in the queue q. storedResult returns an error if the header is malformed.
 func storedResult(o *outgoing, q Queue, code int32, h *protocol.SendResponse) (SendResult, error) {
 	var err error
 	if o.places, err = protocol.ParseSentPlaces(string(h.Duplicates)); err != nil {

@@ -30,13 +30,13 @@ const maxParallelCalls = 16
 // heartbeats. It corresponds to RocketMQ's class MQClientInstance, except that each producer or consumer has its own
 // session.
 type session struct {
-	cfg    clusterConfig
-	id     string // client id
-	conns  *remoting.Client
-	names  *route.NameServers
-	routes *route.Cache
-	roles  roles
-	all    atomic.Pointer[[]string] // addresses of all masters; set only if roles.allBrokers is true
+	cfg        clusterConfig
+	id         string // client id
+	conns      *remoting.Client
+	names      *route.NameServers
+	routes     *route.Cache
+	roles      roles
+	allMasters atomic.Pointer[[]string] // addresses of all masters; set only if roles.allBrokers is true
 
 	ctx    context.Context // canceled by close, to stop the background goroutines
 	cancel context.CancelFunc
@@ -45,17 +45,16 @@ type session struct {
 	stopHeartbeats func() // ends heartbeatLoop and waits for it
 
 	heartbeatNow chan struct{} // requests a heartbeat
-	deposed      chan string   // the address of a broker that has forwarded a request to its master
-	peers        sync.Map      // maps each address to the id of the last connection that was used for it
+	formerMaster chan string   // receives the address of a broker that has forwarded a request to its master
+	lastConnIDs  sync.Map      // maps each address to the id of the last connection that was used for it
 	refreshes    limiter       // limits how often the route of each topic is refreshed
 	warnings     limiter       // limits how often a warning about each server is logged
 
-	seeking atomic.Bool // a call of findSuccessor runs
+	checkingSilentConn atomic.Bool // whether a goroutine of checkSilentConn is running
 
-	// routeChanges and announced show whether a route has changed since the last heartbeat. Such a route may list a
-	// broker that does not know this client yet. routeChanges counts the changes, and announced is that count at the
-	// start of the last heartbeat.
-	routeChanges, announced atomic.Int64
+	// routeChanges counts the changes of routes. routeChangesAtHeartbeat is that count at the start of the last
+	// heartbeat. If the two differ, a route may list a broker that does not know this client yet.
+	routeChanges, routeChangesAtHeartbeat atomic.Int64
 }
 
 // roles describes what kind of client a session belongs to.
@@ -90,11 +89,11 @@ func newSession(cfg clusterConfig, r roles) (*session, error) {
 	rc.Serializer = r.headers
 	rc.TLS = cfg.tls
 	rc.Logger = cfg.logger
-	s := &session{cfg: cfg, id: cfg.clientID(), roles: r, heartbeatNow: make(chan struct{}, 1), deposed: make(chan string, 1)}
+	s := &session{cfg: cfg, id: cfg.clientID(), roles: r, heartbeatNow: make(chan struct{}, 1), formerMaster: make(chan string, 1)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	rc.Silent = s.findSuccessor
+	rc.Silent = s.checkSilentConn
 	if r.producer == "" { // allow a longer silence, because even a healthy broker lets pulls wait for messages
-		rc.SilentAfter = silentPulls
+		rc.SilentAfter = consumerSilentAfter
 	}
 	s.conns = remoting.NewClient(r.handler, cfg.dialer(), rc)
 	s.names = route.NewNameServers(addrs, nameServerCaller{s}, cfg.callTimeout)
@@ -115,7 +114,7 @@ func newSession(cfg clusterConfig, r roles) (*session, error) {
 	if cfg.dial == nil {
 		s.work.Go(s.followDNS)
 	}
-	s.work.Go(s.leaveDeposed)
+	s.work.Go(s.leaveFormerMasters)
 	return s, nil
 }
 
@@ -168,18 +167,18 @@ func (s *session) close() {
 	s.work.Wait()
 }
 
-// call sends a request to a broker and waits for the response. It returns an error unless the response code is SUCCESS
-// or is listed in the argument "also".
-func (s *session) call(ctx context.Context, op, addr string, req *remoting.Command, also ...int32) (*remoting.Command, error) {
-	return s.callUntil(ctx, time.Time{}, op, addr, req, also...)
+// call sends a request to a broker and waits for the response. SUCCESS and the response codes in alsoOK count as
+// success. Any other code is returned as an error.
+func (s *session) call(ctx context.Context, op, addr string, req *remoting.Command, alsoOK ...int32) (*remoting.Command, error) {
+	return s.callUntil(ctx, time.Time{}, op, addr, req, alsoOK...)
 }
 
 // callWithTimeout works like session.call, but gives up after the time set by the option CallTimeout.
-func (s *session) callWithTimeout(ctx context.Context, op, addr string, req *remoting.Command, also ...int32) (*remoting.Command, error) {
-	return s.callUntil(ctx, time.Now().Add(s.cfg.callTimeout), op, addr, req, also...)
+func (s *session) callWithTimeout(ctx context.Context, op, addr string, req *remoting.Command, alsoOK ...int32) (*remoting.Command, error) {
+	return s.callUntil(ctx, time.Now().Add(s.cfg.callTimeout), op, addr, req, alsoOK...)
 }
 
-func (s *session) callUntil(ctx context.Context, deadline time.Time, op, addr string, req *remoting.Command, also ...int32) (*remoting.Command, error) {
+func (s *session) callUntil(ctx context.Context, deadline time.Time, op, addr string, req *remoting.Command, alsoOK ...int32) (*remoting.Command, error) {
 	if addr == "" {
 		return nil, &Error{Code: CodeNoBroker, Op: op}
 	}
@@ -190,7 +189,7 @@ func (s *session) callUntil(ctx context.Context, deadline time.Time, op, addr st
 	if resp.Code == protocol.Success {
 		return resp, nil
 	}
-	for _, code := range also {
+	for _, code := range alsoOK {
 		if resp.Code == code {
 			return resp, nil
 		}
@@ -217,18 +216,18 @@ func (s *session) routeError(op string, err error) *Error {
 	return s.failure(op, "", err)
 }
 
-// suspectAfter is how long a request must have waited, with no data arriving, before the client suspects that the
-// connection is broken. If a request times out sooner, the client keeps using the connection.
+// suspectAfter is how long a connection must be silent during a request before the client suspects that it is broken. A
+// request with a shorter timeout proves nothing, so the client keeps using the connection.
 const suspectAfter = 100 * time.Millisecond
 
-// roundTrip sends a request and returns the response, whatever its code. It blocks until the response
-// arrives, ctx ends or the deadline passes. The zero time is no deadline.
+// roundTrip sends a request and returns the response, whatever its code. It blocks until the response arrives, ctx ends
+// or the deadline passes. The zero time is no deadline.
 //
 // If the server is shutting down (GO_AWAY), the request is repeated once on a new connection, because another process
 // may have taken over the address.
 //
-// If a call times out and the connection has received nothing in that time, the server may be gone. The connection is
-// then retired: later calls use a new connection, but calls that already wait on the old one can still finish.
+// If a call times out and the connection has received nothing in that time, the server may be gone. Later calls then
+// use a new connection. Calls that already wait on the old one can still finish.
 func (s *session) roundTrip(ctx context.Context, deadline time.Time, addr string, req *remoting.Command) (*remoting.Command, error) {
 	return s.finishTrip(ctx, deadline, trip{addr: addr}, req)
 }
@@ -243,8 +242,10 @@ type trip struct {
 	err      error
 }
 
-// finishTrip implements roundTrip. The caller may already have made the first attempt: t.conn is then set, and t holds
-// the response or the error. Otherwise finishTrip gets a connection and sends the request. Then:
+// finishTrip implements roundTrip, and can also take over a request that the caller has already sent. In that case
+// t.conn is set, and t holds the response or the error.
+//
+// After the request has an outcome, finishTrip handles these cases:
 //   - If the request could not be sent, or the response is GO_AWAY, the request is repeated once.
 //   - If the connection seems broken, it is not used for new requests.
 //   - If the broker has forwarded the request, a route refresh is triggered.
@@ -258,7 +259,7 @@ func (s *session) finishTrip(ctx context.Context, deadline time.Time, t trip, re
 			t.resp, t.err = t.conn.CallUntil(ctx, deadline, s.cfg.credentials.sign(req))
 		}
 		if again && errors.Is(t.err, remoting.ErrNotSent) {
-			continue // another call has retired the connection
+			continue // another call has just taken the connection out of use
 		}
 		if again && t.err == nil && t.resp.Code == protocol.GoAway {
 			s.conns.Retire(t.addr, t.conn)
@@ -280,7 +281,7 @@ func (s *session) finishTrip(ctx context.Context, deadline time.Time, t trip, re
 func (s *session) noteForwarded(addr string, resp *remoting.Command) {
 	if resp.Fields.Text(protocol.FieldForwarded) != "" {
 		select {
-		case s.deposed <- addr:
+		case s.formerMaster <- addr:
 		default:
 		}
 	}
@@ -384,52 +385,53 @@ func (s *session) refreshSoon(topic string) {
 }
 
 const (
-	// silentPulls is how long a consumer or reader waits without any response from a broker before it checks whether
-	// the broker is frozen. The check is a heartbeat, which the broker must answer within probeTimeout.
-	silentPulls  = 5 * time.Second
-	probeTimeout = time.Second
+	// consumerSilentAfter is how long a consumer or reader waits without any response from a broker before it checks
+	// whether the broker is frozen. The check is a heartbeat, which the broker must answer within probeTimeout.
+	consumerSilentAfter = 5 * time.Second
+	probeTimeout        = time.Second
 )
 
-// findSuccessor closes the connection to a former master that is frozen or cut off. The requests that wait there can
-// then go to the new master without waiting for their timeouts. findSuccessor is called when requests wait on a
-// connection that receives nothing, and works in the background.
-//
-// A client that is not a producer first tests the broker with a heartbeat, and keeps the connection if the broker
-// answers. But if the connection is already retired (not used for new requests), such a client closes it without any
-// check, to end the pulls that still wait there.
-func (s *session) findSuccessor(silent *remoting.Conn) {
-	if !s.seeking.CompareAndSwap(false, true) {
+// checkSilentConn is called when requests wait on a connection that receives nothing. It closes the connection if the
+// broker is a former master that is frozen or unreachable. The requests can then go to the new master without waiting
+// for their timeouts. The check runs in the background.
+func (s *session) checkSilentConn(silent *remoting.Conn) {
+	if !s.checkingSilentConn.CompareAndSwap(false, true) {
 		return
 	}
 	received := silent.Received()
 	s.work.Go(func() {
-		defer s.seeking.Store(false)
+		defer s.checkingSilentConn.Store(false)
 		for addr, conn := range s.conns.All() {
 			if conn != silent {
 				continue
 			}
+			// Check only brokers, not name servers. A consumer or reader first tests the broker with a heartbeat,
+			// because a healthy broker is also silent while pulls wait for messages.
 			if !s.names.Has(addr) && (s.roles.producer != "" || !s.responds(conn)) {
 				s.closeUnlessMaster(addr, conn, received)
 			}
 			return
 		}
-		if s.roles.producer == "" { // a call has timed out and retired the connection, and pulls still wait there
+		// The connection is no longer used for new requests, for example because a call on it has timed out. Close it
+		// to end the pulls that still wait there.
+		if s.roles.producer == "" {
 			_ = silent.Close()
 		}
 	})
 }
 
-// leaveDeposed moves the client's requests from a former master to the new one. It runs until the session is closed.
+// leaveFormerMasters moves the client's requests from a former master to the new one. It runs until the session is
+// closed.
 //
-// A broker forwards a request to the master only if it is not the master itself. So when a response is marked as
-// forwarded, leaveDeposed refreshes the routes that still list that broker as master.
+// A former master forwards requests to the new master, and marks the responses as forwarded. After each marked
+// response, this method refreshes the routes that still list that broker as master.
 //
-// Without leaveDeposed, the client would keep using the former master until the next regular refresh, because forwarded
-// requests succeed. If that broker was replaced for being slow, it would delay each of these requests.
-func (s *session) leaveDeposed() {
+// Forwarded requests succeed, so no error would trigger that refresh. But if the former master was replaced for being
+// slow, it delays every request that passes through it.
+func (s *session) leaveFormerMasters() {
 	for {
 		select {
-		case addr := <-s.deposed:
+		case addr := <-s.formerMaster:
 			s.refreshRoutesOf(addr)
 			sleep.For(s.ctx, limiterGap)
 		case <-s.ctx.Done():
@@ -452,9 +454,9 @@ func (s *session) refreshRoutesOf(addr string) {
 // closeUnlessMaster closes the connection to an unresponsive broker if that broker is no longer a master. It refreshes
 // the routes to find that out.
 //
-// The argument "received" is the number of bytes that conn had received when the caller noticed the problem. If more
-// data has arrived since then, the broker is alive, and the connection stays open.
-func (s *session) closeUnlessMaster(addr string, conn *remoting.Conn, received uint64) {
+// receivedBefore is the number of bytes that conn had received when the caller noticed the silence. If more data has
+// arrived since then, the broker is alive, and the connection stays open.
+func (s *session) closeUnlessMaster(addr string, conn *remoting.Conn, receivedBefore uint64) {
 	noticed := time.Now()
 	s.refreshRoutesOf(addr)
 	if hasMaster(s.routes.Brokers(), addr) {
@@ -468,7 +470,7 @@ func (s *session) closeUnlessMaster(addr string, conn *remoting.Conn, received u
 	//  3. The broker forwards the message to the new master, which stores it.
 	//  4. The producer closes the connection, misses the response, and sends the message again.
 	sleep.For(s.ctx, suspectAfter-time.Since(noticed))
-	if conn.Received() != received || s.ctx.Err() != nil {
+	if conn.Received() != receivedBefore || s.ctx.Err() != nil {
 		return
 	}
 	s.cfg.logger.Warn("a broker does not respond and is not a master, closing the connection", "addr", addr)
@@ -499,10 +501,10 @@ const reconnectDelay = time.Second
 // Connections are matched by addr, the address in the route, and not by IP address. The name of a load balancer can
 // resolve to a different IP address for each connection.
 func (s *session) noteConnection(addr string, conn *remoting.Conn) {
-	if last, _ := s.peers.Load(addr); last == conn.ID() {
+	if last, _ := s.lastConnIDs.Load(addr); last == conn.ID() {
 		return
 	}
-	if last, again := s.peers.Swap(addr, conn.ID()); again && last != conn.ID() {
+	if last, again := s.lastConnIDs.Swap(addr, conn.ID()); again && last != conn.ID() {
 		time.AfterFunc(reconnectDelay, s.requestHeartbeat)
 	}
 }
@@ -545,7 +547,7 @@ func (s *session) sendHeartbeats(ctx context.Context) {
 			s.cfg.logger.Warn("heartbeat failed", "addr", addr, "err", err)
 		}
 	})
-	s.announced.Store(routeChanges)
+	s.routeChangesAtHeartbeat.Store(routeChanges)
 }
 
 // heartbeat returns the body of a heartbeat.
@@ -563,8 +565,8 @@ func (s *session) heartbeat() []byte {
 	return javajson.Append(nil, data, javajson.Bare)
 }
 
-// findBrokers asks a name server for the addresses of all masters. It stores them in s.all, so that they receive this
-// client's heartbeats.
+// findBrokers asks a name server for the addresses of all masters. It stores them in s.allMasters, so that they receive
+// this client's heartbeats.
 func (s *session) findBrokers(ctx context.Context) {
 	resp, err := s.names.Call(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo})
 	var info protocol.ClusterInfo
@@ -586,13 +588,13 @@ func (s *session) findBrokers(ctx context.Context) {
 			addrs = append(addrs, b.Master())
 		}
 	}
-	s.all.Store(&addrs)
+	s.allMasters.Store(&addrs)
 }
 
 // ensureHeartbeats sends a heartbeat to all brokers in use if any route has changed since the previous heartbeat. A
 // changed route may list a broker that does not know this client yet.
 func (s *session) ensureHeartbeats(ctx context.Context) {
-	if s.announced.Load() != s.routeChanges.Load() {
+	if s.routeChangesAtHeartbeat.Load() != s.routeChanges.Load() {
 		s.sendHeartbeats(ctx)
 	}
 }
@@ -621,11 +623,11 @@ func (s *session) unregister() {
 	})
 }
 
-// eachBroker calls f for the address of every master in the cached routes or in s.all. For a consumer, it also calls f
-// for the slaves in those routes. It runs several calls at a time and waits for all.
+// eachBroker calls f for the address of every master in the cached routes or in s.allMasters. For a consumer, it also
+// calls f for the slaves in those routes. It runs several calls at a time and waits for all.
 func (s *session) eachBroker(f func(addr string)) {
 	var addrs []string
-	if all := s.all.Load(); all != nil {
+	if all := s.allMasters.Load(); all != nil {
 		addrs = slices.Clone(*all)
 	}
 	for _, b := range s.routes.Brokers() {

@@ -112,7 +112,7 @@ func (c *SimpleConsumer) Receive(ctx context.Context, n int, invisible time.Dura
 			}
 			continue
 		}
-		messages, err := c.pop(ctx, op, from, min(n, c.cfg.pull.batch, protocol.MaxPopMessages), invisible)
+		messages, err := c.pop(ctx, op, from, min(n, c.cfg.pull.batchSize, protocol.MaxPopMessages), invisible)
 		switch {
 		case len(messages) > 0:
 			return messages, nil

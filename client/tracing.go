@@ -45,11 +45,13 @@ const (
 	traceGroup = "_INNER_TRACE_PRODUCER"
 	// traceBuffer is the maximum number of waiting events. Further events are dropped.
 	traceBuffer = 2048
-	// Events are sent when traceBatch of them are waiting, or when the first has waited for traceInterval. They share
-	// one trace message until its body reaches traceBytes or its keys reach traceKeyBytes. Then a new message begins.
-	traceBatch    = 64
+	// traceBatch is the number of waiting events at which they are sent.
+	traceBatch = 64
+	// traceBytes and traceKeyBytes limit the body and the keys of one trace message. When either is reached, the next
+	// event begins a new message.
 	traceBytes    = 64 << 10
-	traceKeyBytes = 16 << 10 // total size of ids and keys
+	traceKeyBytes = 16 << 10
+	// traceInterval is how long an event waits for more events before it is sent.
 	traceInterval = time.Second
 	// traceCloseTimeout limits the time for sending the waiting events when the client is closed.
 	traceCloseTimeout = 3 * time.Second

@@ -116,16 +116,14 @@ func (c *producerConfig) outgoingHalf(m *Message, now time.Time) (*outgoing, err
 // endPause is how long the producer waits before it repeats a commit or rollback, if the broker was unavailable.
 const endPause = 100 * time.Millisecond
 
-// endTransaction sends the outcome of a transaction to the broker that has the half message, or to
-// the broker that has taken over from it.
+// endTransaction sends the outcome of a transaction to the broker that has the half message, or to the broker that has
+// taken over from it.
 //
-// endTransaction repeats the request only if the broker has certainly not executed it. The reason is that a RocketMQ
-// broker that gets two commits for a message delivers the message twice.
+// A RocketMQ broker that gets two commits for a message delivers the message twice. So endTransaction repeats the
+// request only if the broker has certainly not executed it.
 //
-// A broker that has not stored the outcome asks for it later, with a transaction check. So endTransaction only logs a
-// warning, and returns nil, in these cases:
-//   - The broker is unavailable or does not respond.
-//   - The broker responds with IllegalOperation, because the outcome came too late.
+// If the outcome does not reach the broker in time, endTransaction logs a warning and returns nil. The broker will ask
+// for the outcome later, with a transaction check.
 func (p *Producer) endTransaction(ctx context.Context, o *outgoing, res *SendResult, outcome int32) *Error {
 	op := "commit message " + res.ID + " to topic " + o.topic
 	if outcome == message.TransactionRollback {
@@ -158,9 +156,9 @@ func (p *Producer) endTransaction(ctx context.Context, o *outgoing, res *SendRes
 		// Stop trying to send the outcome. If the broker has not stored it, the broker will ask with a transaction
 		// check.
 		//
-		// IllegalOperation means that the outcome came too late, and the broker now accepts it only as the answer to a
-		// check. This happens if the message has the property CHECK_IMMUNITY_TIME_IN_SECONDS, and is older than both
-		// that time and the broker setting transactionTimeOut. RocketMQ does the same.
+		// IllegalOperation means that the outcome came too late, so the broker accepts it only as the answer to a
+		// check. As in RocketMQ, this can happen only to a message with the property CHECK_IMMUNITY_TIME_IN_SECONDS. It
+		// is too late when both that time and the broker's transactionTimeOut have passed.
 		case failed.isNetwork(), failed.unavailable(), int32(failed.Code) == protocol.IllegalOperation:
 			p.s.cfg.logger.Warn("outcome of a transaction not confirmed by the broker, the transaction check will decide",
 				"topic", o.topic, "group", p.cfg.group, "id", res.ID, "err", failed)

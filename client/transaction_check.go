@@ -37,9 +37,9 @@ func CheckTransaction(f TransactionCheck) ProducerOption {
 const (
 	checkTimeout    = 30 * time.Second
 	concurrentCalls = 16
-	// waitingChecks is the maximum number of transaction checks that are running or waiting to run. The producer
+	// maxPendingChecks is the maximum number of transaction checks that are running or waiting to run. The producer
 	// ignores further checks, and the brokers send those again later.
-	waitingChecks = 2000
+	maxPendingChecks = 2000
 )
 
 // checks is the producer's handler for CHECK_TRANSACTION_STATE (39). With that request, a broker asks for the outcome
@@ -55,36 +55,35 @@ type checks struct {
 
 	// mu guards the fields below.
 	mu sync.Mutex
-	// open holds the ids of the messages whose local transaction or transaction check is running in this process. A new
-	// check for such a message gets the answer "unknown".
-	open    map[string]bool
+	// busy holds the ids of the messages whose local transaction or transaction check is running in this process. A new
+	// check for one of these messages gets the answer "unknown".
+	busy    map[string]bool
 	running int
 	idle    chan struct{} // closed once the method close was called and the last check has ended
 }
 
 func newChecks(cfg *producerConfig) *checks {
-	c := &checks{cfg: cfg, slots: make(chan struct{}, concurrentCalls), open: map[string]bool{}, idle: make(chan struct{})}
+	c := &checks{cfg: cfg, slots: make(chan struct{}, concurrentCalls), busy: map[string]bool{}, idle: make(chan struct{})}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }
 
-// begin marks the message with the given id as busy, until checks.end is called. It returns false if the message is
-// already busy. It is called before a local transaction or a transaction check starts. Any further check that arrives
-// while the message is busy gets the answer "unknown".
+// begin marks a message as busy while its local transaction or a transaction check runs, until checks.end is called. It
+// returns false if the message is already busy. A transaction check for a busy message gets the answer "unknown".
 func (c *checks) begin(id string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.open[id] {
+	if c.busy[id] {
 		return false
 	}
-	c.open[id] = true
+	c.busy[id] = true
 	return true
 }
 
 func (c *checks) end(id string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.open, id)
+	delete(c.busy, id)
 }
 
 // close cancels the running transaction checks and waits until they have returned. It gives up after the time set by
@@ -114,7 +113,7 @@ func (c *checks) close() {
 func (c *checks) start() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.ctx.Err() != nil || c.running == waitingChecks {
+	if c.ctx.Err() != nil || c.running == maxPendingChecks {
 		return false
 	}
 	c.running++
