@@ -59,14 +59,14 @@ func (l *Log) RemoveQueues(counters []*Counter) {
 }
 
 // Append adds drafts (records without offsets) to the log, next to each other in one file. It only copies them into
-// memory, so it does not block on I/O and keeps no reference to them. The next Commit writes them. A crash may keep all
-// of the records, only the first few, or none.
+// memory, and the next Commit writes them. So Append does not block on I/O, and the caller may reuse the drafts. After
+// a crash, the log may have all of the records, only the first few, or none.
 //
 // The records get consecutive queue offsets from c, the counter of their queue. To put a record into a different queue,
 // set Draft.Counter to the counter of that queue.
 //
-// If Append returns no error, it has accepted the records, and the waiter w is notified of the outcome later. If Append
-// returns an error, w is never called, and the returned Status is the reason for the refusal.
+// If the error is nil, the waiter w gets the result later. Otherwise w is never called, and the returned Status says
+// why the records were refused.
 //
 // If noWait is true, w is notified right after the write, without waiting for a sync or for followers.
 func (l *Log) Append(c *Counter, drafts []Draft, w Waiter, noWait bool) (Status, error) {
@@ -132,13 +132,11 @@ func (l *Log) Append(c *Counter, drafts []Draft, w Waiter, noWait bool) (Status,
 	return OK, nil
 }
 
-// checkOffsetsLocked checks that a draft (a record without offsets) can get its queue offsets now. A record needs an
-// offset in its own queue, and one in each light message queue (LMQ) that it is also sent to. The error is
-// ErrQueueRemoved if one of these queues was removed.
-//
-// Two kinds of drafts also store queue offsets as text in their properties: a batch that is stored as one record, and a
-// message for LMQs. They reserve a fixed number of digits for each offset. If the actual offset has a different number
-// of digits, the error is ErrDigits.
+// checkOffsetsLocked checks that a new record can get an offset in its own queue, and in each of its light message
+// queues (LMQs). It returns:
+//   - ErrQueueRemoved if one of these queues was removed.
+//   - ErrDigits if the record has reserved the wrong number of digits for an offset. Only two kinds of records hold
+//     offsets as text in their properties: a batch that is stored as one record, and a message for LMQs.
 func checkOffsetsLocked(d *Draft, c *Counter) error {
 	if d.Counter != nil {
 		c = d.Counter
@@ -187,8 +185,7 @@ func (e *Entry) undoLocked() {
 	}
 }
 
-// undoLocked frees the offsets that assignLocked has assigned to one record in its light message queues. In each of
-// these queues, the next record will get the freed offset.
+// undoLocked frees a record's offsets in its light message queues, so that they are assigned again.
 func (l *LMQs) undoLocked() {
 	for _, light := range *l {
 		light.Counter.next = light.QueueOffset
@@ -212,17 +209,15 @@ func (l *Log) checkWritableLocked(c *Counter, total int) (Status, error) {
 	return OK, nil
 }
 
-// allocateRecordLocked returns a chunk of memory with room for new records of "total" bytes. The caller must copy these
-// records into the chunk, starting at chunk.used.
-//
-// Each file must end with a blank record, which marks the rest of the file as unused. If the current file has no
-// room for both the new records and a blank record, allocateRecordLocked adds the blank record now, and the new
-// records go to the next file.
+// allocateRecordLocked returns a chunk of memory with room for new records that have the given total size. The caller
+// must copy the records into the chunk, starting at chunk.used.
 func (l *Log) allocateRecordLocked(total int) *chunk {
 	if l.pending == nil {
 		l.pending = l.newGroupLocked()
 	}
 	rest := l.cfg.FileSize - l.pos%l.cfg.FileSize
+	// Each file must end with a blank record, which marks the rest of the file as unused. If the new records would
+	// leave no room for it, end the file now. The new records then go to the next file.
 	if int64(total)+message.BlankSize > rest {
 		c := l.chunkLocked(message.BlankSize)
 		binary.BigEndian.PutUint32(c.mem[c.used:], uint32(rest))
@@ -237,9 +232,8 @@ func (l *Log) allocateRecordLocked(total int) *chunk {
 
 // chunkLocked returns a chunk of memory that has at least the given number of free bytes.
 //
-// The records that wait to be written may lie in several chunks. l.pending.spans lists their byte range in each chunk.
-// If the returned chunk is not listed yet, chunkLocked adds an empty range. The caller extends that range when it adds
-// records.
+// It also makes sure that the last element of l.pending.spans refers to this chunk. That list holds the byte ranges
+// that the next write will cover. The caller extends the last range when it adds records.
 func (l *Log) chunkLocked(need int) *chunk {
 	if l.chunk == nil || len(l.chunk.mem)-l.chunk.used < need {
 		l.chunk = l.tail.grow(l.pos, need, l.delivered.Load())
@@ -264,9 +258,8 @@ func (l *Log) newGroupLocked() *group {
 }
 
 // encodeLocked turns a draft (a record without offsets) into a finished record. It assigns the offsets, encodes the
-// record into dst, and adds the record to the batch that waits to be written. The argument "now" is the store time in
-// milliseconds.
-func (l *Log) encodeLocked(d *Draft, c *Counter, now int64, dst *chunk) *Entry {
+// record into dst, and adds the record to the batch that waits to be written. storeTime is in milliseconds.
+func (l *Log) encodeLocked(d *Draft, c *Counter, storeTime int64, dst *chunk) *Entry {
 	if d.Counter != nil {
 		c = d.Counter
 	}
@@ -275,7 +268,7 @@ func (l *Log) encodeLocked(d *Draft, c *Counter, now int64, dst *chunk) *Entry {
 	queued := transaction == 0 || transaction == message.TransactionCommit
 	messages := max(d.Messages, 1)
 	r.PhysicalOffset = l.pos
-	r.StoreTimestamp = now
+	r.StoreTimestamp = storeTime
 	r.QueueOffset = 0
 	if queued {
 		r.QueueOffset = c.next
@@ -297,7 +290,7 @@ func (l *Log) encodeLocked(d *Draft, c *Counter, now int64, dst *chunk) *Entry {
 
 	tags := d.TagsCode
 	if d.Delayed {
-		tags = now + d.Delay
+		tags = storeTime + d.Delay
 	}
 	g := l.pending
 	g.entries = append(g.entries, Entry{
@@ -305,7 +298,7 @@ func (l *Log) encodeLocked(d *Draft, c *Counter, now int64, dst *chunk) *Entry {
 		Record:         record,
 		PhysicalOffset: r.PhysicalOffset,
 		QueueOffset:    r.QueueOffset,
-		StoreTimestamp: now,
+		StoreTimestamp: storeTime,
 		TagsCode:       tags,
 		LMQs:           d.LMQs,
 		Messages:       messages,

@@ -17,11 +17,12 @@ import (
 // limit is reached, the background goroutine tickLoop writes the remaining records.
 const commitRounds = 8
 
-// Commit starts the writing of the records that were appended so far. Which goroutine writes them depends on the case:
+// Commit starts the writing of the records that were appended so far.
 //
-//   - With sync flush, or while messages wait for followers, the background goroutine writeLoop writes them.
-//   - Otherwise, if another goroutine is already writing, that goroutine writes them, and Commit returns at once.
-//   - Otherwise, Commit writes them itself.
+// With async flush, Commit normally writes them itself. If another goroutine is already writing, Commit returns at
+// once, and that goroutine writes them next.
+//
+// With sync flush, or if messages must wait for followers, Commit only wakes the background goroutine writeLoop.
 func (l *Log) Commit() {
 	if l.waiting.Load() == 0 {
 		return
@@ -41,33 +42,32 @@ func (l *Log) Commit() {
 			return
 		}
 		if g := l.takePending(); g != nil {
-			_ = l.writeAndSettle(g) // writeAndSettle has reported any error to the waiters.
+			_ = l.writeAndFinish(g) // writeAndFinish has reported any error to the waiters.
 		}
 		l.writing.Unlock()
 	}
 }
 
-// writeAndSettle writes a batch of records to the log files. It then calls Log.settled, which makes the records
-// readable, either at once or after the followers have confirmed them.
+// writeAndFinish writes a batch of records to the log files. The records then become readable, either at once or after
+// the followers have confirmed them.
 //
-// If the write fails, writeAndSettle notifies the senders of the records and returns the error. The caller holds
+// If the write fails, writeAndFinish notifies the senders of the records and returns the error. The caller holds
 // Log.writing.
-func (l *Log) writeAndSettle(g *group) error {
+func (l *Log) writeAndFinish(g *group) error {
 	if err := l.write(g); err != nil {
 		l.writeFailed(g, err)
 		return err
 	}
 	l.stored(g)
-	l.settled(g)
+	l.finishBatch(g)
 	if !l.flushing.Load() && l.flushing.CompareAndSwap(false, true) {
 		wake(l.wakeFlusher)
 	}
 	return nil
 }
 
-// stored is called after a batch of records has been written, and with sync flush also synced. It runs the callback
-// Config.Stored. The message store uses that callback to save the checksums of the records. The caller holds
-// Log.writing.
+// stored passes a batch of records to the callback Config.Stored, with which the message store saves their checksums.
+// The batch has been written, and with sync flush also synced. The caller holds Log.writing.
 func (l *Log) stored(g *group) {
 	if l.cfg.Stored != nil {
 		l.cfg.Stored(g.entries)
@@ -152,13 +152,12 @@ func (l *Log) writeFailed(g *group, err error) {
 	l.mu.Unlock()
 	// Erase the bytes that the failed write may have left in the file.
 	//
-	// Do not erase a batch that ends at or before l.kept. Its records were already on disk before this write, so
-	// erasing would lose them. Such batches occur after a restart: a replicated store appends its newest records again
-	// at the same offsets, to hide them from readers until the followers confirm them.
+	// There is one exception. After a restart, a replicated store appends its newest records again at the same offsets,
+	// up to l.reappendEnd. These records were on disk before the failed write, so erasing would lose them.
 	nothingWritten := errors.As(err, new(prepareError))
-	if !nothingWritten && g.end > l.kept {
-		l.rest = g.end
-		_ = l.removeRest() // If this fails, Retry removes the bytes later.
+	if !nothingWritten && g.end > l.reappendEnd {
+		l.leftoverEnd = g.end
+		_ = l.eraseLeftover() // If this fails, Retry removes the bytes later.
 	}
 	l.logSuspended(err)
 	l.notifyWaiters(g, ServiceNotAvailable, suspended)
@@ -167,21 +166,21 @@ func (l *Log) writeFailed(g *group, err error) {
 	}
 }
 
-// removeRest erases the bytes that a failed write has left in the file after the end of the log. Later writes may not
-// cover all of them. For example, if the failed write left 1,000 bytes and the next write has 300, recovery would find
-// 700 old bytes after the new records. The caller holds Log.writing.
-func (l *Log) removeRest() error {
-	if l.rest == 0 {
+// eraseLeftover erases the bytes that a failed write has left in the file after the end of the log. Later writes may
+// not cover all of them. For example, if the failed write left 1,000 bytes and the next write has 300, recovery would
+// find 700 old bytes after the new records. The caller holds Log.writing.
+func (l *Log) eraseLeftover() error {
+	if l.leftoverEnd == 0 {
 		return nil
 	}
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
 	l.reserving.Lock()
 	defer l.reserving.Unlock()
-	if err := l.zeroFrom(l.written.Load(), l.rest); err != nil {
+	if err := l.zeroFrom(l.written.Load(), l.leftoverEnd); err != nil {
 		return err
 	}
-	l.rest = 0
+	l.leftoverEnd = 0
 	return nil
 }
 
@@ -236,8 +235,8 @@ func (l *Log) notifyWaiters(g *group, status Status, err error) {
 	g.notified = true
 }
 
-// notifySome reports the result of an append to some of the senders that wait for a batch of records. A sender is
-// notified if the given function returns true for the sender's record. The caller holds g.notifying.
+// notifySome reports a result to the senders of those records in g for which match returns true. The caller holds
+// g.notifying.
 func (l *Log) notifySome(g *group, status Status, err error, match func(*Entry) bool) {
 	now := time.Since(l.epoch)
 	for i := range g.entries {
@@ -316,17 +315,17 @@ func (l *Log) tickLoop() {
 		case <-l.commitNow:
 		case <-timer.C:
 		}
-		// Clear l.ticking before calling Commit, not after. Append wakes this loop only if l.ticking is false. In the
-		// other order, a record appended between the two steps would miss this Commit and would not wake the loop, so
-		// it could stay unwritten.
+		// Clear l.ticking before calling Commit, because Append wakes this loop only if l.ticking is false. Each record
+		// is then either covered by this Commit, or wakes the loop for the next one.
 		l.ticking.Store(false)
 		l.Commit()
 	}
 }
 
-// Drain blocks until all records that were appended before the call are written, and with sync flush also synced. Drain
-// does not wait for followers. If a record needs no confirmation from followers, it is also readable when Drain
-// returns, and its sender has been notified.
+// Drain blocks until all records that were appended before the call are written, and with sync flush also synced.
+//
+// In a log without followers, the records are then also readable, and their senders have been notified. Drain does not
+// wait for the confirmation of followers.
 func (l *Log) Drain() {
 	if l.cfg.Sync {
 		l.syncPending()
@@ -341,6 +340,6 @@ func (l *Log) writePending() {
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	if g := l.takePending(); g != nil {
-		_ = l.writeAndSettle(g) // writeAndSettle has reported any error to the waiters.
+		_ = l.writeAndFinish(g) // writeAndFinish has reported any error to the waiters.
 	}
 }

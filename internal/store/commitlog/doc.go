@@ -18,8 +18,8 @@
 //   - If messages must wait for followers (slaves), the background goroutine writes them, even with async flush. When
 //     there are many senders, it pauses between writes to collect more records (see package linger).
 //
-// The last step for a batch of written records is called its release. The log first makes the records readable by
-// calling Config.Dispatch. It then gives each sender the result, through a callback that is called a waiter.
+// Finally, the log releases the batch. To release records means to make them readable (Config.Dispatch), and then to
+// give each sender its result, through a callback that is called a waiter.
 //
 // A log without followers releases a batch right after the write, or with sync flush right after the sync. The release
 // of a large batch is slow, because many senders must be notified. So with sync flush, a separate goroutine may do the
@@ -49,8 +49,8 @@
 //
 //   - Log.mu guards the state that Append changes: the position of the next record, the records that wait to be
 //     written, and the next offset of each queue. Append holds it only while it copies records into memory.
-//   - Log.writing is held while records are written to the files. In a log without followers, it stays held while the
-//     records are made readable.
+//   - Log.writing is held while records are written to the files. In a log without followers, it usually stays held
+//     while the records are made readable.
 //   - releaser.releasing is held while records that have waited for followers are made readable.
 //   - Log.reserving is held while files are created.
 //   - Log.syncing is held during a sync.
@@ -85,12 +85,12 @@
 // The code in reserve.go creates log files and reserves their disk space before they are needed. So a write that a
 // client waits for normally does not have to allocate space, and does not fail because the disk is full.
 //
-// With sync flush, Log.writeZeros fills the 256 KiB after the last record with zeros, to speed up later syncs. The file
-// system marks a preallocated disk block as "not written yet". The first sync of the block must also clear that mark,
-// and so takes twice as long as later syncs. With the zeros, one slow sync clears the marks of the whole 256 KiB.
+// With sync flush, Log.writeZeros fills the 256 KiB after the last record with zeros, to speed up later syncs. The
+// first sync of a preallocated disk block takes twice as long as later ones, because the file system must also record
+// that the block is now in use. With the zeros, only one sync in 256 KiB pays this cost.
 //
-// The log writes no zeros if a recent batch was large. Large batches fill the 256 KiB after a few syncs, so only these
-// few syncs would become faster. Writing the zeros would cost more time than it saves.
+// The log writes no zeros if a recent batch was large. Large batches fill the 256 KiB in a few syncs, so the zeros
+// would cost more time than they save.
 //
 // With replication, Log.writeLoop pauses between writes, to collect more records for each write. Fewer writes save
 // work, because each write is sent to every follower, which must store and confirm it.

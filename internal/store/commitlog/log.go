@@ -95,12 +95,12 @@ type Log struct {
 	fencedLMQs   map[string]map[string]bool // holds the fenced light message queues of each owner; see FenceLMQs
 
 	// writing is held while a group is written. It guards the four physical offsets below.
-	writing   vsync.Mutex
-	zeroed    int64 // writeZeros writes no zeros below this offset.
-	evicted   int64 // evictCopies continues to remove the log from the page cache at this offset.
-	kept      int64 // The files have records up to this offset that will be appended again; see Keep.
-	rest      int64 // A failed write may have left bytes between the end of the log and this offset.
-	reserving vsync.Mutex
+	writing     vsync.Mutex
+	zeroed      int64 // writeZeros writes no zeros below this offset.
+	evicted     int64 // evictCopies continues to remove the log from the page cache at this offset.
+	reappendEnd int64 // The files have records up to this offset that will be appended again; see Keep.
+	leftoverEnd int64 // A failed write may have left bytes between the end of the log and this offset.
+	reserving   vsync.Mutex
 
 	first     atomic.Int64 // is the physical offset at which the log starts
 	waiting   atomic.Int32 // is the number of entries in the pending group
@@ -159,7 +159,7 @@ func Open(cfg Config) (*Log, error) {
 		deliveries:    make(chan delivery, 2),
 	}
 	l.releaser.direct.Store(true)
-	l.releaser.alarm = time.AfterFunc(time.Hour, l.alarmed)
+	l.releaser.alarm = time.AfterFunc(time.Hour, l.onTimeout)
 	l.releaser.alarm.Stop()
 	if first, end, ok := files.Range(); ok {
 		l.first.Store(first)
@@ -200,7 +200,7 @@ func (l *Log) Keep(off int64) {
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	l.zeroed = off
-	l.kept = off
+	l.reappendEnd = off
 }
 
 // wake wakes the loop that receives from c. It does not block.
@@ -241,10 +241,10 @@ func (l *Log) Close() error {
 	}
 	l.writing.Lock()
 	defer l.writing.Unlock()
-	if err := l.removeRest(); err != nil {
+	if err := l.eraseLeftover(); err != nil {
 		return err
 	}
-	if _, err := l.files.RemoveFrom(max(l.written.Load(), l.kept)); err != nil {
+	if _, err := l.files.RemoveFrom(max(l.written.Load(), l.reappendEnd)); err != nil {
 		return fmt.Errorf("remove log files created in advance: %w", err)
 	}
 	return l.files.SyncDirs()

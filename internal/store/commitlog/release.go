@@ -16,15 +16,14 @@ import (
 // to notify its sender. The zero value is for a log without followers: a message is released when it is written, or
 // with sync flush when it is synced.
 type Release struct {
-	// Wait is true if written messages must wait for followers before they become readable and their senders are
-	// notified. Records that were written together wait together, until the offset passed to Log.Confirm reaches the
-	// end of the last one.
+	// Wait is true if written messages must wait until the followers have confirmed them (Log.Confirm). Only then do
+	// they become readable, and their senders are notified. A batch of messages that were written together waits until
+	// all of them are confirmed.
 	//
 	// If a message has the option NoWait, its sender is notified without waiting for followers.
 	Wait bool
-	// Timeout is the longest time that records wait for the followers to confirm that they have copied them. After that
-	// time, their senders get FlushSlaveTimeout. The records then also become readable, unless the field "Keep" is set.
-	// A timeout of zero means no limit.
+	// Timeout is the longest time that senders wait for the followers' confirmation. Zero means no limit. After this
+	// time, the senders get FlushSlaveTimeout. Their messages also become readable, unless Release.Keep is set.
 	Timeout time.Duration
 	// Few is true if there are fewer followers than required. Messages are still stored, but their senders get
 	// SlaveNotAvailable instead of OK.
@@ -33,11 +32,11 @@ type Release struct {
 	// Timeout expires, the sender is notified, but the message stays unreadable. Closing the log does not make it
 	// readable either. Keep has an effect only if Wait is true.
 	//
-	// A broker group with automatic failover sets Keep. After a failover, the new master may not have an unconfirmed
-	// message. Without Keep, a consumer could read such a message, and the message would then disappear.
+	// A broker group with automatic failover sets Keep, because a new master may lack the unconfirmed messages. Without
+	// Keep, a consumer could read a message that disappears in a failover.
 	Keep bool
-	// Failed is an error that says why the followers will confirm no more messages, or nil. If it is set, the senders
-	// of all unconfirmed messages immediately get ServiceNotAvailable with this error. This includes future messages.
+	// Failed is set when the followers will confirm no more messages, and says why. The senders of all unconfirmed
+	// messages, including future ones, then get ServiceNotAvailable with this error at once.
 	//
 	// Set this field only if Release.Keep is true. Otherwise the failed messages could become readable without a
 	// confirmation.
@@ -47,45 +46,41 @@ type Release struct {
 // releaser keeps records unreadable until the followers confirm that they have copied them. These records are already
 // written, and with sync flush also synced.
 //
-// Records that are written together form a group. When a group is written, and synced if necessary, Log.settled handles
-// it in one of two ways:
-//   - If waiting is turned off (releaser.direct), Log.deliver makes the group readable at once.
-//   - Otherwise the group goes into the list releaser.groups, and waits there as long as the Release policy requires.
-//
-// One goroutine at a time adds groups to the releaser. The groups leave it in the order in which they were added.
+// The records wait in batches (type group), as they were written. Log.finishBatch adds one batch at a time, and the
+// batches leave in the same order. The Release policy says how long they wait.
 type releaser struct {
-	// direct is true if newly written groups skip the list releaser.groups, and become readable immediately. That is
-	// the case with the zero Release policy, under which nothing waits for followers.
+	// direct is true if newly written batches become readable at once, without entering the waiting list. That is the
+	// case with the zero Release policy, under which nothing waits for followers.
 	//
-	// Any other policy clears this field. After a change back to the zero policy, the field stays false until all
-	// groups in the list are readable. Otherwise a new group could become readable before older ones.
+	// When the policy changes back to zero, direct stays false until the waiting list is empty. Otherwise a new batch
+	// could become readable before older ones.
 	direct   atomic.Bool
-	bytes    atomic.Int64 // is the total size in bytes of the waiting groups of records
-	requests atomic.Int32 // is the number of requests whose records are in the waiting groups
+	bytes    atomic.Int64 // is the total size in bytes of the waiting batches
+	requests atomic.Int32 // is the number of requests whose records are in the waiting batches
 
-	// releasing is held by the goroutine that makes waiting groups of records readable and notifies their senders.
+	// releasing is held by the goroutine that makes waiting batches of records readable and notifies their senders.
 	releasing vsync.Mutex
 
 	mu        vsync.Mutex
 	policy    Release
 	closed    bool
-	confirmed int64 // is the highest offset that Log.Confirm has received, unless Log.Cut has lowered it since
-	// current returns the physical offset up to which records count as replicated right now, and so may become
+	confirmed int64 // is the highest offset that was passed to Log.Confirm; Log.Cut can lower it
+	// replicatedEnd returns the physical offset up to which records count as replicated right now, and so may become
 	// readable. This offset can decrease, for example when the broker loses its right to act as master. The function is
 	// nil until Log.ConfirmWith sets it.
-	current  func() int64
-	groups   []heldGroup
-	alarm    *time.Timer // calls Log.alarmed when Release.Timeout may have expired for the first group
-	alarmSet bool
+	replicatedEnd func() int64
+	groups        []unconfirmedGroup // is the waiting list, oldest batch first
+	alarm         *time.Timer        // calls Log.onTimeout when a batch may have waited for Release.Timeout
+	alarmSet      bool
 }
 
-// heldGroup is a group of written records that waits for the followers. Readers cannot see these records yet.
-type heldGroup struct {
+// unconfirmedGroup is a batch of written records that waits for the followers. Readers cannot see these records yet.
+type unconfirmedGroup struct {
 	*group
-	since time.Time // is when the group began to wait
-	// late is true if the senders of these records already got a timeout or an error. The records themselves still wait
-	// for the followers.
-	late bool
+	since time.Time // is when the batch began to wait
+	// sendersNotified is true if the senders already got a timeout or an error. The records themselves still wait for
+	// the followers.
+	sendersNotified bool
 }
 
 // SetRelease sets the policy that determines when written messages become readable and their senders are notified. The
@@ -97,8 +92,8 @@ func (l *Log) SetRelease(policy Release) {
 	if policy != (Release{}) {
 		r.direct.Store(false)
 	}
-	// The timer r.alarm limits how long records wait for followers, and is still set for the old policy's timeout. Fire
-	// it now, so that the waiting records are checked against the new timeout.
+	// The timer is still set for the old policy's timeout. Fire it now, so that the waiting records are checked against
+	// the new timeout.
 	if r.alarmSet {
 		r.alarm.Reset(0)
 	}
@@ -135,26 +130,23 @@ func (l *Log) ReleaseTo(offset int64) {
 	l.release()
 }
 
-// ConfirmWith tells the log up to which physical offset messages count as replicated, and so may become readable.
-// Unlike Confirm, it takes a function that returns the offset. Use it if the offset can decrease, for example when the
-// master loses its lease (its time-limited right to act as master). The log calls the function just before it makes
-// messages readable, so it never uses an outdated offset.
+// ConfirmWith is like Confirm, but takes a function that returns the offset up to which messages count as replicated.
+// Use it if the offset can decrease, for example when the master loses its right to act as master. The log calls the
+// function just before it makes messages readable, so it never uses an outdated offset.
 //
-// The log calls the function only when it checks the waiting messages, for example after a write or during ConfirmWith.
-// It does not notice by itself that the offset has increased. So call ConfirmWith again after each increase.
+// The log does not poll the function. So call ConfirmWith again each time the offset has increased.
 //
 // The function must not call methods of the log.
-func (l *Log) ConfirmWith(current func() int64) {
+func (l *Log) ConfirmWith(replicatedEnd func() int64) {
 	r := &l.releaser
 	r.mu.Lock()
-	r.current = current
+	r.replicatedEnd = replicatedEnd
 	r.mu.Unlock()
 	l.release()
 }
 
-// waitingRequests returns the number of send requests in the log's two waiting lists: the list for the next write, and
-// the list for the followers' confirmation. A request is in neither list while its messages are being written or
-// synced.
+// waitingRequests returns the number of send requests that wait for the next write, or for the followers' confirmation.
+// It does not count the requests that are being written or synced.
 func (l *Log) waitingRequests() int { return l.pendingRequests() + int(l.releaser.requests.Load()) }
 
 // pendingRequests returns the number of requests whose messages wait to be written.
@@ -171,12 +163,12 @@ func (r *releaser) waits() bool {
 	return r.policy.Wait
 }
 
-// settled is called when a group of records has been written, and with sync flush also synced. It is called for one
-// group at a time, in log order.
+// finishBatch takes over a batch of records that has been written, and with sync flush also synced. It is called for
+// one batch at a time, in log order.
 //
-// If the records need not wait for followers, this method makes them readable and notifies their senders. Otherwise it
-// adds them to the list of records that wait for the followers' confirmation.
-func (l *Log) settled(g *group) {
+// If the records need not wait for followers, finishBatch makes them readable and notifies their senders. Otherwise it
+// adds the batch to the list that waits for the followers' confirmation.
+func (l *Log) finishBatch(g *group) {
 	r := &l.releaser
 	if r.direct.Load() {
 		l.deliver(g, OK)
@@ -187,7 +179,7 @@ func (l *Log) settled(g *group) {
 	g.notifying.Unlock()
 	r.mu.Lock()
 	r.direct.Store(false)
-	r.groups = append(r.groups, heldGroup{group: g, since: time.Now()})
+	r.groups = append(r.groups, unconfirmedGroup{group: g, since: time.Now()})
 	r.bytes.Add(g.end - g.begin)
 	r.requests.Add(g.requests)
 	r.mu.Unlock()
@@ -218,8 +210,8 @@ func (l *Log) releaseLocked() {
 
 // ready reports whether a call of releaser.next has work to do. There are two kinds of work:
 //
-//   - The oldest group of records has finished waiting for followers, and must be made readable.
-//   - Waiting for followers was turned off, and the last waiting group is gone. The log must now switch back to making
+//   - The oldest batch of records has finished waiting for followers, and must be made readable.
+//   - Waiting for followers was turned off, and the last waiting batch is gone. The log must now switch back to making
 //     new records readable at once.
 func (r *releaser) ready() bool {
 	r.mu.Lock()
@@ -227,15 +219,15 @@ func (r *releaser) ready() bool {
 	if len(r.groups) == 0 {
 		return r.policy == Release{} && !r.direct.Load()
 	}
-	_, ok := r.firstLocked()
+	_, ok := r.checkOldestLocked()
 	return ok
 }
 
-// next removes the oldest group of records from the list of groups that wait for followers. It returns the group and
-// the status for its senders, or nil if the list is empty or the oldest group must still wait.
+// next removes the oldest batch of records from the list that waits for followers. It returns the batch and the status
+// for its senders. It returns nil if no batch has finished waiting.
 //
-// The caller must pass the returned group to Log.deliver before it takes another group, so that records become readable
-// in log order.
+// The caller must pass the batch to Log.deliver before it takes another one, so that records become readable in log
+// order.
 func (r *releaser) next() (*group, Status) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -244,28 +236,28 @@ func (r *releaser) next() (*group, Status) {
 		r.direct.Store(r.policy == Release{})
 		return nil, OK
 	}
-	status, ok := r.firstLocked()
+	status, ok := r.checkOldestLocked()
 	if !ok {
 		return nil, OK
 	}
 	g := r.groups[0].group
-	r.groups[0] = heldGroup{}
+	r.groups[0] = unconfirmedGroup{}
 	r.groups = r.groups[1:]
 	r.bytes.Add(g.begin - g.end)
 	r.requests.Add(-g.requests)
 	return g, status
 }
 
-// firstLocked reports whether the oldest waiting group of records may become readable now, and returns the status for
-// its senders. If the group must still wait, and the policy limits that wait, firstLocked starts the timer r.alarm.
-func (r *releaser) firstLocked() (Status, bool) {
+// checkOldestLocked reports whether the oldest waiting batch of records may become readable now, and returns the status
+// for its senders. If the batch must still wait, the method starts the timer for the policy's timeout, if any.
+func (r *releaser) checkOldestLocked() (Status, bool) {
 	first := r.groups[0]
 	stored := OK
 	if r.policy.Few {
 		stored = SlaveNotAvailable
 	}
 	switch {
-	case first.end <= r.confirmed || (r.current != nil && first.end <= r.current()):
+	case first.end <= r.confirmed || (r.replicatedEnd != nil && first.end <= r.replicatedEnd()):
 		return stored, true
 	case r.policy.Wait && r.policy.Keep:
 		r.setAlarmLocked()
@@ -286,14 +278,14 @@ func (r *releaser) firstLocked() (Status, bool) {
 }
 
 // setAlarmLocked starts the timer that limits how long records wait for followers. The timer is set for the oldest
-// group of records whose senders still wait for a result.
+// batch of records whose senders still wait for a result.
 func (r *releaser) setAlarmLocked() {
 	waitsForever := r.policy.Timeout <= 0 && r.policy.Failed == nil
 	if r.alarmSet || r.closed || waitsForever {
 		return
 	}
 	for _, g := range r.groups {
-		if !g.late {
+		if !g.sendersNotified {
 			left := max(r.policy.Timeout-time.Since(g.since), 0)
 			if r.policy.Failed != nil {
 				left = 0
@@ -305,11 +297,11 @@ func (r *releaser) setAlarmLocked() {
 	}
 }
 
-// alarmed is called by the timer releaser.alarm. It notifies the senders of records that have waited for followers
-// longer than Release.Timeout, and makes these records readable unless Release.Keep is set.
+// onTimeout is called by the timer releaser.alarm. It notifies the senders whose records have waited for followers
+// longer than Release.Timeout. These records also become readable, unless Release.Keep is set.
 //
 // If Release.Failed is set, all waiting senders get that error instead, no matter how long they have waited.
-func (l *Log) alarmed() {
+func (l *Log) onTimeout() {
 	r := &l.releaser
 	r.mu.Lock()
 	r.alarmSet = false
@@ -317,9 +309,9 @@ func (l *Log) alarmed() {
 	r.mu.Unlock()
 	switch {
 	case policy.Failed != nil:
-		l.notifyHeld(0, ServiceNotAvailable, policy.Failed)
+		l.notifyUnconfirmed(0, ServiceNotAvailable, policy.Failed)
 	case policy.Keep:
-		l.notifyHeld(policy.Timeout, FlushSlaveTimeout, ErrUnconfirmed)
+		l.notifyUnconfirmed(policy.Timeout, FlushSlaveTimeout, ErrUnconfirmed)
 	}
 	l.release()
 }
@@ -327,23 +319,23 @@ func (l *Log) alarmed() {
 // FailWaiting reports the given status and error to the senders of all messages that wait for followers. The messages
 // stay in the log, and can still become readable later.
 func (l *Log) FailWaiting(status Status, err error) {
-	l.notifyHeld(0, status, fmt.Errorf("%w: %w", ErrUnconfirmed, err))
+	l.notifyUnconfirmed(0, status, fmt.Errorf("%w: %w", ErrUnconfirmed, err))
 	l.release()
 }
 
-// notifyHeld finds the records that have waited at least "age" for the followers' confirmation. It reports the given
-// status and error to their senders. The records themselves stay unreadable and continue to wait.
-func (l *Log) notifyHeld(age time.Duration, status Status, err error) {
+// notifyUnconfirmed reports a status and an error to the senders that have waited at least minWait for the followers'
+// confirmation. Their records stay unreadable and continue to wait.
+func (l *Log) notifyUnconfirmed(minWait time.Duration, status Status, err error) {
 	r := &l.releaser
-	// Hold r.releasing until the senders are notified. Otherwise another goroutine could make a group of records from
-	// r.groups readable, and reuse that group's memory while this function still reads it.
+	// Hold r.releasing until the senders are notified. Otherwise another goroutine could make a batch readable and
+	// reuse its memory, while this function still reads it.
 	r.releasing.Lock()
 	defer r.releasing.Unlock()
 	var late []*group
 	r.mu.Lock()
 	for i := range r.groups {
-		if g := &r.groups[i]; !g.late && time.Since(g.since) >= age {
-			g.late = true
+		if g := &r.groups[i]; !g.sendersNotified && time.Since(g.since) >= minWait {
+			g.sendersNotified = true
 			late = append(late, g.group)
 		}
 	}
@@ -368,7 +360,7 @@ func (l *Log) releaseAll() {
 	r.releasing.Lock()
 	l.releaseLocked()
 	r.releasing.Unlock()
-	l.notifyHeld(0, ServiceNotAvailable, ErrClosed)
+	l.notifyUnconfirmed(0, ServiceNotAvailable, ErrClosed)
 }
 
 // Cut truncates the log at the given physical offset, which must be the start of a record that is not readable yet. A
@@ -398,7 +390,7 @@ func (l *Log) Cut(off int64) error {
 			l.pos, l.confirmed.Load(), off)
 	}
 	end := l.pos
-	l.kept = min(l.kept, off)
+	l.reappendEnd = min(l.reappendEnd, off)
 	l.evicted = min(l.evicted, off)
 	r.cut(off)
 	l.pos = off
@@ -436,7 +428,7 @@ func (l *Log) zeroFrom(off, end int64) error {
 	return nil
 }
 
-// cut removes the records at or above the given physical offset from the groups that wait for followers. The queue
+// cut removes the records at or above the given physical offset from the batches that wait for followers. The queue
 // offsets of the removed records will be assigned again, to new records. The caller holds Log.mu.
 func (r *releaser) cut(off int64) {
 	r.mu.Lock()
@@ -460,7 +452,7 @@ func (r *releaser) cut(off int64) {
 		g.end = max(g.begin, off)
 		if g.begin >= off {
 			r.requests.Add(-g.requests)
-			r.groups[i] = heldGroup{}
+			r.groups[i] = unconfirmedGroup{}
 			r.groups = r.groups[:i]
 		}
 	}

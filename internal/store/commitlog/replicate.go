@@ -88,12 +88,12 @@ func (l *Log) AppendDamaged(offset int64, data []byte, entries []Entry) error {
 func (l *Log) storeCopies(g *group) error {
 	l.evictCopies()
 	if !l.cfg.Sync {
-		return l.writeAndSettle(g)
+		return l.writeAndFinish(g)
 	}
 	if err := l.syncGroup(g); err != nil {
 		return err
 	}
-	l.passOn(g)
+	l.finishSyncedBatch(g)
 	return nil
 }
 

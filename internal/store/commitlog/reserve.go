@@ -115,7 +115,7 @@ func (l *Log) Retry() {
 	}
 	l.writing.Lock()
 	defer l.writing.Unlock()
-	if err := l.removeRest(); err != nil {
+	if err := l.eraseLeftover(); err != nil {
 		l.logSuspended(err)
 		return
 	}

@@ -49,8 +49,8 @@ func (l *Log) writeLoop() {
 			} else {
 				l.writePending()
 			}
-			// If records must wait for followers, set how long groups.Wait may pause before the next write. The pause
-			// lets more records share one write, and one round trip to the followers.
+			// With followers, pause before the next write, so that more records share one write and one round trip.
+			// Package linger computes the length of the pause from these measurements.
 			if l.releaser.waits() {
 				groups.Done(began, took, max(waiting, l.waitingRequests()))
 			}
@@ -73,7 +73,7 @@ func (l *Log) syncPending() time.Duration {
 	took := time.Since(began)
 	l.inFlight.Store(nil)
 	if err == nil {
-		l.passOn(g)
+		l.finishSyncedBatch(g)
 	}
 	return took
 }
@@ -90,8 +90,8 @@ func (l *Log) syncGroup(g *group) error {
 	g.notifying.Unlock()
 	if g.requests > 0 && l.releaser.waits() {
 		// Yield, so that other goroutines can send these records to the followers first. The master and the followers
-		// then sync at the same time. Without the yield, those goroutines could be delayed: they may be queued on this
-		// goroutine's P (Go scheduler), which the sync blocks for a while.
+		// then sync at the same time. Those goroutines may be queued on this goroutine's processor (a P in Go's
+		// scheduler), which the sync would block for a while.
 		runtime.Gosched()
 	}
 	began := time.Since(l.epoch)
@@ -118,20 +118,19 @@ type delivery struct {
 // next sync at once.
 const largeGroup = 256
 
-// passOn chooses the goroutine that finishes a batch after its sync. That goroutine calls Log.settled, which makes the
-// records readable and notifies their senders, or puts the batch on a waiting list if the followers must confirm it
-// first. There are three cases:
+// finishSyncedBatch runs Log.finishBatch for a batch of records that has just been synced. That call makes the records
+// readable and notifies their senders, or lets the batch wait for followers. It runs in one of two goroutines:
 //
-//   - Usually the calling goroutine runs Log.settled, so the next sync must wait until that work is done. This short
-//     wait is useful: more records arrive meanwhile, and share the next sync.
-//   - If the batch is large and other records wait for a sync, the goroutine deliverLoop runs Log.settled. The next
-//     sync can then run while the many senders are notified.
-//   - While deliverLoop is busy, it gets all later batches too, so that they cannot overtake the large batch.
+//   - Usually it runs in the calling goroutine, and delays the next sync. This short delay is useful: more records
+//     arrive meanwhile, and share that sync.
+//   - It runs in deliverLoop if the batch is large and other records wait for a sync. The next sync can then run while
+//     the many senders are notified.
 //
 // The caller holds Log.writing, which keeps the batches in log order.
-func (l *Log) passOn(g *group) {
+func (l *Log) finishSyncedBatch(g *group) {
+	// While deliverLoop is busy, it gets all later batches too, so that they cannot overtake the earlier ones.
 	if l.undelivered.Load() == 0 && (l.waiting.Load() == 0 || len(g.entries) < largeGroup) {
-		l.settled(g)
+		l.finishBatch(g)
 		return
 	}
 	l.undelivered.Add(1)
@@ -144,7 +143,7 @@ func (l *Log) passOn(g *group) {
 func (l *Log) deliverLoop() {
 	for d := range l.deliveries {
 		if d.g != nil {
-			l.settled(d.g)
+			l.finishBatch(d.g)
 			l.undelivered.Add(-1)
 		}
 		if d.reached != nil {
@@ -182,8 +181,8 @@ func (l *Log) SyncTo(off int64) error {
 			return err
 		}
 		l.Stats.Syncs.Observe(SyncBounds, int64(time.Since(began)))
-		// Advance l.flushed to the end of this file, or to "end" if that comes first. "end" is how far the log was
-		// written before the sync began. Datasync covers the whole file, so l.flushed may pass the requested offset.
+		// Datasync has covered everything that was written to this file before SyncTo began. So l.flushed may advance
+		// beyond the requested offset.
 		next := l.files.Start(at) + l.cfg.FileSize
 		// If the file is full, it needs no more writes or syncs. Unpin it, which allows its file handle to be closed.
 		if next <= end {
@@ -211,9 +210,9 @@ var errNotWritten = errors.New("the disk is too slow: the message was not writte
 //     consumers will receive it.
 //   - If the record is not written yet, the sender gets errNotWritten, because the write may still fail.
 //
-// Some senders inside the broker retry after any error. After errNotWritten, both the slow write and the retry could
-// succeed, and the message would be stored twice. Such a sender embeds [Patient] in its Waiter. It then never gets
-// errNotWritten, and waits until the write ends.
+// After errNotWritten, the slow write may still succeed. A sender that retries could then store the message twice. To
+// avoid that, a sender can embed [Patient] in its Waiter. It then never gets errNotWritten, and waits until the write
+// ends.
 func (l *Log) expire() {
 	select {
 	case <-l.done:
@@ -256,9 +255,8 @@ func (l *Log) expire() {
 	}
 }
 
-// With async flush, the log checks how much data is not yet synced, 5 times (flushSteps) in each FlushInterval. If it
-// finds at least 1 MiB (flushEarly), it syncs without waiting for the end of the interval. Several short syncs delay
-// senders less than one long sync.
+// With async flush, the log syncs before the end of FlushInterval if flushEarly bytes are not yet synced. It checks for
+// that flushSteps times in each interval. Several short syncs delay senders less than one long sync.
 const (
 	flushEarly = 1 << 20
 	flushSteps = 5
