@@ -54,8 +54,8 @@ type Options struct {
 	// Undelivered returns the physical offset of the first message that the broker itself still has to deliver, such as
 	// a delayed message. Undelivered may be nil if there are no such messages.
 	//
-	// The file with that first message and all later files stay even when they have expired. They are removed only if
-	// space is short and the callback Free does not ask to keep them.
+	// The file with that message and all later files stay, even when they have expired. Only a lack of space can remove
+	// them, and the callback Free can prevent that too.
 	Undelivered func() int64
 	// Free is a callback that asks the broker to copy undelivered messages, such as delayed ones, to the end of the
 	// log. The cleaner calls it before removing a log file that holds such messages. The argument is the physical
@@ -64,24 +64,21 @@ type Options struct {
 	// Free returns keep = true if the copying is not finished or has failed. The cleaner then keeps the file, even if
 	// the disk is full. If Free is nil, no messages are copied.
 	Free func(end int64) (keep bool)
-	// MayRemoveEarly is a callback that limits the removal of unexpired log files when space is short. It returns a
-	// physical offset. An unexpired file may be removed only if it ends at or below that offset. If the callback is
-	// nil, there is no limit.
+	// MayRemoveEarly returns the physical offset up to which unexpired log files may be removed when space is short. If
+	// the callback is nil, there is no such limit.
 	//
 	// The limit protects messages that the broker group still needs. On a slave, for example, the callback returns the
 	// offset at which the master's log starts. So the slave keeps every message that the master has. Otherwise
 	// consumers would miss messages after the slave becomes the master.
 	//
-	// The argument is true if the disk is too full, and false if the store exceeds fileReservedBytes. The callback may
+	// diskFull is true if the disk is too full, and false if the store exceeds fileReservedBytes. The callback may
 	// block, for example while a slave asks its master.
 	MayRemoveEarly func(diskFull bool) int64
 	Tier           Tier // is nil if the store has no tiered storage
-	// Removed and Cleaned are optional callbacks that report the removal of messages:
-	//   - Options.Removed is called after each removal, for example after each log file. One round of cleaning can call
-	//     it many times.
-	//   - Options.Cleaned is called once, at the end of a round that has removed messages. It is called only if both
-	//     callbacks are set.
+	// Removed is called after each removal of messages, for example after each log file. One round of cleaning can call
+	// it many times. It may be nil.
 	Removed func(r []Removal, why Cause)
+	// Cleaned is called once at the end of each round of cleaning that has called Removed. It may be nil.
 	Cleaned func()
 }
 
@@ -92,20 +89,20 @@ type Cleaner struct {
 	log    Log
 	queues Queues
 	disks  disks
-	// manual is the number of remaining calls of Clean that may remove expired files outside the hours of the setting
-	// deleteWhen. CleanSoon sets the number when an operator requests a cleaning. Each call of Clean lowers it by one.
-	manual atomic.Int32
-	// kept says why the last call of Clean could not remove a log file that was due for removal. It is added to the
-	// error with which the store refuses new messages while the disk is full.
-	kept atomic.Pointer[error]
+	// manualRoundsLeft counts down the calls of Clean for which an operator's request (CleanSoon) is still in effect.
+	// These calls may remove expired files outside the hours of the setting deleteWhen.
+	manualRoundsLeft atomic.Int32
+	// keepReason says why the last call of Clean kept a log file that was due for removal. While the disk is full, the
+	// reason is added to the error that senders get.
+	keepReason atomic.Pointer[error]
 
 	clockMu vsync.Mutex // guards clock
 	clock   ageClock
 
 	// times maps the start offset of a log file to the store time of its first record, in milliseconds.
 	times map[int64]int64
-	// expiredEnds caches the results of round.expiredEnd. For each retention time, such as one hour, it holds the
-	// physical offset below which all messages are older than that.
+	// expiredEnds maps a retention time, such as one hour, to the physical offset below which all messages are older
+	// than that. It is a cache for round.expiredEnd.
 	expiredEnds map[time.Duration]timeOffset
 	// state is what the cleaner must remember across restarts, such as the physical offset at which each topic's
 	// readable messages begin. It equals the content of the file retention.json on disk.
@@ -140,7 +137,7 @@ const manualRounds = 20
 
 // CleanSoon lets the next manualRounds calls of Clean remove expired log files at any hour of the day. Normally,
 // expired files are removed only in the hours of the setting deleteWhen, or when the disk is filling up.
-func (c *Cleaner) CleanSoon() { c.manual.Store(manualRounds) }
+func (c *Cleaner) CleanSoon() { c.manualRoundsLeft.Store(manualRounds) }
 
 // round holds the state of one call of Cleaner.Clean.
 type round struct {
@@ -152,21 +149,21 @@ type round struct {
 	// localTimes holds, for each topic that uses tiered storage, the minimum time that its messages stay in the local
 	// log.
 	localTimes map[string]time.Duration
-	// kept is the reason why the oldest log file cannot be removed, although the removal is due. It is nil if nothing
-	// blocks the removal.
-	kept    error
-	removed bool // is true if this round has removed messages
+	// keepReason says why the oldest log file stays although it is due for removal. It is nil if nothing blocks the
+	// removal.
+	keepReason error
+	removed    bool // is true if this round has removed messages
 	// earlyEnd is the physical offset up to which log files may be removed before they expire. It caches the result of
 	// Options.MayRemoveEarly, and is nil until this round has called that function.
 	earlyEnd *int64
-	// earlyCause is the cause for which earlyEnd is valid: CauseSize or CauseDisk. If the cause changes, the round
-	// calls Options.MayRemoveEarly again.
+	// earlyCause is the kind of space shortage for which earlyEnd was computed: CauseSize or CauseDisk. If the kind
+	// changes, the round computes earlyEnd again.
 	earlyCause Cause
 }
 
 // Clean does one round of cleaning:
 //   - In topics with their own retention time, it makes the expired messages unreadable.
-//   - It removes the log files that have expired.
+//   - It removes the log files that have expired, or whose messages are all in tiered storage.
 //   - If the disk is too full or the store is too large, it also removes log files that have not expired.
 //   - It then removes the queue files and index files that are no longer needed.
 func (c *Cleaner) Clean(ctx context.Context) {
@@ -181,7 +178,7 @@ func (c *Cleaner) Clean(ctx context.Context) {
 	r.files = plausibleTimes(c.fileTimes(), r.now.UnixMilli())
 	r.hideExpired()
 	r.removeLogFiles(ctx)
-	c.kept.Store(new(r.kept))
+	c.keepReason.Store(new(r.keepReason))
 	c.removeExpiredQueueFiles(ctx)
 	if r.removed && c.o.Cleaned != nil {
 		c.o.Cleaned()
@@ -194,9 +191,9 @@ func (c *Cleaner) removeExpiredQueueFiles(ctx context.Context) {
 	}
 }
 
-// Now returns the current time for computing the ages of messages. If the machine's clock suddenly jumps forward, the
-// result ignores the jump until JumpAcceptedAfter has passed, so that a wrong clock does not make all messages expire.
-// The method also logs these jumps.
+// Now returns the current time for computing the ages of messages. It ignores a sudden forward jump of the machine's
+// clock for 12 hours (JumpAcceptedAfter), so that a wrong clock does not make all messages expire. It also logs each
+// jump.
 func (c *Cleaner) Now() time.Time {
 	c.clockMu.Lock()
 	now, event := c.clock.update(c.o.Clock())
@@ -232,11 +229,11 @@ func (c *Cleaner) Now() time.Time {
 func (r *round) removeLogFiles(ctx context.Context) {
 	c := r.c
 	expire := r.mayExpire()
-	var before []queueStart
+	var oldStarts []queueStart
 	for range int(r.cfg.BatchMax) {
 		starts := c.log.Files().Starts()
-		// Never remove the last file, or a file whose records are not all in their queues yet. The cleaner looks at the
-		// queues to decide whether a file is still needed, so it would overlook those records.
+		// Never remove the last file. Also keep a file until all its records are in their queues, because the cleaner
+		// looks at the queues to decide whether a file is still needed.
 		if len(starts) < 2 || starts[1] > c.log.Delivered() {
 			return
 		}
@@ -249,18 +246,18 @@ func (r *round) removeLogFiles(ctx context.Context) {
 		//  2. A crash loses these entries. Recovery cannot rebuild them, because the log file is gone.
 		//  3. A queue without newer messages starts at offset 0 again.
 		//
-		// Accept this risk if the disk is too full. The checkpoint may fail for lack of space, and keeping the file
-		// would then leave the disk full.
+		// If the disk is too full, remove the file even without a checkpoint. The checkpoint may have failed for lack
+		// of space, and keeping the file would leave the disk full.
 		if err := c.queues.Checkpoint(starts[1]); err != nil && why != CauseDisk {
 			c.o.Logger.Warn("cannot remove an old log file, because the checkpoint before it failed", "err", err)
 			return
 		}
-		if before == nil {
-			before = startsOf(c.queues.All())
+		if oldStarts == nil {
+			oldStarts = startsOf(c.queues.All())
 		}
 		path := c.log.Files().Path(starts[0])
 		err := c.log.RemoveFirst()
-		r.reportRemoved(before, why)
+		r.reportRemoved(oldStarts, why)
 		if err != nil {
 			c.o.Logger.Warn("cannot remove an old log file", "file", path, "err", err)
 			return
@@ -284,14 +281,13 @@ func (r *round) removeLogFiles(ctx context.Context) {
 //   - The disk is filling up.
 //   - An operator has requested a cleaning (CleanSoon).
 //
-// A cleaning that an operator has requested trusts the machine's clock, even if the clock has just jumped forward.
-// mayExpire sets r.now from that clock, so such a jump can make messages expire at once. Other rounds use
-// Cleaner.Now, which ignores such a jump until JumpAcceptedAfter has passed.
+// For an operator's request, mayExpire also sets r.now from the machine's clock. So a forward jump of that clock takes
+// effect at once, although other rounds ignore it for some time (see Cleaner.Now).
 func (r *round) mayExpire() bool {
 	c := r.c
 	day, _ := c.o.Clock()
-	if c.manual.Load() > 0 {
-		c.manual.Add(-1)
+	if c.manualRoundsLeft.Load() > 0 {
+		c.manualRoundsLeft.Add(-1)
 		r.now = day
 		r.files = plausibleTimes(c.fileTimes(), day.UnixMilli())
 		return true
@@ -304,43 +300,43 @@ func (r *round) mayExpire() bool {
 var errUndelivered = errors.New("the first file has delayed, timed or transactional messages that are neither " +
 	"delivered nor moved")
 
-// cause returns the reason to remove the oldest log file, or "" if the file stays. The file ends at the physical offset
-// "next". It can be removed because of its age only if "expire" is true.
-func (r *round) cause(next int64, expire bool) Cause {
+// cause returns the reason to remove the oldest log file, which ends at the physical offset fileEnd. It returns "" if
+// the file stays. The file's age counts as a reason only if mayExpire is true.
+func (r *round) cause(fileEnd int64, mayExpire bool) Cause {
 	var why Cause
 	switch {
-	case expire && r.expired(next) && !r.needed(next):
+	case mayExpire && r.expired(fileEnd) && !r.needed(fileEnd):
 		why = CauseAge
-	case r.released(next):
+	case r.released(fileEnd):
 		why = CauseTier
 	default:
-		why = r.lackOfSpace(next)
+		why = r.lackOfSpace(fileEnd)
 	}
-	if why == "" || r.keptForTier(next) {
+	if why == "" || r.keptForTier(fileEnd) {
 		return ""
 	}
-	if free := r.c.o.Free; free != nil && !r.delivered(next) && free(next) {
-		r.kept = errUndelivered
+	if free := r.c.o.Free; free != nil && !r.delivered(fileEnd) && free(fileEnd) {
+		r.keepReason = errUndelivered
 		return ""
 	}
-	if r.delivered(next) {
+	if r.delivered(fileEnd) {
 		return why
 	}
-	return r.lackOfSpace(next)
+	return r.lackOfSpace(fileEnd)
 }
 
 // lackOfSpace decides whether the oldest log file must be removed to gain space, even if it still holds unexpired or
-// undelivered messages. The argument is the physical offset at which that file ends. The result is CauseSize if the
-// store is too large, CauseDisk if the disk is too full, and "" if the file stays.
-func (r *round) lackOfSpace(next int64) Cause {
+// undelivered messages. It returns CauseSize if the store is too large, CauseDisk if the disk is too full, and "" if
+// the file stays. fileEnd is the physical offset at which the file ends.
+func (r *round) lackOfSpace(fileEnd int64) Cause {
 	c := r.c
 	_, clean, _ := r.cfg.DiskLevels()
 	switch {
 	case r.tooLarge():
-		return r.early(next, CauseSize)
+		return r.checkEarlyRemoval(fileEnd, CauseSize)
 	case r.cfg.CleanForcibly && c.usedPercent() > clean && c.stillAbove(clean):
 		if c.cleaningHelps(clean) {
-			return r.early(next, CauseDisk)
+			return r.checkEarlyRemoval(fileEnd, CauseDisk)
 		}
 		if c.mayLog("other data") {
 			c.o.Logger.Warn("disk is full of other data; no messages are removed, as that would not free enough space",
@@ -356,10 +352,9 @@ func (r *round) tooLarge() bool {
 	return r.cfg.ReservedBytes > 0 && c.log.Max()-c.log.Min()+c.queues.Bytes() > r.cfg.ReservedBytes
 }
 
-// early checks whether Options.MayRemoveEarly allows removing the oldest log file before it expires. The file ends at
-// the physical offset "next", and "why" is the cause of the removal: CauseSize or CauseDisk. The result is that cause
-// if the removal is allowed, and "" if the file must stay.
-func (r *round) early(next int64, why Cause) Cause {
+// checkEarlyRemoval asks Options.MayRemoveEarly whether the log file that ends at fileEnd may be removed before it
+// expires. If so, it returns the given cause, which is CauseSize or CauseDisk. If the file must stay, it returns "".
+func (r *round) checkEarlyRemoval(fileEnd int64, why Cause) Cause {
 	c := r.c
 	if c.o.MayRemoveEarly == nil {
 		return why
@@ -368,7 +363,7 @@ func (r *round) early(next int64, why Cause) Cause {
 		r.earlyEnd = new(c.o.MayRemoveEarly(why == CauseDisk))
 		r.earlyCause = why
 	}
-	if next <= *r.earlyEnd {
+	if fileEnd <= *r.earlyEnd {
 		return why
 	}
 	if c.mayLog("kept for the group") {
@@ -379,10 +374,10 @@ func (r *round) early(next int64, why Cause) Cause {
 	return ""
 }
 
-// delivered reports whether the broker has no message left to deliver below the given physical offset. Only messages
-// that the broker itself holds back count, such as delayed messages; see Options.Undelivered.
-func (r *round) delivered(next int64) bool {
-	return r.c.o.Undelivered == nil || r.c.o.Undelivered() >= next
+// delivered reports whether the broker has delivered all messages below fileEnd that it holds back itself, such as
+// delayed messages. It does not look at what consumers have read.
+func (r *round) delivered(fileEnd int64) bool {
+	return r.c.o.Undelivered == nil || r.c.o.Undelivered() >= fileEnd
 }
 
 // logInterval is the time between two log lines for a warning that would otherwise appear in every call of Clean.
@@ -414,15 +409,15 @@ func startsOf(queues []Queue) []queueStart {
 	return list
 }
 
-// reportRemoved tells Options.Removed which messages were just removed from each queue. The slice "before" holds the
-// lowest readable offset that each queue had before the removal. For example, if that offset was 10 and is now 25, the
-// method reports [10, 25). It then stores 25 in the slice, for the next call.
-func (r *round) reportRemoved(before []queueStart, why Cause) {
+// reportRemoved tells Options.Removed which messages were just removed from each queue. oldStarts holds the lowest
+// readable offset that each queue had before the removal. For example, if that offset was 10 and is now 25, the method
+// reports [10, 25). It then stores 25 in oldStarts, for the next call.
+func (r *round) reportRemoved(oldStarts []queueStart, why Cause) {
 	var removals []Removal
-	for i, b := range before {
+	for i, b := range oldStarts {
 		if start := b.q.Start(); start > b.start {
 			removals = append(removals, Removal{b.q.Topic(), b.q.ID(), b.start, start})
-			before[i].start = start
+			oldStarts[i].start = start
 		}
 	}
 	if len(removals) > 0 && r.c.o.Removed != nil {

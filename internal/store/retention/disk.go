@@ -87,8 +87,8 @@ func (c *Cleaner) MeasureDisks() {
 // covers data that was written since the disk was last measured.
 const roomMargin = 2
 
-// RoomFor returns an error if adding the given number of bytes to the log would fill its disk beyond a limit. The limit
-// is roomMargin below the lower of these two settings:
+// RoomFor returns an error if adding the given number of bytes to the log would make its disk too full. The disk usage
+// must stay at least roomMargin below each of these settings:
 //   - diskSpaceWarningLevelRatio, above which the store refuses new messages.
 //   - diskSpaceCleanForciblyRatio, above which the store removes unexpired messages. This setting counts only if
 //     Config.CleanForcibly is true.
@@ -136,13 +136,11 @@ func UsedPercent(u *vfs.Usage) int {
 	return int(math.Ceil(u.Ratio()*100 - 1e-9))
 }
 
-// stillAbove measures the disks again, and reports whether the usage of the log's disk or of the queues' disk is still
-// above the given level, in percent.
-//
-// If the usage of the queues' disk is above the level, stillAbove first tries to free space there. It removes the queue
-// files and key index files whose messages are no longer in the log. If that is enough, no further messages have to be
-// removed.
+// stillAbove measures the disks again, and reports whether the log's disk or the queues' disk is still fuller than the
+// given level, in percent.
 func (c *Cleaner) stillAbove(level int) bool {
+	// First remove the queue files and key index files whose messages are no longer in the log. That may free enough
+	// space, so that no further messages have to be removed.
 	if UsedPercent(c.disks.queues.Load()) > level {
 		c.removeExpiredQueueFiles(context.Background())
 	}
@@ -160,14 +158,14 @@ func (c *Cleaner) cleaningHelps(level int) bool {
 	// Assume that the log and the queues share a disk if their usages are equal, or if one is unknown. Removing log,
 	// queue and index files then frees space on the same disk, so add their sizes.
 	if log == nil || queues == nil || *log == *queues {
-		return reaches(log, gain+derived, level)
+		return freeingSuffices(log, gain+derived, level)
 	}
-	return reaches(log, gain, level) && reaches(queues, derived, level)
+	return freeingSuffices(log, gain, level) && freeingSuffices(queues, derived, level)
 }
 
-// reaches reports whether freeing the given number of bytes would bring the usage of a file system down to the given
-// level, in percent. It returns true if the current usage is unknown (nil).
-func reaches(u *vfs.Usage, gain int64, level int) bool {
+// freeingSuffices reports whether freeing the given number of bytes would bring the usage of a file system down to the
+// given level, in percent. It returns true if the current usage is unknown (nil).
+func freeingSuffices(u *vfs.Usage, gain int64, level int) bool {
 	if u == nil {
 		return true
 	}

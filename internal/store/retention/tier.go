@@ -36,16 +36,17 @@ func (r *round) keptForTier(next int64) bool {
 		return false
 	}
 	_, clean, _ := r.cfg.DiskLevels()
-	if r.kept = c.o.Tier.Keeps(next); r.kept != nil && (r.tooLarge() || c.usedPercent() > clean) && c.mayLog("kept for the tier") {
+	r.keepReason = c.o.Tier.Keeps(next)
+	if r.keepReason != nil && (r.tooLarge() || c.usedPercent() > clean) && c.mayLog("kept for the tier") {
 		c.o.Logger.Warn("log files are kept although there is too little space; messages are refused when the disk is full",
-			"err", r.kept, "used_percent", c.usedPercent())
+			"err", r.keepReason, "used_percent", c.usedPercent())
 	}
-	return r.kept != nil
+	return r.keepReason != nil
 }
 
 // withKept adds to the error of a full disk why the last round has not freed space.
 func (c *Cleaner) withKept(full error) error {
-	if kept := c.kept.Load(); full != nil && kept != nil && *kept != nil {
+	if kept := c.keepReason.Load(); full != nil && kept != nil && *kept != nil {
 		return fmt.Errorf("%w; old log files cannot be removed: %w", full, *kept)
 	}
 	return full
