@@ -17,9 +17,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// scheduleTopic is the topic in which messages with a delay level wait. Its consume queues are special: the field "tags
-// code" of each entry holds the time at which the message is due. In other topics, that field normally holds the hash
-// of the message's tags.
+// scheduleTopic is the topic in which messages with a delay level wait. A consume queue entry normally holds the hash
+// of the message's tags. In this topic, that field (the tags code) holds the time at which the message is due.
 const scheduleTopic = "SCHEDULE_TOPIC_XXXX"
 
 // maxTopic is the maximum length of a topic name in bytes. Retry topics and dead-letter topics, whose names start with
@@ -75,8 +74,8 @@ func (a *appender) Sync() error { return a.log.SyncTo(a.log.Max()) }
 // AppendTogether is like Append for several messages, which may be in different topics. If one message is refused, all
 // are refused.
 //
-// The messages are stored next to each other in one file. A crash may lose some or all of them. But if a message
-// survives, all messages before it survive too.
+// The messages are stored next to each other in one file. After a crash, the log may have all of them, only the first
+// few, or none.
 //
 // The waiter w gets one result, which has the offsets of the first message. The NoWait field of the first message
 // applies to all messages.
@@ -110,7 +109,7 @@ func (a *appender) appendTogether(messages []Message, w Waiter) (Status, error) 
 func (a *appender) tryTogether(messages []Message, w Waiter) (Status, error) {
 	b := drafts.Get().(*draftList)
 	defer b.release()
-	seal := a.cfg.Load().Recovery.AppendSeal
+	addCRC := a.cfg.Load().Recovery.AppendSeal
 	var first *queue
 	for i := range messages {
 		m := &messages[i]
@@ -122,7 +121,7 @@ func (a *appender) tryTogether(messages []Message, w Waiter) (Status, error) {
 			first = q
 		}
 		from := len(b.list)
-		if status, err := a.draftAny(b, q, m, seal); err != nil {
+		if status, err := a.draftAny(b, q, m, addCRC); err != nil {
 			return status, err
 		}
 		for i := range b.list[from:] {
@@ -165,11 +164,11 @@ func (a *appender) append(m *Message, w Waiter) (Status, error) {
 
 func (a *appender) appendTo(q *queue, m *Message, w Waiter) (Status, error) {
 	cfg := a.cfg.Load()
-	seal := cfg.Recovery.AppendSeal
-	if m.Batch || seal || cfg.LMQ.Enable {
+	addCRC := cfg.Recovery.AppendSeal
+	if m.Batch || addCRC || cfg.LMQ.Enable {
 		b := drafts.Get().(*draftList)
 		defer b.release()
-		if status, err := a.draftAny(b, q, m, seal); err != nil {
+		if status, err := a.draftAny(b, q, m, addCRC); err != nil {
 			return status, err
 		}
 		return a.appendDrafts(q, m, b.list, w)
@@ -189,19 +188,19 @@ func (a *appender) appendDrafts(q *queue, m *Message, drafts []commitlog.Draft, 
 	return status, err
 }
 
-// draftAny adds the drafts for m to b. A draft is a record whose offsets are not assigned yet. m can be a single
-// message, a batch, or a message that also goes to light message queues. If the argument "seal" is true, each record
-// gets a checksum of the whole record as a property.
-func (a *appender) draftAny(b *draftList, q *queue, m *Message, seal bool) (Status, error) {
+// draftAny prepares the log records for any kind of message: a single message, a batch, or a message that also goes to
+// light message queues. It adds the records to b as drafts, which have no offsets yet. If addCRC is true, each record
+// gets a property with a checksum of the whole record.
+func (a *appender) draftAny(b *draftList, q *queue, m *Message, addCRC bool) (Status, error) {
 	if m.InnerBatch {
-		return a.draftInner(b, q, m, seal)
+		return a.draftInner(b, q, m, addCRC)
 	}
 	if a.cfg.Load().LMQ.Enable && !m.Batch && q.Layout() == consumequeue.Simple && queued(m.SysFlag) {
 		if names := lmqNames(q.topic(), m.Properties); names != nil {
-			return a.draftForLMQs(b, q, m, names, seal)
+			return a.draftForLMQs(b, q, m, names, addCRC)
 		}
 	}
-	return a.draftAll(b, q, m, seal)
+	return a.draftAll(b, q, m, addCRC)
 }
 
 // queued reports whether a record with these system flags is added to its queue. Prepared and rolled-back messages of
@@ -238,9 +237,9 @@ func (a *appender) checkMessage(m *Message) error {
 
 // draft copies the fields of a message into the record d. The commit log adds the offsets and the store time later.
 func (a *appender) draft(d *commitlog.Draft, q *queue, m *Message, body, properties []byte, flag int32) {
-	// A record must not end with a zero byte. Unwritten parts of a log file are zeros, so recovery would think that the
-	// record's end was never written. The properties are the last part of a record. If they end with a zero byte,
-	// append the property separator 0x02.
+	// Make sure that the record does not end with a zero byte. Unwritten parts of a log file are zeros, so recovery
+	// would take the record for an incomplete write. The properties come last in a record, and an extra property
+	// separator (0x02) at their end does no harm.
 	if n := len(properties); n > 0 && properties[n-1] == 0 {
 		properties = append(properties[:n:n], 0x02)
 	}
@@ -265,23 +264,23 @@ func (a *appender) draft(d *commitlog.Draft, q *queue, m *Message, body, propert
 type draftList struct {
 	list       []commitlog.Draft
 	properties []byte
-	// ordered is a scratch map that lmqProperties reuses, to avoid an allocation for each message. The map orders a
-	// message's properties as a Java HashMap does, so that Goddard stores the same bytes as a Java broker.
+	// ordered sorts a message's properties as a Java HashMap does, so that Goddard stores the same bytes as a Java
+	// broker. lmqProperties reuses this map, to avoid an allocation for each message.
 	ordered message.PropertyMap
 }
 
 var drafts = sync.Pool{New: func() any { return new(draftList) }}
 
-// maxPooledProperties is the size in bytes of the largest buffer for message properties that is reused for later
-// appends. A larger buffer is dropped, so that it does not keep occupying memory in the sync.Pool "drafts".
+// maxPooledProperties is the size in bytes of the largest property buffer that a draftList keeps for reuse. A larger
+// buffer is dropped, so that one large batch does not occupy memory for a long time.
 const maxPooledProperties = 1 << 20
 
-// AwaitRoom reserves memory in the log's write buffer for a large message, so that its append is not refused as busy.
-// size is the length of the body in bytes. AwaitRoom blocks until enough memory is free. The caller must append the
-// message, and then call the returned function to release the reservation.
+// AwaitRoom blocks until the log's write buffer has room for a large message, and reserves that room. This keeps the
+// append from being refused as busy. size is the length of the body in bytes. After the append, the caller must call
+// done to free the reservation.
 //
-// AwaitRoom reserves nothing if the message is small, or if the wait times out. Package commitlog sets both limits
-// (waitingAppend and roomWait). The append may then be refused as busy.
+// A small message (see waitingAppend in package commitlog) needs no reservation, so AwaitRoom returns at once. If the
+// wait times out, AwaitRoom returns without a reservation, and the append may be refused as busy.
 func (a *appender) AwaitRoom(size int) (done func()) { return a.log.AwaitRoom(size) }
 
 func (b *draftList) release() {
@@ -294,18 +293,18 @@ func (b *draftList) release() {
 	drafts.Put(b)
 }
 
-// draftAll prepares the records for m, which is a single message or a batch. For each message, it adds a draft (a
-// record that has no offsets yet) to b. If one message of a batch is refused, the whole batch is refused.
-func (a *appender) draftAll(b *draftList, q *queue, m *Message, seal bool) (Status, error) {
+// draftAll adds one record to b for a single message, or one record for each message of a batch. If one message of a
+// batch is refused, the whole batch is refused.
+func (a *appender) draftAll(b *draftList, q *queue, m *Message, addCRC bool) (Status, error) {
 	if !m.Batch {
-		return a.draftItem(b, q, m, m.Body, m.Properties, nil, m.Flag, seal)
+		return a.draftItem(b, q, m, m.Body, m.Properties, nil, m.Flag, addCRC)
 	}
 	if _, delayed := message.FindProperty(m.Properties, message.PropDelay); delayed {
 		return MessageIllegal, errors.New("batches cannot be delayed")
 	}
 	status := OK
 	err := message.EachBatchItem(m.Body, func(it message.BatchItem) (err error) {
-		status, err = a.draftItem(b, q, m, it.Body, it.Properties, m.Properties, it.Flag, seal)
+		status, err = a.draftItem(b, q, m, it.Body, it.Properties, m.Properties, it.Flag, addCRC)
 		return err
 	})
 	switch {
@@ -318,7 +317,7 @@ func (a *appender) draftAll(b *draftList, q *queue, m *Message, seal bool) (Stat
 }
 
 func (a *appender) draftItem(
-	b *draftList, q *queue, m *Message, body, own, common []byte, flag int32, seal bool,
+	b *draftList, q *queue, m *Message, body, own, common []byte, flag int32, addCRC bool,
 ) (Status, error) {
 	properties := own
 	if m.Batch && a.cfg.Load().LMQ.Enable {
@@ -326,14 +325,13 @@ func (a *appender) draftItem(
 			return MessageIllegal, errOwnOffsets
 		}
 	}
-	if len(common) > 0 || seal {
-		// Build this record's properties at the end of b.properties, a buffer that all records in b share. Growing the
-		// buffer may reallocate it. That does not harm the earlier records, because their slices keep pointing to the
-		// old array, which is not changed.
+	if len(common) > 0 || addCRC {
+		// All records in b share the buffer b.properties. Add this record's properties at its end. If that reallocates
+		// the buffer, the earlier records stay valid, because their slices still point to the old array.
 		from := len(b.properties)
-		if _, sealed := message.FindProperty(own, commitlog.RecordCRCName); sealed {
-			// Leave out the old checksum property, which would be wrong for the new record. The store adds this
-			// property when it stores a message, so a copy of a stored message may already have it.
+		if _, hasCRC := message.FindProperty(own, commitlog.RecordCRCName); hasCRC {
+			// A copy of a stored message may still have the checksum property of the old record. Leave it out, because
+			// it would be wrong for the new record.
 			b.properties = message.NormalizeProperties(b.properties, own, commitlog.RecordCRCName)
 		} else {
 			b.properties = append(b.properties, own...)
@@ -342,12 +340,12 @@ func (a *appender) draftItem(
 			b.properties = append(b.properties, 0x02)
 		}
 		b.properties = append(b.properties, common...)
-		if seal {
+		if addCRC {
 			b.properties = commitlog.AppendRecordCRC(b.properties)
 		}
 		properties = b.properties[from:len(b.properties):len(b.properties)]
 	}
-	b.list = append(b.list, commitlog.Draft{HasRecordCRC: seal})
+	b.list = append(b.list, commitlog.Draft{HasRecordCRC: addCRC})
 	a.draft(&b.list[len(b.list)-1], q, m, body, properties, flag)
 	return OK, nil
 }

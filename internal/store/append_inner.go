@@ -21,10 +21,9 @@ const maxInner = math.MaxInt16
 // innerFlags are the system flags of an inner batch, which is a batch that is stored as one record.
 const innerFlags = message.FlagInnerBatch | message.FlagNeedUnwrap
 
-// draftInner prepares m for the commit log as an inner batch, and adds it to the list b. An inner batch is one record
-// that contains several messages, and takes one queue offset for each of them. The commit log assigns these offsets
-// later. If seal is true, the record gets a property for its checksum.
-func (a *appender) draftInner(b *draftList, q *queue, m *Message, seal bool) (Status, error) {
+// draftInner adds the record for an inner batch to b. An inner batch is one record that contains several messages, and
+// takes one queue offset for each of them. If addCRC is true, the record gets a checksum property.
+func (a *appender) draftInner(b *draftList, q *queue, m *Message, addCRC bool) (Status, error) {
 	if q.Layout() != consumequeue.Batch {
 		return MessageIllegal, fmt.Errorf("inner batch for topic %s, which has no batch queues (attribute "+
 			"queue.type=BatchCQ)", m.Topic)
@@ -43,8 +42,8 @@ func (a *appender) draftInner(b *draftList, q *queue, m *Message, seal bool) (St
 	if count < 1 || count > maxInner {
 		return MessageIllegal, fmt.Errorf("batch has %d messages, it must have 1 to %d", count, maxInner)
 	}
-	properties, offset := b.innerProperties(m.Properties, count, commitlog.Digits(a.log.NextOffset(&q.counter)), seal)
-	b.list = append(b.list, commitlog.Draft{HasRecordCRC: seal})
+	properties, offset := b.innerProperties(m.Properties, count, commitlog.Digits(a.log.NextOffset(&q.counter)), addCRC)
+	b.list = append(b.list, commitlog.Draft{HasRecordCRC: addCRC})
 	d := &b.list[len(b.list)-1]
 	a.draft(d, q, m, m.Body, properties, m.Flag)
 	d.Record.SysFlag |= innerFlags
@@ -53,16 +52,16 @@ func (a *appender) draftInner(b *draftList, q *queue, m *Message, seal bool) (St
 	return OK, nil
 }
 
-// innerProperties returns the encoded properties of an inner batch, which is a batch that is stored as one record. It
-// takes the sender's properties from the argument "own", and adds INNER_NUM and INNER_BASE. The properties are in the
-// order in which a Java broker writes them.
+// innerProperties returns the encoded properties of an inner batch (a batch that is stored as one record), in the same
+// order as a Java broker. They are the sender's properties, the number of messages (INNER_NUM), and the queue offset of
+// the first message (INNER_BASE).
 //
-// INNER_BASE must hold the queue offset of the batch, which is not assigned yet. It is filled in as follows:
-//  1. The caller predicts the number of digits from the queue's next offset, for example 3 for offset 998.
-//  2. innerProperties writes the placeholder "000". Its second result is a slice that points to these three bytes.
-//  3. The commit log overwrites the placeholder with the queue offset. If the prediction was wrong, it returns
-//     ErrDigits instead, and the append starts again.
-func (b *draftList) innerProperties(own []byte, count, digits int, seal bool) (properties, offset []byte) {
+// The queue offset is not assigned yet, so it is filled in later:
+//  1. The caller predicts its number of digits, for example 3 if the queue's next offset is 998.
+//  2. innerProperties writes "000", and returns these three bytes of the properties as the placeholder.
+//  3. The commit log overwrites the placeholder with the queue offset. If the prediction was wrong, the log returns
+//     ErrDigits, and the append starts again.
+func (b *draftList) innerProperties(own []byte, count, digits int, addCRC bool) (properties, placeholder []byte) {
 	var number [20]byte
 	all := append(make([]byte, 0, len(own)+64), own...)
 	if n := len(all); n > 0 && all[n-1] != 0x02 {
@@ -76,10 +75,10 @@ func (b *draftList) innerProperties(own []byte, count, digits int, seal bool) (p
 	from := len(b.properties)
 	isOldChecksum := func(name []byte) bool { return string(name) == commitlog.RecordCRCName }
 	b.properties = message.AppendInMapOrder(b.properties, all, isOldChecksum)
-	if seal {
+	if addCRC {
 		b.properties = commitlog.AppendRecordCRC(b.properties)
 	}
 	properties = b.properties[from:len(b.properties):len(b.properties)]
-	offset, _ = message.FindProperty(properties, message.PropInnerBase)
-	return properties, offset
+	placeholder, _ = message.FindProperty(properties, message.PropInnerBase)
+	return properties, placeholder
 }

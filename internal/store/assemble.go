@@ -3,9 +3,9 @@
 
 package store
 
-// assemble creates and connects the parts of the store, which doc.go lists. The commit log, the index of message keys
-// and the checkpoint file must be open already. Each part depends only on parts that were created before it, and none
-// refers back to the Store.
+// assemble creates and connects the components of the store, which doc.go lists under "Parts". The commit log, the key
+// index and the checkpoint file must be open already. Each component depends only on those that were created before it,
+// and none refers back to the Store.
 func (s *Store) assemble() {
 	s.queueTable = newQueueTable(s.log, s.deps.Topics, s.sets)
 	s.units = &unitBuilder{delayOf: s.deps.DelayOf, filterBits: s.deps.FilterBits}

@@ -109,7 +109,7 @@ func (c *checkpointer) work() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.checksums.report(c.checksums.Save())
-	err := c.saveLocked(c.progress.takeLarge())
+	err := c.saveLocked(c.progress.takeDueForSave())
 	muchUnsaved := c.sets.unsavedBytes() >= 2*maxUnsavedBytes
 	// Once packed queues are saved, one more sync turns that into a checkpoint. Without it, recovery would have to
 	// remove the saved units from each queue, and add them again.

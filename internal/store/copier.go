@@ -37,9 +37,10 @@ type Copier struct {
 	entries []commitlog.Entry // describes the records that AppendReplicated appends next
 }
 
-// Cut truncates the log at a physical offset, which must be the start of a record. A follower uses Cut to remove
-// records that its master does not have. The error wraps ErrPosition if consumers can already read any of these
-// records, or if the offset lies beyond the end of the log.
+// Cut truncates the log at a physical offset. A follower uses Cut to remove records that its master does not have.
+//
+// The offset must be the start of a record. The error wraps ErrPosition if the offset lies beyond the end of the log,
+// or if Cut would remove a record that consumers can already read.
 func (c *Copier) Cut(offset int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -54,39 +55,36 @@ func (c *Copier) Cut(offset int64) error {
 	if err := c.checkpoints.cutLocked(offset); err != nil {
 		return err
 	}
-	c.log.Drain() // Finish pending writes first, or they could add checksums after the Cut below.
+	c.log.Drain() // A pending write could add checksums again after they are removed, so finish it first.
 	if err := c.checksums.Cut(offset); err != nil {
 		return err
 	}
 	return c.log.Cut(offset)
 }
 
-// replayBytes is how many bytes Copier.appendAgain reads at once when it re-reads the newest records of the log after a
-// restart. It reads more if a single record is larger.
+// replayBytes is how many bytes of the log Copier.appendAgain reads at once. It reads more if a single record is
+// larger.
 const replayBytes = 1 << 20
 
-// appendAgain hides the newest records of the log from consumers when a replicated store restarts, because the
-// followers may not have these records yet. It does so by appending them a second time: the log hides every newly
-// appended record until the followers confirm it.
+// appendAgain appends the records at the physical offsets [from, end) a second time, after a replicated store has
+// restarted. The purpose is to hide them from consumers, because the followers may not have them yet. The log hides
+// every newly appended record until the followers confirm it.
 //
-// The records lie at the physical offsets [from, end). The store has already moved the log's write position back to
-// "from", so each record overwrites itself.
+// The store has already moved the log's write position back to the first of these records. So each record overwrites
+// itself with the same bytes, and a crash during the call does no harm.
 //
-// A crash during the call does no harm, because the same bytes are written to the same place.
-//
-// The argument "damaged" lists the physical offsets of the damaged records that recovery has found, in ascending order.
-// appendAgain keeps their bytes in the log, but adds them to no queue.
-//
-// appendAgain cannot find all damage by itself, because the checksum inside a record covers only the body. Without the
-// list, a record with damage in another field would be added to a queue. The damage would also become undetectable: the
-// store keeps a separate checksum for those fields, and would recompute it from the damaged bytes.
-func (c *Copier) appendAgain(from, end int64, damaged []int64) error {
+// damagedOffsets lists the records that recovery has found damaged, in ascending order. They stay in the log, but are
+// added to no queue.
+func (c *Copier) appendAgain(from, end int64, damagedOffsets []int64) error {
 	files := c.log.Files()
 	limit := int64(replayBytes)
 	for from < end {
 		rest := min(end, files.Start(from)+files.FileSize()) - from
-		if i, _ := slices.BinarySearch(damaged, from); i < len(damaged) {
-			rest = min(rest, damaged[i]-from)
+		// Stop before the next damaged record. AppendReplicated checks only the checksum of the body, so it would
+		// accept a record with damage in another field. That record would be added to a queue. The store would also
+		// recompute its checksum of the other fields from the damaged bytes, and could never detect the damage again.
+		if i, _ := slices.BinarySearch(damagedOffsets, from); i < len(damagedOffsets) {
+			rest = min(rest, damagedOffsets[i]-from)
 		}
 		data := make([]byte, min(limit, rest))
 		if _, err := files.ReadAt(data, from); err != nil {
@@ -125,21 +123,19 @@ func (c *Copier) appendAgain(from, end int64, damaged []int64) error {
 // the piece may start at the beginning of a later log file. This lets a new follower copy from a master that has
 // already removed its oldest files.
 //
-// AppendReplicated returns when the records are written. With SYNC_FLUSH, it also waits until they are synced.
-// Consumers may see the records only later: if commitlog.Release.Wait is set, the log hides them until it is told that
-// enough replicas have them.
+// AppendReplicated returns when the records are written. With SYNC_FLUSH, it also waits until they are synced. If
+// commitlog.Release.Wait is set, consumers see the records only later, when enough replicas have them.
 //
 // If an error occurs, the returned size is the number of bytes that were appended before the error.
 //
-// A follower may receive messages before it receives the settings of their topic. So at a follower, the callback
-// Topics.TopicExists must return true even for an unknown topic. If it returned false, these messages would be added to
-// no queue.
+// A follower may receive messages before the settings of their topic. So on a follower, Topics.TopicExists must return
+// true even for an unknown topic. Otherwise these messages would be added to no queue.
 func (c *Copier) AppendReplicated(offset int64, data []byte) (size int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// Refuse a piece that does not start at the end of the local log, such as a piece that arrives twice. Do this
-	// before parsing, because parsing can remove queues. For example, a repeated piece may hold a message with queue
-	// offset 0. parseCopies would conclude that the master has re-created the queue, and would remove the local queue.
+	// Check the position before parsing, because parsing can remove queues. For example, a piece that arrives twice may
+	// hold a message with queue offset 0. parseCopies would conclude that the master has re-created the queue, and
+	// would remove the local queue.
 	begin, end := c.log.Min(), c.log.Max()
 	startsEmptyLog := begin == end && offset > end
 	if offset != end && !startsEmptyLog {
@@ -183,11 +179,8 @@ func (c *Copier) beginAt(offset int64) error {
 // parseCopies validates the complete records in a piece of the master's log. It describes each record in
 // Copier.entries, and returns the total size of these records.
 //
-// parseCopies stops early at two kinds of records, because the earlier records must be appended first:
-//   - An invalid record.
-//   - A record that may be the first message of a re-created queue (see Copier.startsAgain).
-//
-// The caller appends the earlier records, and then calls parseCopies again for the rest.
+// It may stop early, if the records so far must be appended before the next record is handled. The caller appends them,
+// and then calls parseCopies again for the rest.
 func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 	c.entries = c.entries[:0]
 	fileSize := c.cfg.Load().LogFileBytes
@@ -203,11 +196,11 @@ func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 			return size, nil
 		case err != nil || n == 0:
 			return size, err
-		case rec.Size > 0 && size > 0 && c.startsAgain(&rec):
+		case rec.Size > 0 && size > 0 && c.mayRecreateQueue(&rec):
 			return size, nil
 		case rec.Size > 0:
-			// Add an entry for this record to c.entries. The blank record at the end of a log file gets no entry:
-			// checkCopy does not decode a blank record, so rec.Size stays 0.
+			// This is an ordinary record. For the blank record at the end of a log file, rec.Size is 0, and no entry is
+			// added.
 			e, err := c.copiedEntry(&rec, rest[:n])
 			if err != nil {
 				return 0, err
@@ -218,8 +211,8 @@ func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 	}
 }
 
-// checkCopy validates the first record in a piece of the master's log, decodes it into rec, and returns its size. The
-// first argument is the physical offset of the piece. The size is 0 if the piece does not contain the whole record.
+// checkCopy validates the first record in b, decodes it into rec, and returns its size. b is a piece of the master's
+// log that starts at the physical offset pos. The size is 0 if b does not contain the whole record.
 //
 // The unused end of a log file is filled with a blank record. For a blank record, checkCopy returns the size and leaves
 // rec unchanged.
@@ -252,16 +245,16 @@ func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size i
 	return int(n), nil
 }
 
-// startsAgain reports whether a record from the master may be the first message of a re-created queue. That is the case
-// if the record has queue offset 0, and its queue already exists at this follower.
+// mayRecreateQueue reports whether a record from the master may be the first message of a re-created queue: the record
+// has queue offset 0, and its queue already exists on this follower.
 //
-// If the result is true, the caller must append all earlier records before it handles rec. Only then can the follower
-// see whether offset 0 is already used, which is how it detects a re-created queue. Otherwise this could happen:
+// The caller must append all earlier records before it handles that record. The follower detects a re-created queue by
+// seeing that offset 0 is already used, so its queue must be up to date. This is what could go wrong:
 //  1. The master stores message A at queue offset 0, re-creates the queue, and stores message B at queue offset 0.
 //  2. The follower gets both in one piece of the log. It parses B before it has appended A.
 //  3. The local queue is still empty, so B looks like its first message, and the follower keeps the queue.
 //  4. A takes offset 0 in that queue, and B cannot be added there.
-func (c *Copier) startsAgain(rec *message.Record) bool {
+func (c *Copier) mayRecreateQueue(rec *message.Record) bool {
 	if c.cfg.Load().dispatchesLMQs() {
 		names, offsets := storedLMQs(rec)
 		for i, name := range names {
@@ -300,7 +293,7 @@ func (c *Copier) copiedEntry(rec *message.Record, record []byte) (commitlog.Entr
 	if rec.SysFlag&message.FlagInnerBatch != 0 {
 		c.queues.setBatched(text(rec.Topic))
 	}
-	q, err := c.restartedQueue(text(rec.Topic), rec.QueueID, r.queueOffset, rec.PhysicalOffset)
+	q, err := c.getOrRecreateQueue(text(rec.Topic), rec.QueueID, r.queueOffset, rec.PhysicalOffset)
 	if q == nil || err != nil || (r.messages > 1 && q.Layout() != consumequeue.Batch) {
 		return e, err
 	}
@@ -312,13 +305,11 @@ func (c *Copier) copiedEntry(rec *message.Record, record []byte) (commitlog.Entr
 	return e, err
 }
 
-// restartedQueue returns the local queue for a record that is copied from the master, and replaces that queue if the
-// master has re-created it.
+// getOrRecreateQueue returns the local queue for a record that is copied from the master.
 //
-// A record with queue offset 0 is the first message of its queue. If such a record arrives for a local queue that has
-// already had messages, the master must have re-created the queue. restartedQueue then deletes the local queue, and
-// returns a new, empty queue.
-func (c *Copier) restartedQueue(topic string, id int32, queueOffset, physicalOffset int64) (*queue, error) {
+// If the record has queue offset 0 but the local queue has already had messages, the master must have re-created the
+// queue. The method then deletes the local queue, and returns a new, empty one.
+func (c *Copier) getOrRecreateQueue(topic string, id int32, queueOffset, physicalOffset int64) (*queue, error) {
 	q, err := c.copiedQueue(topic, id, physicalOffset)
 	if q == nil || queueOffset != 0 || c.log.NextOffset(&q.counter) == 0 {
 		return q, err
@@ -329,9 +320,9 @@ func (c *Copier) restartedQueue(topic string, id int32, queueOffset, physicalOff
 	return c.copiedQueue(topic, id, physicalOffset)
 }
 
-// copiedQueue returns the local queue for a record that is copied from the master, and creates the queue if it does not
-// exist. physicalOffset is the position of the record in the log. copiedQueue returns nil instead of creating a queue
-// if the topic was deleted or its name is invalid.
+// copiedQueue returns the local queue for a record that is copied from the master, and creates the queue if necessary.
+// It creates no queue for a deleted topic or an invalid topic name, and then returns nil. physicalOffset is the
+// position of the record in the log.
 func (c *Copier) copiedQueue(topic string, id int32, physicalOffset int64) (*queue, error) {
 	if q := c.queues.get(topic, id); q != nil {
 		return q, nil
@@ -350,11 +341,11 @@ func (c *Copier) copiedLMQs(rec *message.Record) (*commitlog.LMQs, error) {
 	names, offsets := storedLMQs(rec)
 	var lmqs commitlog.LMQs
 	for i, name := range names {
-		q, err := c.restartedQueue(name, 0, offsets[i], rec.PhysicalOffset)
+		q, err := c.getOrRecreateQueue(name, 0, offsets[i], rec.PhysicalOffset)
 		if err != nil {
 			return nil, err
 		}
-		if q != nil && q.canBeLMQ(rec.PhysicalOffset, offsets[i]) && offsets[i] >= c.log.NextOffset(&q.counter) {
+		if q != nil && q.acceptsLMQOffset(rec.PhysicalOffset, offsets[i]) && offsets[i] >= c.log.NextOffset(&q.counter) {
 			lmqs = append(lmqs, commitlog.LMQ{Counter: &q.counter, QueueOffset: offsets[i]})
 		}
 	}
@@ -368,9 +359,8 @@ func (c *Copier) copiedLMQs(rec *message.Record) (*commitlog.LMQs, error) {
 // the log position at which it was deleted. A queue with messages after that position stays, because it belongs to a
 // new topic with the same name.
 //
-// The call is also needed for a topic that the master has deleted and then created again. AppendReplicated replaces an
-// old queue only when a new message arrives for it. So a queue that gets no new message would keep the messages of the
-// deleted topic.
+// Call RemoveOldQueues even if the master has created the topic again. AppendReplicated replaces an old queue only when
+// a new message arrives for it. Until then, the queue would still have the messages of the deleted topic.
 func (c *Copier) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	for topics := range slices.Chunk(slices.Collect(maps.Keys(physicalOffsets)), c.deleter.removedTogether()) {
 		if err := c.removeOldQueuesOf(topics, physicalOffsets); err != nil {
@@ -414,8 +404,8 @@ func (c *Copier) removeOldQueuesOf(topics []string, physicalOffsets map[string]i
 // queue offsets if it becomes the master. For example, the master may have removed the messages 0 to 499 of a queue
 // before this follower began to copy. The next message must then get offset 500, not 0.
 //
-// Continue does nothing if the queue has messages in the local log, or if that log still begins at physical offset 0.
-// It never lowers a queue's offset. It may run concurrently with AppendReplicated, but not with Append.
+// Continue never lowers a queue's offset. It does nothing while the local log begins at physical offset 0, because that
+// log has all messages. It may run concurrently with AppendReplicated, but not with Append.
 func (c *Copier) Continue(topic string, queueID int32, next int64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -432,7 +422,7 @@ func (c *Copier) Continue(topic string, queueID int32, next int64) error {
 			return nil
 		}
 		// The local queue ends before the requested offset. Remove the queue, and create it again at that offset. This
-		// loses no message: the check above has shown that the queue's records all lie before the start of the log.
+		// loses no message, because all entries of the queue point before the start of the log.
 		if err := c.deleter.removeQueues(q); err != nil {
 			return err
 		}

@@ -16,28 +16,27 @@ import (
 // dispatched tracks how far the log's records have been added to their queues, and which queues have entries that are
 // not written to their files yet.
 type dispatched struct {
-	mu vsync.Mutex // is held while a group of records is dispatched
+	mu vsync.Mutex // is held while a batch of records is added to the queues
 
 	end        int64 // is a physical offset; all records below it are in their queues, at least in memory
 	lastRecord int64 // is the physical offset of the last dispatched record
 	lastTime   int64 // is the store time of the last dispatched record, in milliseconds
-	// scanStarts lists positions in the log at which recovery could start its scan after a crash, in ascending order.
-	// Each is the physical offset at which a record begins. The method scanFrom picks one position for each checkpoint.
+	// scanStarts lists the physical offsets at which recovery could start to scan the log, in ascending order. Each is
+	// the start of a record. scanFrom picks one of them for each checkpoint.
 	scanStarts []int64
 	bits       []byte // is a reusable buffer for the result of Deps.FilterBits
 
 	unsaved []*queue // lists the queues with entries that are not written to their files yet
-	// large lists the queues that have collected at least saveBytes bytes of new entries in memory. These entries are
-	// now due to be written to the queues' files.
-	large     []*queue
+	// dueForSave lists the queues that buffer at least saveBytes of entries, and so should write them to their files
+	// now.
+	dueForSave []*queue
+	// saveBytes is how many bytes of new entries a queue buffers in memory before they are written to its file.
 	saveBytes int
 }
 
-// maxSaveBytes and minSaveBytes are the limits of dispatched.saveBytes. That field says how many bytes of new entries a
-// queue buffers in memory before the checkpointer writes them to the queue's file.
-//
-// To limit the total memory, saveBytes is 8 MiB (maxUnsavedBytes) divided by the number of queues that buffer entries.
-// For example, it is 4 KiB for 2,048 queues.
+// maxSaveBytes and minSaveBytes bound how many bytes of new entries one queue buffers in memory (dispatched.saveBytes).
+// Within these bounds, the queues that buffer entries share 8 MiB (maxUnsavedBytes) equally. For example, each of 2,048
+// queues may buffer 4 KiB.
 const (
 	maxSaveBytes = 8 << 10
 	minSaveBytes = 24 * consumequeue.UnitSize
@@ -131,12 +130,12 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	}
 }
 
-// findSuperseded finds the new messages for which waiting consumers need not be woken. Element i of the result is true
-// if the message entries[i] is superseded: a later message in the list has the same queue and tag. That later message
-// wakes the same consumers.
+// findSuperseded finds the new messages for which waiting consumers need not be woken. A message is superseded if the
+// next message of its queue in entries has the same tag, because that message wakes the same consumers. Element i of
+// the result is true if entries[i] is superseded.
 //
-// The method compares each message only with the next one of its queue. So if a queue gets the tags A, B, A, the first
-// A is not marked as superseded. Such a miss only causes a needless wake-up.
+// For example, of the tags A, A, B, A in one queue, only the first A is superseded. The second A causes a needless
+// wake-up, which does no harm.
 func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 	d.superseded = slices.Grow(d.superseded[:0], len(entries))[:len(entries)]
 	var following [32]*commitlog.Entry // holds the nearest later entry of each queue, indexed by queue ID % 32
@@ -160,11 +159,12 @@ func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 // offset 8 arrives right after offset 6. putLocked then adds a placeholder for 7, so that each record has the same
 // queue offset as at the master.
 //
-// If a gap is too large for lost records to explain (see canLack), putLocked logs an error and does not add the record.
-// A batch queue accepts a gap of any size.
+// In an ordinary queue, the gap must be small enough that lost records can explain it. If it is larger, putLocked logs
+// an error and does not add the record. A batch queue accepts a gap of any size.
 func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	result, pending := q.put(r)
-	if result == consumequeue.Gap && (q.Layout() == consumequeue.Batch || q.canLack(r.physicalOffset, r.queueOffset)) {
+	if result == consumequeue.Gap &&
+		(q.Layout() == consumequeue.Batch || q.isPlausibleGap(r.physicalOffset, r.queueOffset)) {
 		q.fillGap(d.logger, r.queueOffset)
 		result, pending = q.put(r)
 	}
@@ -172,8 +172,7 @@ func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	case consumequeue.Appended:
 		d.dispatched.addUnsavedLocked(q, pending)
 	case consumequeue.Duplicate:
-		// A new record gets this result if its queue was removed between the append and this dispatch. Ignore the
-		// record.
+		// The queue was removed after the record was appended. Ignore the record.
 	default:
 		d.logger.Error("message does not follow the last one of its queue and cannot be read there; 'goddard verify "+
 			"--rebuild' of the stopped store adds it",
@@ -192,16 +191,15 @@ func (q *queue) logLost(logger *slog.Logger, offset, count int64) {
 		"queue", q.name().QueueID, "offset", offset, "count", count)
 }
 
-// addUnsavedLocked notes that a queue has entries that are not written to its file yet. The second argument is
-// their size in bytes.
-func (d *dispatched) addUnsavedLocked(q *queue, pending int) {
+// addUnsavedLocked notes that q has pendingBytes of entries that are not written to its file yet.
+func (d *dispatched) addUnsavedLocked(q *queue, pendingBytes int) {
 	if !q.unsaved {
 		q.unsaved = true
 		d.unsaved = append(d.unsaved, q)
 	}
-	if pending >= d.saveBytes && !q.large {
-		q.large = true
-		d.large = append(d.large, q)
+	if pendingBytes >= d.saveBytes && !q.dueForSave {
+		q.dueForSave = true
+		d.dueForSave = append(d.dueForSave, q)
 	}
 }
 
@@ -211,21 +209,20 @@ func (d *dispatched) addUnsaved(q *queue, pending int) {
 	d.addUnsavedLocked(q, pending)
 }
 
-// takeLarge returns the queues that have collected enough entries in memory to be written to their files, that
-// is, at least saveBytes bytes. It empties d.large, which is the list of these queues.
-func (d *dispatched) takeLarge() []*queue {
+// takeDueForSave returns the queues that buffer enough entries to be written to their files, and empties that list.
+func (d *dispatched) takeDueForSave() []*queue {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	list := d.large
-	d.large = nil
+	list := d.dueForSave
+	d.dueForSave = nil
 	for _, q := range list {
-		q.large = false
+		q.dueForSave = false
 	}
 	return list
 }
 
-// takeUnsaved returns all queues with entries that are not written to their files yet. It empties the two lists
-// that track such queues, d.unsaved and d.large.
+// takeUnsaved returns all queues with entries that are not written to their files yet, and stops tracking them. The
+// caller must save them.
 func (d *dispatched) takeUnsaved() []*queue {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -234,26 +231,24 @@ func (d *dispatched) takeUnsaved() []*queue {
 
 func (d *dispatched) takeUnsavedLocked() []*queue {
 	list := d.unsaved
-	d.unsaved, d.large = nil, nil
+	d.unsaved, d.dueForSave = nil, nil
 	for _, q := range list {
-		q.unsaved, q.large = false, false
+		q.unsaved, q.dueForSave = false, false
 	}
 	return list
 }
 
-// scanFrom returns the physical offset at which recovery should start to scan the log. The result is stored in the
-// checkpoint that is being written. The first argument is the physical offset of that checkpoint.
-//
-// The scan starts about scanBack bytes before the checkpoint, so that recovery also detects damage in the last records
-// before the checkpoint.
-func (d *dispatched) scanFrom(end, logMin int64) int64 {
+// scanFrom returns the physical offset at which recovery should start to scan the log, for a new checkpoint at
+// checkpointOffset. The scan starts about scanBack bytes before the checkpoint, so that recovery also detects damage in
+// the last records before it.
+func (d *dispatched) scanFrom(checkpointOffset, logMin int64) int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for len(d.scanStarts) > 1 && d.scanStarts[1] <= end-scanBack {
+	for len(d.scanStarts) > 1 && d.scanStarts[1] <= checkpointOffset-scanBack {
 		d.scanStarts = d.scanStarts[1:]
 	}
 	if len(d.scanStarts) == 0 {
-		return end
+		return checkpointOffset
 	}
 	return max(d.scanStarts[0], logMin)
 }

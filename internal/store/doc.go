@@ -74,21 +74,23 @@
 // counts different numbers in the queue files, it cannot trust these files, and rebuilds all queues from the whole log.
 //
 // The checksum inside a record covers only its body. So the store computes a second checksum over the other fields,
-// which is called the field checksum. The code in log_checksums.go keeps these checksums in files beside the log. Every
-// read from the log files verifies both checksums.
+// which is called the field checksum. The code in log_checksums.go keeps these checksums in files beside the log. Both
+// checksums are verified when a consumer's read loads a record from the log files. Large records that go directly from
+// the file to the socket (ReadRequest.InPlace) skip this check.
 //
-// The store writes a field checksum to its file as soon as the record is stored, without waiting for a checkpoint. So
-// after a crash, recovery can verify both checksums even for the newest records.
+// With SYNC_FLUSH or replication, the store writes a field checksum to its file as soon as the record is stored. So
+// after the process is killed, recovery can verify even the newest records. A store with ASYNC_FLUSH and no replication
+// writes the checksums later, in the background.
 //
 // Recovery normally takes the first invalid record as the end of the log, because a crash can leave the last write
-// incomplete. But sometimes there is proof that the record was written completely. The damage must then have happened
-// later, so recovery skips the record and reads on. There are two kinds of proof (recovery.wasStored):
+// incomplete. But if the record is known to have been written completely, it was damaged later. Recovery then skips the
+// record and reads on. Either of these facts proves a complete write (recovery.wasStored):
 //
 //   - The log was synced beyond the record.
 //   - The record has a field checksum. The store adds that checksum only after it has written the record.
 //
-// With ASYNC_FLUSH, the checksum may reach the disk before the record does. After a power cut, the checksum may then
-// exist without the record. So in that mode, a checksum counts as proof only if the machine has not rebooted.
+// With ASYNC_FLUSH, a power cut may keep the checksum and lose the record. So in that mode, a checksum is proof only if
+// the machine is known not to have rebooted (Deps.SameBoot).
 //
 // # Rules for callers
 //
@@ -101,8 +103,8 @@
 // A queue offset is final only when Waiter.Appended reports success. If the write fails because the disk is full, the
 // message is not stored, and a later message gets its offset.
 //
-// Reads stop at the confirm offset. Only Store.ReadLog reads further, to the end of what is written to the files. A
-// written record may not be synced yet, and its sender may still wait for the result.
+// Reads stop at the confirm offset, which is the end of what consumers may see. Only Store.ReadLog reads further, to
+// the end of what is written to the files. It can therefore return records that are not yet synced or acknowledged.
 //
 // Call Reset or Close on a commitlog.Scanner when you have finished reading. The log keeps its tail in chunks of
 // memory, and cannot reuse a chunk while a Scanner is reading it.
@@ -111,8 +113,8 @@
 // entries without a sync, so a crash can lose them. Recovery therefore discards all entries that are newer than the
 // last checkpoint, and rebuilds them from the log alone.
 //
-// Code that deletes entries from consume queue files must also lower the total number of entries that the checkpoint
-// file records, as checkpointer.removeExpired does. Otherwise the next start finds too few entries, assumes damage, and
+// The checkpoint file records the total number of consume queue entries. Code that deletes entries must lower that
+// number, as checkpointer.removeExpired does. Otherwise the next start finds too few entries, assumes damage, and
 // rebuilds all queues.
 //
 // Code that reads messages must call vfs.DataLost(err) after a read error:
@@ -145,7 +147,6 @@
 //
 // In the list below, "a > b" means that a goroutine may take lock b while it holds lock a, but never the other way
 // round. "a, b > c" is short for "a > c" and "b > c". The types Log, releaser and group are in package commitlog.
-// Copier.mu is the lock that a follower holds while it copies from its master.
 //
 //	checkpointer.mu > Log.writing > indexer.adding > Log.syncing > Log.mu
 //	Log.writing > Log.syncing > Log.reserving > Log.mu
@@ -160,8 +161,8 @@
 //	checkpointer.mu, Log.writing, Repairer.restoring > checksums.frame.mu > checksums.Table.mu > segment.Handles.mu
 //	checkpointer.mu, Log.writing > checksums.Table.saving > checksums.frame.mu
 //
-// One rule is not in the list: take releaser.releasing before any other lock that comes after Log.writing, such as
-// dispatched.mu.
+// In addition, releaser.releasing comes directly after Log.writing: take it before all other locks that follow
+// Log.writing in the list, such as dispatched.mu.
 //
 // # Decisions
 //
@@ -169,9 +170,9 @@
 // large sync would keep the disk busy, and would delay the next sync of the commit log. For the same reason, the
 // background sync of the key index pauses between pieces.
 //
-// Syncing a piece costs a system call, even if the piece has not changed. So the frequent syncs of the key index cover
-// only the pieces with new entries (keyindex.Index.SyncEntries). After the hash table at the start of an index file has
-// been written, the sync begins with the first piece (keyindex.Index.Sync).
+// Syncing a piece of a file costs a system call, even if the piece has not changed. So the frequent syncs of the key
+// index visit only the pieces with new entries (keyindex.Index.SyncEntries). The hash table at the start of the file is
+// included only when it has been written (keyindex.Index.Sync).
 //
 // One goroutine adds keys to the key index, and another syncs the index to disk, so that indexing continues during a
 // sync. This matters because the store slows down senders when the index falls far behind the log.
@@ -195,16 +196,17 @@
 // A key index file is a hash table whose slots point to index entries. For the newest file, package keyindex keeps the
 // slots in memory, and writes them to disk only after the entries. So a slot on disk never points to a missing entry.
 //
-// A query by key finds a message immediately after it was sent, because the query first calls indexer.catchUp to index
-// the newest records. If the index is more than 64 MiB behind the log, the query skips this step, and may miss them.
+// A query by key finds a message immediately after it was sent, because the query first indexes the newest records
+// (indexer.catchUp). If the index is more than 64 MiB behind the log, the query does not wait for it, and may miss the
+// newest messages.
 //
 // recovery.checkFiles keeps the broker from starting if log files are missing, or if the log is empty although queues
 // exist. The likely cause is a disk that is not mounted, and the broker would otherwise run without the messages on
 // that disk.
 //
 // Deleter.DeleteTopic waits until the topic's pending messages are written, and then writes a checkpoint. After a
-// crash, recovery dispatches all records that follow the last checkpoint. If the deleted topic's records were among
-// them, they could get into a new topic with the same name.
+// crash, recovery adds only the records after the last checkpoint to the queues. So the deleted messages cannot get
+// into a new topic with the same name.
 //
 // After a replicated store restarts, it does not know whether the followers have its newest records. So it must hide
 // these records from consumers until the followers confirm them:

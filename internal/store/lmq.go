@@ -40,8 +40,8 @@ const (
 // minRecordSize is a lower bound for the size of records in bytes.
 const minRecordSize = 80
 
-// lmqList returns a message's property INNER_MULTI_DISPATCH, which lists the light message queues (LMQs) that the
-// message is added to. It returns nil if the message is not added to LMQs.
+// lmqList returns the comma-separated names of a message's light message queues (LMQs), from its property
+// INNER_MULTI_DISPATCH. It returns nil if the message is not added to LMQs.
 func lmqList(topic, properties []byte) []byte {
 	names, ok := message.FindProperty(properties, message.PropMultiDispatch)
 	if !ok || !usesLMQs(names, text(topic)) {
@@ -50,9 +50,9 @@ func lmqList(topic, properties []byte) []byte {
 	return names
 }
 
-// usesLMQs reports whether a message in the given topic is added to light message queues (LMQs). The argument "list"
-// holds their names, from the message's property INNER_MULTI_DISPATCH. The result is false if the list is empty. It is
-// also false for retry topics, and for the system topics in which delayed, timed and transactional messages wait.
+// usesLMQs reports whether a message in the given topic is added to the light message queues (LMQs) that it names in
+// its list. Messages in retry topics are not added. Neither are delayed, timed and transactional messages while they
+// wait in a system topic.
 func usesLMQs(list []byte, topic string) bool {
 	return len(bytes.TrimSpace(list)) > 0 &&
 		!strings.HasPrefix(topic, retryPrefix) &&
@@ -74,9 +74,8 @@ func splitLMQs(names []byte) []string {
 // Call CheckLMQs before appending a message. The store itself accepts a message with an invalid list, but adds it to no
 // LMQ.
 //
-// An invalid list does more harm on a Java broker. An example is "orders,%LMQ%a", whose first name lacks the prefix.
-// The Java broker accepts the message, fails to add it to its queues, and retries forever. No later message reaches any
-// queue of that broker.
+// A Java broker accepts an invalid list too, such as "orders,%LMQ%a", whose first name lacks the prefix. It then fails
+// to add the message to its queues, and retries forever. No later message reaches any queue of that broker.
 func CheckLMQs(topic string, list []byte) error {
 	if !usesLMQs(list, topic) {
 		return nil
@@ -123,11 +122,9 @@ func lmqNames(topic, properties []byte) []string {
 	return names
 }
 
-// draftForLMQs prepares the log record for a message that has light message queues (LMQs).
-//   - b is the list of records to be appended to the log. The new record is added to it.
-//   - q is the message's own queue, and "names" lists its LMQs.
-//   - If "seal" is true, the record gets a checksum property. The commit log fills in the value during the append.
-func (a *appender) draftForLMQs(b *draftList, q *queue, m *Message, names []string, seal bool) (Status, error) {
+// draftForLMQs adds the record for a message with light message queues (LMQs) to b. q is the message's own queue, and
+// the names are those of its LMQs. If addCRC is true, the record gets a checksum property.
+func (a *appender) draftForLMQs(b *draftList, q *queue, m *Message, names []string, addCRC bool) (Status, error) {
 	lmqs := make(commitlog.LMQs, len(names)) // The log keeps this slice, so it cannot come from a pool.
 	for i, name := range names {
 		q, err := a.queues.queueFor(name, 0)
@@ -140,23 +137,22 @@ func (a *appender) draftForLMQs(b *draftList, q *queue, m *Message, names []stri
 		lmqs[i].Name = q.name().Topic
 		lmqs[i].Counter = &q.counter
 	}
-	properties := a.lmqProperties(b, m, lmqs, seal)
-	b.list = append(b.list, commitlog.Draft{HasRecordCRC: seal, LMQs: &lmqs})
+	properties := a.lmqProperties(b, m, lmqs, addCRC)
+	b.list = append(b.list, commitlog.Draft{HasRecordCRC: addCRC, LMQs: &lmqs})
 	d := &b.list[len(b.list)-1]
 	a.draft(d, q, m, m.Body, properties, m.Flag)
 	return OK, nil
 }
 
-// lmqProperties returns the encoded properties of a message that has light message queues (LMQs). It encodes them in
-// the same order as a Java broker. If the message was delayed and is now due, the properties that requested the delay
-// are left out, as in Java.
+// lmqProperties returns the encoded properties of a message that has light message queues (LMQs), in the same order as
+// a Java broker. Like a Java broker, it leaves out the delay properties of a delayed message that is now due.
 //
 // The property INNER_MULTI_QUEUE_OFFSET lists the message's offset in each LMQ, as decimal text. The offsets are not
 // known yet, so they are filled in later:
 //  1. lmqProperties writes a placeholder, such as "000", for each offset.
 //  2. lmqProperties points the byte slice lmqs[i].Offset at placeholder i, inside the returned properties.
 //  3. During the append, the commit log overwrites the placeholder through that slice.
-func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, seal bool) []byte {
+func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, addCRC bool) []byte {
 	var space []byte
 	digits := make([]int, len(lmqs))
 	for i := range lmqs {
@@ -188,7 +184,7 @@ func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, 
 		}
 		return false
 	})
-	if seal {
+	if addCRC {
 		b.properties = commitlog.AppendRecordCRC(b.properties)
 	}
 	properties := b.properties[from:len(b.properties):len(b.properties)]
@@ -200,9 +196,9 @@ func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, 
 	return properties
 }
 
-// errOwnOffsets is the error for a batch in which the client has set INNER_MULTI_QUEUE_OFFSET. This property lists a
-// message's offsets in its light message queues (LMQs), and only the store may set it. Recovery rebuilds the LMQs from
-// this property, and could not tell the client's offsets from those that the store has assigned.
+// errOwnOffsets is the error for a batch in which the client has set INNER_MULTI_QUEUE_OFFSET. Only the store may set
+// this property, which lists a message's offsets in its light message queues. Recovery rebuilds these queues from the
+// property, so it would trust the client's offsets.
 var errOwnOffsets = errors.New(message.PropMultiQueueOffset + " in a batch: only the broker sets this property")
 
 // dispatchLMQsLocked adds a record to each of its light message queues (LMQs). It is called when the record has become
@@ -239,17 +235,17 @@ func (d *dispatcher) reportLMQArrivals(e *commitlog.Entry) {
 // addToLMQs adds a record to its light message queues (LMQs) during recovery. It takes their names from the record's
 // properties.
 //
-// The argument "fill" is true in the second of recovery's two passes over the log:
-//  1. The first pass usually starts near the last checkpoint. It only notes the queues that lack older entries, for
-//     example because a queue file was lost.
-//  2. The second pass, fillGaps, starts further back in the log, and adds the missing entries to these queues.
-func (r *recovery) addToLMQs(rec *message.Record, fill bool) error {
+// Recovery reads the log in two passes, and fillingGaps is true in the second:
+//  1. The first pass usually starts near the last checkpoint. If a queue lacks older entries, for example because its
+//     file was lost, this pass only takes note of the queue.
+//  2. The second pass starts further back in the log, and adds the missing entries to these queues.
+func (r *recovery) addToLMQs(rec *message.Record, fillingGaps bool) error {
 	if !r.cfg.dispatchesLMQs() {
 		return nil
 	}
 	names, offsets := storedLMQs(rec)
 	for i, name := range names {
-		if err := r.addToLMQ(rec, name, offsets[i], fill); err != nil {
+		if err := r.addToLMQ(rec, name, offsets[i], fillingGaps); err != nil {
 			return err
 		}
 	}
@@ -279,44 +275,42 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 	return names[:len(offsets)], offsets
 }
 
-// canBeLMQ reports whether recovery may add a record to the light message queue (LMQ) q at the given queue offset.
-// physicalOffset is the record's position in the log. The result is false if q is a batch queue, or if the queue offset
-// is implausibly far beyond the end of q (see canLack).
+// acceptsLMQOffset reports whether a stored record may be added to the light message queue (LMQ) q at the given queue
+// offset. physicalOffset is the record's position in the log. A batch queue cannot be an LMQ, and accepts no offset.
 //
 // The check protects against offsets that a sender has made up. The offset comes from a message property, which the
 // store normally sets. But while LMQs are disabled, a sender can set it to any value, such as one billion. If LMQs are
-// enabled later, recovery would have to write a billion placeholders into the queue to reach that offset.
-func (q *queue) canBeLMQ(physicalOffset, offset int64) bool {
+// enabled later, the queue would need a billion placeholders to reach that offset.
+func (q *queue) acceptsLMQOffset(physicalOffset, offset int64) bool {
 	// Accept any offset below the start of the queue. Recovery meets such offsets when it rebuilds a lost queue:
 	//  1. Recovery reads the newest part of the log, and rebuilds the queue from, say, offset 100 on.
 	//  2. The queue lacks its earlier entries, so recovery reads the older part of the log.
 	//  3. There it finds the record with offset 3. A result of false would leave this message out of the queue.
 	//
-	// An offset beyond the end of the queue is either made up, or follows messages that were lost. canLack checks
-	// whether such a loss is possible.
-	return q.Layout() == consumequeue.Simple && (offset < q.Start() || q.canLack(physicalOffset, offset))
+	// Accept an offset beyond the end of the queue only if lost messages can explain the gap.
+	return q.Layout() == consumequeue.Simple && (offset < q.Start() || q.isPlausibleGap(physicalOffset, offset))
 }
 
-// canLack reports whether lost messages can explain why a record's queue offset lies beyond the end of q. Messages can
-// be lost in a damaged part of the log, for example. The arguments are the record's log position and queue offset.
+// isPlausibleGap reports whether lost messages can explain the gap between the end of q and a record's queue offset.
+// Messages can be lost in a damaged part of the log, for example. physicalOffset is the record's position in the log.
 //
 // Suppose that q expects offset 20 next, but the record has offset 30. Then 10 messages are missing. Each would have
 // taken at least 80 bytes of log. So at least 800 bytes must lie between the last record of q and this record.
-func (q *queue) canLack(physicalOffset, offset int64) bool {
+func (q *queue) isPlausibleGap(physicalOffset, offset int64) bool {
 	return offset-q.End() <= (physicalOffset-q.PhysicalEnd())/minRecordSize
 }
 
 // addToLMQ adds a record to one light message queue (LMQ) during recovery. The given offset is the record's queue
 // offset in that LMQ, and comes from the record's properties.
 //
-// The argument "fill" is true in recovery's second pass over the log. The first pass usually reads only the newest
-// records. The second pass restores older entries, for example those of a lost queue file.
-func (r *recovery) addToLMQ(rec *message.Record, name string, offset int64, fill bool) error {
+// fillingGaps is true in recovery's second pass over the log, which restores older entries, such as those of a lost
+// queue file.
+func (r *recovery) addToLMQ(rec *message.Record, name string, offset int64, fillingGaps bool) error {
 	q, err := r.queueNamed(name, 0, rec.PhysicalOffset)
 	if q == nil || err != nil {
 		return err
 	}
-	if !q.canBeLMQ(rec.PhysicalOffset, offset) {
+	if !q.acceptsLMQOffset(rec.PhysicalOffset, offset) {
 		return nil
 	}
 	return r.put(q, &queueRecord{
@@ -326,7 +320,7 @@ func (r *recovery) addToLMQ(rec *message.Record, name string, offset int64, fill
 		messages:       1,
 		tagsCode:       r.units.tagsCodeOf(rec),
 		storeTime:      rec.StoreTimestamp,
-	}, fill)
+	}, fillingGaps)
 }
 
 // dispatchesLMQs reports whether the settings allow the store to add messages to light message queues (LMQs).

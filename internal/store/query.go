@@ -32,8 +32,8 @@ type QueryResult struct {
 	// AllFrom is a physical offset. The result contains every match at or above that offset. Older matches may be
 	// missing, because the key index may have been turned off when they were stored.
 	//
-	// AllFrom is math.MaxInt64 if the query promises nothing about missing matches. That happens, for example, when the
-	// query stops at its limit on count, size or time.
+	// AllFrom is math.MaxInt64 if matches may be missing anywhere in the log. That happens, for example, when the query
+	// stops at its limit on count, size or time.
 	AllFrom int64
 	Topics  int  // is the number of topics that were searched
 	More    bool // is true if matches may be missing, because the query hit a limit or an unreadable record
@@ -59,40 +59,39 @@ type keySearch struct {
 // Query returns the newest messages of a topic that have the given key, either as a message key or as their unique id
 // (the producer's message id). It finds only messages whose store time in milliseconds lies in [begin, end].
 //
-// The argument "most" is the maximum number of messages. The result is also limited to 15 MiB, but the newest match is
-// returned even if it alone exceeds that size.
+// The result has at most maxCount messages and 15 MiB. The newest match is returned even if it alone exceeds that size.
 //
 // If ctx ends before the search is complete, Query stops. It sets QueryResult.More, because matches may be missing.
 //
-// If ctx carries a memory budget (budget.Reservation), Query reserves the memory for the result there, and waits while
-// the budget is used up. If the wait fails, the error may wrap budget.ErrNoMemory.
-func (k *keySearch) Query(ctx context.Context, topic, key string, most int, begin, end int64) (QueryResult, error) {
-	return k.QueryBefore(ctx, topic, key, most, begin, end, math.MaxInt64)
+// Query reserves the memory for the result in the budget.Reservation of ctx, if there is one. It waits while no memory
+// is free. If the wait fails, the error may wrap budget.ErrNoMemory.
+func (k *keySearch) Query(ctx context.Context, topic, key string, maxCount int, begin, end int64) (QueryResult, error) {
+	return k.QueryBefore(ctx, topic, key, maxCount, begin, end, math.MaxInt64)
 }
 
-// QueryBefore is like Query, but finds only messages below a physical offset, which is the last argument. Use it to
-// page from newer to older messages. To get the next page, pass the physical offset of the first (oldest) record of the
-// previous result.
+// QueryBefore is like Query, but finds only messages below the physical offset beforeOffset. Use it to page from newer
+// to older messages: for the next page, pass the physical offset of the first (oldest) record of the previous result.
 func (k *keySearch) QueryBefore(
-	ctx context.Context, topic, key string, most int, begin, end, before int64,
+	ctx context.Context, topic, key string, maxCount int, begin, end, beforeOffset int64,
 ) (QueryResult, error) {
-	return k.query(ctx, []string{topic}, search{key: key, most: most, begin: begin, end: end, before: before})
+	q := search{key: key, maxCount: maxCount, begin: begin, end: end, before: beforeOffset}
+	return k.query(ctx, []string{topic}, q)
 }
 
 // QueryTopics is like Query for several topics. The limit on the number of messages applies to each topic separately.
 // If the query reaches its time limit or its size limit, the remaining topics are not searched.
 func (k *keySearch) QueryTopics(
-	ctx context.Context, topics []string, key string, most int, begin, end int64,
+	ctx context.Context, topics []string, key string, maxCount int, begin, end int64,
 ) (QueryResult, error) {
-	return k.query(ctx, topics, search{key: key, most: most, begin: begin, end: end, before: math.MaxInt64})
+	return k.query(ctx, topics, search{key: key, maxCount: maxCount, begin: begin, end: end, before: math.MaxInt64})
 }
 
 // QueryTags is like Query, but finds messages by their tags. It finds only messages that were stored while the setting
 // tagsIndexEnable was on.
 func (k *keySearch) QueryTags(
-	ctx context.Context, topic, tags string, most int, begin, end int64,
+	ctx context.Context, topic, tags string, maxCount int, begin, end int64,
 ) (QueryResult, error) {
-	q := search{key: tags, tags: true, most: most, begin: begin, end: end, before: math.MaxInt64}
+	q := search{key: tags, tags: true, maxCount: maxCount, begin: begin, end: end, before: math.MaxInt64}
 	return k.query(ctx, []string{topic}, q)
 }
 
@@ -100,12 +99,11 @@ func (k *keySearch) QueryTags(
 // damaged, or if the index is rebuilt during the search.
 const maxQueryAttempts = 8
 
-// query searches the given topics, in up to maxQueryAttempts attempts. It tries again in two cases, in
-// which an attempt may have missed messages:
-//   - The attempt has found the key index damaged. The method first rebuilds the index.
-//   - Another goroutine has rebuilt the index during the attempt.
+// query searches the given topics. It repeats the search in two cases, because messages may have been missed:
+//   - The search has found the key index damaged. The index is rebuilt before the next attempt.
+//   - Another goroutine has rebuilt the index during the search.
 //
-// If no attempt succeeds, the method returns an error.
+// After maxQueryAttempts attempts, query gives up and returns an error.
 func (k *keySearch) query(ctx context.Context, topics []string, q search) (QueryResult, error) {
 	if k.index == nil {
 		return QueryResult{AllFrom: math.MaxInt64}, nil
@@ -128,8 +126,8 @@ func (k *keySearch) query(ctx context.Context, topics []string, q search) (Query
 }
 
 // completeIndex adds missing records to the key index before a search. Two kinds of records can be missing:
-//   - New records that the indexer has not reached yet. completeIndex indexes them, unless they exceed 64 MiB in total
-//     (maxQueryWait). That much would delay the query too long, so the search then runs without them.
+//   - New records that the indexer has not reached yet. completeIndex indexes up to 64 MiB of them (maxQueryWait). If
+//     there are more, it indexes none, because the query would take too long.
 //   - Records that the indexer has skipped because they were damaged. completeIndex tries to replace them in the log
 //     with copies from other brokers, so that the search can find them.
 func (k *keySearch) completeIndex(ctx context.Context) error {
@@ -153,8 +151,8 @@ func (k *keySearch) queryOnce(ctx context.Context, topics []string, q search) (Q
 	}
 	caughtUp := k.index.pos.Load() >= confirmed
 	res.LastTimestamp, res.LastPhysicalOffset = k.index.x.Last()
-	q.most = min(q.most, int(k.cfg.Load().Limits.QueryMatches))
-	if q.most <= 0 || q.key == "" {
+	q.maxCount = min(q.maxCount, int(k.cfg.Load().Limits.QueryMatches))
+	if q.maxCount <= 0 || q.key == "" {
 		return res, nil
 	}
 	walk, cancel := context.WithTimeout(ctx, queryTime)
@@ -163,11 +161,11 @@ func (k *keySearch) queryOnce(ctx context.Context, topics []string, q search) (Q
 	q.ctx = walk
 	complete := true
 	for _, topic := range topics {
-		if walk.Err() != nil || q.answer > queryBytes || q.read >= queryReads {
+		if walk.Err() != nil || q.matchedBytes > queryBytes || q.readBytes >= queryReads {
 			complete = false
 			break
 		}
-		all, err := q.topic(topic)
+		all, err := q.searchTopic(topic)
 		if err != nil {
 			return res, fmt.Errorf("query by key: %w", err)
 		}
@@ -175,10 +173,10 @@ func (k *keySearch) queryOnce(ctx context.Context, topics []string, q search) (Q
 		res.Topics++
 	}
 	indexedFrom := k.index.from.Load()
-	if err := budget.FromContext(ctx).GrowOrWait(walk, q.size); err != nil {
+	if err := budget.FromContext(ctx).GrowOrWait(walk, q.foundBytes); err != nil {
 		return res, err
 	}
-	res.Records = slices.Grow(res.Records, q.size)
+	res.Records = slices.Grow(res.Records, q.foundBytes)
 	slices.Sort(q.found)
 	var r message.Record
 	for _, physical := range q.found {
@@ -213,44 +211,44 @@ type search struct {
 	ctx        context.Context
 	key        string
 	tags       bool
-	most       int // is the maximum number of messages of one topic
+	maxCount   int // is the maximum number of messages of one topic
 	begin, end int64
 	before     int64 // is a physical offset; only messages below it are searched
 
 	found []int64 // holds the physical offsets of the matching records
-	// answer is the total size in bytes of the matching records so far, including one that did not fit into the result.
+	// matchedBytes is the total size of the matching records so far, including one that did not fit into the result.
 	// The result is full when this total exceeds queryBytes.
-	answer  int
-	read    int // is the number of bytes that were read from the log
-	size    int // is the total size of the records in found
-	scratch []byte
+	matchedBytes int
+	readBytes    int // counts the bytes that were read from the log
+	foundBytes   int // is the total size of the records in found
+	scratch      []byte
 }
 
-// topic searches one of the query's topics, and adds the matching messages to q.found. It returns true
-// if it has found every match that the key index has.
-func (q *search) topic(topic string) (all bool, err error) {
+// searchTopic searches one of the query's topics, and adds the matching messages to q.found. It returns true if it has
+// found every match that the key index has.
+func (q *search) searchTopic(topic string) (all bool, err error) {
 	k := q.keys
 	var r message.Record
 	before := len(q.found)
-	// last is the physical offset of the record that was read last. The search uses it to skip duplicates: the index
-	// can return a record twice, if two of its keys have the same hash.
-	last := int64(-1)
-	first := max(k.log.Min(), k.queues.hiddenBelow(topic)) // Messages below it are expired or purged.
-	// passed is true once the search has reached an expired or purged message. The search goes from new to old, so all
-	// remaining messages are expired or purged too. The search can therefore stop without missing a match.
-	passed := false
+	// The index can return a record twice, if two of its keys have the same hash. The search skips the duplicate by
+	// remembering the physical offset of the record that it read last.
+	lastRead := int64(-1)
+	firstReadable := max(k.log.Min(), k.queues.hiddenBelow(topic)) // Older messages are expired or purged.
+	// The search goes from new to old. Once it reaches an expired or purged message, all remaining messages are expired
+	// or purged too. So it can stop there without missing a match.
+	reachedExpired := false
 	unreadable := false // becomes true if a message that may have the key cannot be read
 	var failure error   // is a temporary error of reading the log
 	inTime := func() bool { return q.ctx.Err() == nil }
 	all, err = k.index.x.Query([]byte(topic), []byte(q.key), q.tags, q.begin, q.end, inTime, func(physical int64) bool {
-		if physical >= q.before || physical == last || slices.Contains(q.found[before:], physical) {
+		if physical >= q.before || physical == lastRead || slices.Contains(q.found[before:], physical) {
 			return true
 		}
-		if physical < first {
-			passed = true
+		if physical < firstReadable {
+			reachedExpired = true
 			return false
 		}
-		last = physical
+		lastRead = physical
 		var err error
 		q.scratch, err = k.log.ReadFields(q.scratch[:0], physical, &r)
 		if err != nil {
@@ -265,33 +263,31 @@ func (q *search) topic(topic string) (all bool, err error) {
 			unreadable = true
 			return physical >= k.log.Min()
 		}
-		q.read += len(q.scratch)
+		q.readBytes += len(q.scratch)
 		inPeriod := r.StoreTimestamp >= q.begin && r.StoreTimestamp <= q.end
 		if string(r.Topic) == topic && inPeriod && matches(r.Properties, q.key, q.tags) {
-			q.answer += int(r.Size)
-			if q.answer > queryBytes && len(q.found) > 0 {
+			q.matchedBytes += int(r.Size)
+			if q.matchedBytes > queryBytes && len(q.found) > 0 {
 				return false
 			}
 			q.found = append(q.found, physical)
-			q.size += int(r.Size)
+			q.foundBytes += int(r.Size)
 		}
-		return len(q.found)-before < q.most && q.read < queryReads
+		return len(q.found)-before < q.maxCount && q.readBytes < queryReads
 	})
-	return (all || passed) && !unreadable, cmp.Or(err, failure)
+	return (all || reachedExpired) && !unreadable, cmp.Or(err, failure)
 }
 
-// matches reports whether a message's properties contain the search text, which is the argument "key":
-//   - If "tags" is true, the text must equal the property TAGS.
-//   - Otherwise the text must equal the property UNIQ_KEY, or one word of the property KEYS.
-func matches(properties []byte, key string, tags bool) bool {
-	if tags {
+// matches reports whether a message has the wanted text as its tags (if byTags is true), or as one of its keys.
+func matches(properties []byte, want string, byTags bool) bool {
+	if byTags {
 		value, _ := message.FindProperty(properties, message.PropTags)
-		return string(value) == key
+		return string(value) == want
 	}
-	return hasKey(properties, key)
+	return hasKey(properties, want)
 }
 
-// hasKey reports whether a message has the given key, either as its unique key or in its property KEYS.
+// hasKey reports whether the given key equals a message's property UNIQ_KEY, or one word of its property KEYS.
 func hasKey(properties []byte, key string) bool {
 	if unique, ok := message.FindProperty(properties, message.PropUniqueKey); ok && string(unique) == key {
 		return true

@@ -24,8 +24,8 @@ type queue struct {
 	topicStart atomic.Int64
 
 	// Guarded by dispatched.mu: whether the queue is in the lists of queues to save.
-	unsaved, large bool
-	unsynced       bool // guarded by checkpointer.mu: the queue is in checkpointer.unsynced
+	unsaved, dueForSave bool
+	unsynced            bool // guarded by checkpointer.mu: the queue is in checkpointer.unsynced
 }
 
 func (q *queue) name() QueueName { return QueueName{q.Name().Topic, q.Name().ID} }

@@ -85,23 +85,23 @@ type reading struct {
 	dst      []byte
 	maxBytes int
 	reserved int // is the number of bytes that this read has reserved in r.Memory
-	// recent is the physical offset that separates new records, which are probably in memory, from older records, which
-	// probably need a disk read. The limits on the count and the size of a result differ for the two kinds.
-	recent int64
+	// recentFrom is the physical offset from which records are probably in memory. Older records probably need a disk
+	// read, so other limits on the count and the size of the result apply to them.
+	recentFrom int64
 	// skipBelow is a physical offset below which records are skipped. When a log file turns out to be missing,
 	// skipBelow is set to the offset at which the next file starts.
 	skipBelow int64
 	limit     int64 // is a queue offset; the read returns only messages below it
-	// missed is true if the last record that this read tried to load from the log was missing or damaged.
-	missed    bool
-	fault     error          // is a temporary failure to read the unit or the record at res.Next
-	filtering time.Duration  // is the time spent in the filter; it is measured only if r.FilterTime is set
-	record    message.Record // is the record that the filter examines; as a field, it needs no allocation
-	ahead     readAhead
-	fromFile  bool   // is true if a record had to be read from a file instead of from memory
-	extBlock  []byte // is the block of ConsumeQueueExt that was read last
-	// extStart is the position from which extBlock was read in the queue's extension files (ConsumeQueueExt). These
-	// files hold extra data for filtering messages.
+	// lastRecordMissing is true if the last record that this read tried to load was missing or damaged.
+	lastRecordMissing bool
+	fault             error          // is a temporary failure to read the unit or the record at res.Next
+	filtering         time.Duration  // is the time spent in the filter; it is measured only if r.FilterTime is set
+	record            message.Record // is the record that the filter examines; as a field, it needs no allocation
+	ahead             readAhead
+	fromFile          bool   // is true if a record had to be read from a file instead of from memory
+	extBlock          []byte // is the block of ConsumeQueueExt that was read last
+	// extStart is the position of extBlock in the queue's extension files (ConsumeQueueExt), which hold extra data for
+	// filtering messages.
 	extStart int64
 	head     [message.PosPhysicalOffset + 8]byte
 	units    [unitBatch * consumequeue.BatchUnitSize]byte
@@ -116,16 +116,16 @@ func (l *Local) readQueue(dst []byte, q *queue, r *ReadRequest, res *ReadResult)
 	limits := &l.cfg.Load().Limits
 	x := readings.Get().(*reading)
 	*x = reading{
-		extBlock: x.extBlock,
-		local:    l,
-		cfg:      limits,
-		q:        q,
-		layout:   q.Layout(),
-		r:        r,
-		res:      res,
-		dst:      dst,
-		maxBytes: maxReadBytes,
-		recent:   recentStart(l.log, limits),
+		extBlock:   x.extBlock,
+		local:      l,
+		cfg:        limits,
+		q:          q,
+		layout:     q.Layout(),
+		r:          r,
+		res:        res,
+		dst:        dst,
+		maxBytes:   maxReadBytes,
+		recentFrom: recentStart(l.log, limits),
 	}
 	if r.MaxBytes > 0 {
 		x.maxBytes = min(max(r.MaxBytes, minReadBytes), maxReadBytes)
@@ -152,16 +152,15 @@ func (x *reading) run() {
 		x.limit++
 	}
 	x.limit = min(x.limit, res.Max)
-	// Convert the queue offsets to indexes of units, which are the entries of the consume queue. In an ordinary queue,
-	// each unit is one message, so its index equals its queue offset. In a batch queue, one unit stands for a whole
-	// batch of messages, and so can cover several queue offsets.
+	// Convert the queue offsets to indexes of units (consume queue entries). In an ordinary queue, a unit is one
+	// message, so the two numbers are equal. In a batch queue, one unit covers the queue offsets of a whole batch.
 	first := x.q.UnitNumber(x.r.Offset)
 	end := x.limit
 	if x.layout == consumequeue.Batch {
 		end = x.q.EndNumber()
 	}
 	files := int32(0)
-	// fileEnd is where the current queue file ends: it is the index of the first unit (entry) of the next file.
+	// fileEnd is the index of the first unit (entry) of the next queue file.
 	fileEnd := int64(0)
 	for n := first; n < end; {
 		if n >= fileEnd {
@@ -198,7 +197,7 @@ func (x *reading) run() {
 		res.Status = Found
 	case x.fault != nil:
 		res.Status, res.Err = Unreadable, x.fault
-	case x.missed:
+	case x.lastRecordMissing:
 		res.Status = MessageWasRemoving
 	}
 }
@@ -220,17 +219,14 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 		}
 		offset, next := u.Offsets(n + int64(done))
 		if next <= x.r.Offset {
-			// Skip a queue entry that lies before the requested offset. This can happen in a batch queue:
-			//  1. The read searches the queue for the requested offset.
-			//  2. The search fails, because an entry is unreadable.
-			//  3. The read starts at the beginning of the queue instead.
+			// Skip a queue entry that lies before the requested offset. In a batch queue, an unreadable entry can make
+			// the search for that offset fail. The read then starts at the beginning of the queue.
 			done++
 			continue
 		}
 		if offset >= x.limit && res.Next == x.r.Offset {
-			// A batch queue, which RocketMQ calls BatchConsumeQueue, can have gaps in its offsets. Here, the whole
-			// range of offsets that this read covers lies in a gap. Let the next read start after that range, so that
-			// the consumer does not request the same empty range forever.
+			// All offsets that this read covers lie in a gap, which a batch queue (BatchConsumeQueue) can have. Let the
+			// next read start after them. Otherwise the consumer would request the same empty range forever.
 			res.Next = x.limit
 		}
 		if offset >= x.limit || x.full(u, res.Count, res.Bytes) {
@@ -242,7 +238,7 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 		if u.Filler() || u.PhysicalOffset < x.skipBelow {
 			continue
 		}
-		res.SuggestSlave = u.PhysicalOffset < x.recent
+		res.SuggestSlave = u.PhysicalOffset < x.recentFrom
 		may, checkTags := x.matchesUnit(u)
 		if !may {
 			continue
@@ -257,9 +253,8 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 			continue
 		}
 		if x.r.InPlace.Len() > 0 {
-			// A result holds either references into the log files (InPlace) or copies of records, never both. This
-			// result already has references, but this record must be copied. So stop here, and let the next read begin
-			// with this record.
+			// This record must be copied, but the result already has references into the log files (InPlace). A result
+			// cannot have both, so stop here. The next read begins with this record.
 			res.Next = max(before, offset)
 			return done - 1, true
 		}
@@ -290,36 +285,32 @@ func (x *reading) reserve(size int) bool {
 	return true
 }
 
-// full reports whether adding the message of queue entry u would exceed a limit of the read. The arguments count and
-// bytes are the number and total size of the messages read so far. The first message always fits, because otherwise a
-// consumer could never get past a message that is larger than a limit.
-func (x *reading) full(u consumequeue.Unit, count, bytes int) bool {
+// full reports whether adding the message of queue entry u would exceed a limit of the read. The result so far has
+// count messages, with a total size of resultBytes.
+//
+// The first message always fits. Otherwise a consumer could never get past a message that is larger than a limit.
+func (x *reading) full(u consumequeue.Unit, count, resultBytes int) bool {
 	if count == 0 {
 		return false
 	}
-	after := bytes + int(u.Size)
-	if bytes >= x.maxBytes || count+u.Messages() > x.r.MaxCount || after > x.maxBytes {
+	after := resultBytes + int(u.Size)
+	if resultBytes >= x.maxBytes || count+u.Messages() > x.r.MaxCount || after > x.maxBytes {
 		return true
 	}
-	if u.PhysicalOffset >= x.recent {
+	if u.PhysicalOffset >= x.recentFrom {
 		return after > int(x.cfg.MemoryBytes) || count >= x.cfg.memoryCount(x.r)
 	}
 	return after > int(x.cfg.DiskBytes) || count >= x.cfg.diskCount(x.r)
 }
 
-// readRecord reads one record from the log, and appends it to the result if it matches the filter.
+// readRecord reads the record to which the unit (queue entry) u points, and appends it to the result if it matches the
+// filter. It tries to repair an unreadable record, and skips a record that is lost for good.
 //
-// u is the unit (queue entry) that points to the record, and n is the index of u in its queue. The argument "units"
-// holds u and the following units, in encoded form. They allow one disk read to fetch the following records too.
+// n is the index of u in its queue. remainingUnits holds u and the units after it, in encoded form, so that one disk
+// read can fetch their records too.
 //
-// readRecord returns true if the caller must not advance past u. This can happen when the record is wrong or
-// unreadable, which makes readRecord check u itself for damage:
-//   - If u was damaged and is now repaired, the caller must load u from the queue again.
-//   - If u could not be checked or repaired, x.fault is set, and the next read must start at u.
-//
-// If u is intact but the record is unreadable, readRecord tries to repair the record, and returns false. It skips a
-// permanently lost record.
-func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTags bool) (again bool) {
+// readRecord returns true if u itself may be damaged. The caller must then load u from the queue again.
+func (x *reading) readRecord(u consumequeue.Unit, n int64, remainingUnits []byte, checkTags bool) (again bool) {
 	log := x.local.log
 	had := len(x.dst)
 	var err error
@@ -329,11 +320,15 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTa
 		err = checkRecord(x.dst[had:], u, false)
 	} else {
 		x.fromFile = true
-		x.dst, err = x.readCold(u, units)
+		x.dst, err = x.readCold(u, remainingUnits)
 		if err == nil {
 			err = checkFromFile(log, x.dst[had:], u)
 		}
 	}
+	// If the record is unreadable or not the expected one, the damage may be in u. repairUnit returns true in two
+	// cases:
+	//   - It has replaced u.
+	//   - It has failed, and has set x.fault. The next read then starts at u.
 	if (err != nil || (!x.q.isAt(x.dst[had:], n) && x.q.numbersRecords())) && x.repairUnit(u, n) {
 		x.dst = x.dst[:had]
 		return true
@@ -357,7 +352,7 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, units []byte, checkTa
 		x.recordFailed(u, n, err)
 		return false
 	}
-	x.missed = false
+	x.lastRecordMissing = false
 	if !x.q.isAt(x.dst[had:], n) && x.q.numbersRecords() {
 		x.q.setPosition(x.dst[had:], n)
 	}

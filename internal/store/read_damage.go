@@ -74,7 +74,7 @@ func (x *reading) recordFailed(u consumequeue.Unit, n int64, err error) {
 		x.fault = fmt.Errorf("read the message at physical offset %d: %w", u.PhysicalOffset, err)
 		return
 	}
-	x.missed = true
+	x.lastRecordMissing = true
 	if gone {
 		files := log.Files()
 		x.skipBelow = files.Start(u.PhysicalOffset) + files.FileSize()

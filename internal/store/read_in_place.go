@@ -89,6 +89,6 @@ func (x *reading) leaveInPlace(u consumequeue.Unit, n int64, checkTags bool) boo
 		p.parts = append(p.parts, filePart{u.PhysicalOffset, int(u.Size)})
 	}
 	p.files, p.size = files, p.size+int(u.Size)
-	x.missed, x.res.Count, x.res.Bytes = false, x.res.Count+u.Messages(), x.res.Bytes+int(u.Size)
+	x.lastRecordMissing, x.res.Count, x.res.Bytes = false, x.res.Count+u.Messages(), x.res.Bytes+int(u.Size)
 	return true
 }

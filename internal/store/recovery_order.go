@@ -16,13 +16,13 @@ import (
 const maxQueueOffset = 1 << 56
 
 // put adds a record to a queue.
-func (r *recovery) put(q *queue, record *queueRecord, fill bool) error {
-	if fill && !r.rebuild {
+func (r *recovery) put(q *queue, record *queueRecord, fillingGaps bool) error {
+	if fillingGaps && !r.rebuild {
 		if _, gap := r.gaps[q]; !gap {
 			return nil
 		}
 	}
-	if err := r.decideHeld(q, record, fill); err != nil {
+	if err := r.decideHeld(q, record, fillingGaps); err != nil {
 		return err
 	}
 	if record.queueOffset < 0 || record.queueOffset > maxQueueOffset {
@@ -32,9 +32,10 @@ func (r *recovery) put(q *queue, record *queueRecord, fill bool) error {
 	result, pending := q.put(record)
 	switch {
 	case result == consumequeue.Appended, result == consumequeue.Duplicate:
-	case result == consumequeue.Gap && !fill:
+	case result == consumequeue.Gap && !fillingGaps:
 		r.gaps[q] = struct{}{}
-	case result == consumequeue.Gap && (q.Layout() == consumequeue.Batch || q.canLack(record.physicalOffset, record.queueOffset)):
+	case result == consumequeue.Gap &&
+		(q.Layout() == consumequeue.Batch || q.isPlausibleGap(record.physicalOffset, record.queueOffset)):
 		q.fillGap(r.logger, record.queueOffset)
 		_, pending = q.put(record)
 	default:
@@ -81,7 +82,7 @@ func (r *recovery) damaged(q *queue, h *heldRecord, next *queueRecord) bool {
 }
 
 // decideHeld adds or skips the held record of a queue, if there is one. next is the next record of the queue, or nil at the end of the log.
-func (r *recovery) decideHeld(q *queue, next *queueRecord, fill bool) error {
+func (r *recovery) decideHeld(q *queue, next *queueRecord, fillingGaps bool) error {
 	held := r.held[q]
 	if held == nil {
 		return nil
@@ -96,7 +97,7 @@ func (r *recovery) decideHeld(q *queue, next *queueRecord, fill bool) error {
 	case held.result == consumequeue.BeforeStart:
 		// The first files of the queue are lost, or older files of the log were restored.
 		r.gaps[q] = struct{}{}
-		if err := q.Reset(); err != nil || !fill {
+		if err := q.Reset(); err != nil || !fillingGaps {
 			return err
 		}
 	default:
@@ -110,9 +111,9 @@ func (r *recovery) decideHeld(q *queue, next *queueRecord, fill bool) error {
 }
 
 // decideAllHeld is called at the end of the log.
-func (r *recovery) decideAllHeld(fill bool) error {
+func (r *recovery) decideAllHeld(fillingGaps bool) error {
 	for q := range r.held {
-		if err := r.decideHeld(q, nil, fill); err != nil {
+		if err := r.decideHeld(q, nil, fillingGaps); err != nil {
 			return err
 		}
 	}

@@ -154,9 +154,9 @@ func (r *recovery) fileFollows(off int64) bool {
 	return false
 }
 
-// record adds a record to its queue. With fill, units that are missing before it are replaced by fillers, as the log
-// does not have their messages.
-func (r *recovery) record(rec *message.Record, fill bool) error {
+// record adds a record to its queue. With fillingGaps, units that are missing before it are replaced by fillers, as the
+// log does not have their messages.
+func (r *recovery) record(rec *message.Record, fillingGaps bool) error {
 	r.records++
 	if rec.PhysicalOffset >= r.visible {
 		return nil
@@ -164,7 +164,7 @@ func (r *recovery) record(rec *message.Record, fill bool) error {
 	if rec.PhysicalOffset >= r.last {
 		r.last, r.lastTime = rec.PhysicalOffset, rec.StoreTimestamp
 	}
-	if !fill && rec.PhysicalOffset < r.mark.Dispatched {
+	if !fillingGaps && rec.PhysicalOffset < r.mark.Dispatched {
 		return nil // only checked for damage: its queue has it, or was deleted since
 	}
 	if !queued(rec.SysFlag) {
@@ -176,7 +176,7 @@ func (r *recovery) record(rec *message.Record, fill bool) error {
 		return err
 	}
 	if q == nil || q.Layout() == consumequeue.Simple {
-		if err := r.addToLMQs(rec, fill); err != nil {
+		if err := r.addToLMQs(rec, fillingGaps); err != nil {
 			return err
 		}
 	}
@@ -188,7 +188,7 @@ func (r *recovery) record(rec *message.Record, fill bool) error {
 		return nil // the topic was deleted and created again
 	}
 	r.bits = r.units.addExt(q, &record, rec.Properties, r.bits)
-	return r.put(q, &record, fill)
+	return r.put(q, &record, fillingGaps)
 }
 
 // numberOf returns the value of a property that is a non-negative number.

@@ -106,9 +106,10 @@ func (s *Store) Deleter() *Deleter { return s.deleter }
 // Disk returns the part of the store that reports the health of the disks.
 func (s *Store) Disk() *Disk { return s.disk }
 
-// Open loads the store, recovers it after a crash and starts its background work. The caller must lock the data
-// directory with the function Lock before it calls Open, and must hold that lock until Close has returned. When ctx
-// ends, recovery stops and Open returns an error; ctx has no effect once Open has returned.
+// Open loads the store, recovers it after a crash and starts its background work. The caller must first lock the data
+// directory with Lock, and must hold that lock until Close has returned.
+//
+// If ctx ends during recovery, Open returns an error. After Open has returned, ctx has no effect.
 func Open(ctx context.Context, cfg Config, d Deps) (*Store, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("store settings: %w", err)
@@ -192,11 +193,11 @@ func (s *Store) open(ctx context.Context) error {
 	if err := s.checksums.open(cfg, s.handles, s.log, checkpoint, last); err != nil {
 		return err
 	}
-	// Discard the checksums of the queue files and key index files if another program may have used the store last. A
-	// Java broker, for example, changes these files without updating the checksums, so intact data would look damaged.
-	// Either of these signs points to another program:
+	// A Java broker changes the queue files and key index files without updating their checksums, so intact data would
+	// look damaged. Therefore discard these checksums if another program may have used the store last. There are two
+	// signs of that:
 	//   - The checkpoint lacks the flag KeepsChecksums, which Goddard always sets.
-	//   - A crash has left the file "abort" behind, and the file lacks the final newline that Goddard always writes.
+	//   - A crash has left an "abort" file that does not end with a newline. Goddard always writes that newline.
 	keepSums := checkpoint.mark.KeepsChecksums && last != otherCrashed
 	if s.queueSums, err = blocksum.Open(s.deps.FS, cfg.queueChecksumDir(), keepSums, s.deps.Logger); err != nil {
 		return err
@@ -302,9 +303,9 @@ func (s *Store) run(end int64) {
 }
 
 // Close refuses further messages, writes the accepted messages, and saves the queues, the key index and a checkpoint.
-// It then removes the file named "abort", which Open has created to show that the store is in use. If one of the
-// earlier steps fails, Close leaves that file in place. The next start then finds the file, and recovers as after a
-// crash.
+//
+// If all of that succeeds, Close removes the file "abort", which shows that the store is in use. After a failure the
+// file stays, so the next start recovers as after a crash.
 func (s *Store) Close() error {
 	s.repairer.close()
 	if !s.closed.CompareAndSwap(false, true) {

@@ -8,9 +8,8 @@
 // so the record at offset N uses slot N/88. Every record is longer than 88 bytes, so two records never share a slot.
 // The slots are grouped in pages, and each page has its own checksum.
 //
-// A record's checksum may be unavailable: it was never stored, or the checksum file is damaged or unreadable at that
-// place. The caller then skips this check of the record. So damage to the checksum files never makes a good message
-// unreadable.
+// A record's checksum may be unavailable, because it was never stored or its file is damaged. The caller then skips
+// this check of the record. So damage to the checksum files never makes a good message unreadable.
 //
 // When records are removed from the end of the log, their checksums must be removed too. Otherwise a new record at the
 // same offset could be compared with the old checksum, and would look damaged. The caller removes checksums with
