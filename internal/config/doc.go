@@ -17,8 +17,9 @@
 //  7. the flags
 //
 // A key that exists in RocketMQ but has no effect in Goddard causes a warning. Unknown keys and invalid values are
-// errors, except in a configuration file. There, most of them only cause a warning, so that files written for RocketMQ
-// keep working. A mistake that would silently weaken durability or security is an error even in a file. See lenient.go.
+// normally errors. In a configuration file, most of them only cause a warning, so that files written for RocketMQ keep
+// working. But a mistake that would silently weaken durability or security is an error even there. lenient.go has the
+// rules.
 //
 // In RocketMQ, this package corresponds to MixAll.properties2Object, MixAll.object2Properties, the class Configuration,
 // and the start-up classes.
@@ -38,8 +39,7 @@
 //   - "restart" means that a new value takes effect at the next start of the server.
 //   - "fixed" means that admin requests cannot set a new value at all, not even for the next start. See Live.Fixed.
 //
-// A field of a Config struct is normally ignored if it has no `rmq` tag. But if that field is itself a struct, its own
-// fields are searched for settings.
+// A field without an `rmq` tag is not a setting. If such a field is a struct, its own fields are searched for settings.
 //
 // # Decisions
 //

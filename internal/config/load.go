@@ -57,11 +57,11 @@ type Setting struct {
 type Layer struct {
 	Source   Source
 	Settings []Setting
-	// Only is a pointer to the single Config struct to which this layer applies. If the pointer is nil, the layer
-	// applies to all Config structs.
+	// Only limits this layer to one Config struct, and points to that struct. If Only is nil, the layer applies to all
+	// Config structs.
 	//
-	// Load normally skips the keys that a struct's Target.Except lists. A layer for a single struct can set these keys
-	// too. For example, this is how a name server in a broker's process gets its own listenPort.
+	// A layer for one struct can also set the keys in that struct's Target.Except. For example, this is how a name
+	// server in a broker's process gets its own listenPort.
 	Only any
 	// Warnings describe problems in the file or other source from which the settings were read, such as a key that
 	// occurs twice.
@@ -78,9 +78,11 @@ type Lost struct {
 	Why string
 }
 
-// Add appends a setting, which overrides earlier settings with the same key. The argument "where" names the place where
-// it was set, such as "broker.conf:12". A duration is converted to a number in the setting's own unit. For example,
-// fileReservedTime is in hours, so "7d" becomes "168".
+// Add appends a setting, which overrides earlier settings with the same key. The first argument names the place where
+// it was set, such as "broker.conf:12".
+//
+// A duration is converted to a number in the setting's own unit. For example, fileReservedTime is in hours, so "7d"
+// becomes "168".
 func (l *Layer) Add(where, key, value string) {
 	l.Settings = append(l.Settings, Setting{KV{key, WithoutUnit(key, value)}, where})
 }
@@ -111,8 +113,8 @@ type origin struct {
 	where  string
 }
 
-// Load fills the Config structs in "targets" with the settings in "layers", and then validates each struct. A later
-// layer overrides an earlier one. The error lists all problems.
+// Load fills the targets' Config structs with the settings of the layers, and then validates each struct. A later layer
+// overrides an earlier one. The error lists all problems.
 func Load(targets []Target, layers ...Layer) (*Loaded, error) {
 	l := &Loaded{
 		Misread:     map[KV]string{},
@@ -145,13 +147,13 @@ func (l *Loaded) Lay(layers ...Layer) error {
 			l.misread(lost.Setting, lost.Why)
 		}
 		for _, s := range layer.Settings {
-			taken, extra, err := l.lay(layer, s)
+			hasField, processWide, err := l.applySetting(layer, s)
 			// Remember the setting if it asks for a safety feature that Goddard lacks. The server then refuses to
 			// start, unless the operator gives a flag such as --ignore-setting. Two kinds of settings skip this check:
 			//   - Those from admin requests, because a request must not make the next start fail.
 			//   - Those that Goddard handles in a process-wide Config struct (Target.Extra).
-			protects := layer.Source != FromRequest && !extra && l.protects(layer.Source, s)
-			if err == nil && !protects && !taken && !l.warned[s.Key] {
+			isSafetyKey := layer.Source != FromRequest && !processWide && l.trackUnsupported(layer.Source, s)
+			if err == nil && !isSafetyKey && !hasField && !l.warned[s.Key] {
 				l.warned[s.Key] = true
 				err = l.notApplied(layer.Source, s)
 			}
@@ -169,12 +171,12 @@ func (l *Loaded) Lay(layers ...Layer) error {
 	return errors.Join(faults...)
 }
 
-// protects reports whether the key of s controls a safety or security feature of RocketMQ that Goddard lacks, such as
-// DLedger. It returns true even if the value turns the feature off.
+// trackUnsupported keeps track of the settings that ask for a safety or security feature of RocketMQ that Goddard
+// lacks, such as DLedger. If s turns such a feature on, s is added to Loaded.unsupported. If s turns it off, the key is
+// removed from that map.
 //
-// The method also updates the map Loaded.unsupported. If the value asks for the feature, s is added to the map.
-// Otherwise the key is removed from the map.
-func (l *Loaded) protects(source Source, s Setting) bool {
+// The result is true in both cases, and false for any other setting.
+func (l *Loaded) trackUnsupported(source Source, s Setting) bool {
 	k := knownKeys()[s.Key]
 	if k == nil && source == FromJavaOptions {
 		k = javaOnlyKeys[s.Key]
@@ -201,11 +203,11 @@ func (l *Loaded) Unsupported() []string {
 	return out
 }
 
-// lay applies one setting of a layer. It stores the value in each Config struct that has a field for that setting.
+// applySetting stores the value of one setting in each Config struct that has a field for it.
 //
-// The result "taken" is true if at least one struct has a field for the setting. The result "extra" is true if one of
-// these structs configures the whole process (Target.Extra), rather than a single role such as the broker.
-func (l *Loaded) lay(layer Layer, s Setting) (taken, extra bool, err error) {
+// hasField is true if there is at least one such struct. processWide is true if one of them configures the whole
+// process (Target.Extra), rather than a single role such as the broker.
+func (l *Loaded) applySetting(layer Layer, s Setting) (hasField, processWide bool, err error) {
 	for _, t := range l.targets {
 		forOtherTarget := layer.Only != nil && layer.Only != t.Config
 		excepted := layer.Only == nil && slices.Contains(t.Except, s.Key)
@@ -215,11 +217,11 @@ func (l *Loaded) lay(layer Layer, s Setting) (taken, extra bool, err error) {
 		if _, known := Get(t.Config, s.Key); !known {
 			continue
 		}
-		taken = true
-		extra = extra || t.Extra
+		hasField = true
+		processWide = processWide || t.Extra
 		r, err := Read(t.Config, layer.Source, s.KV)
 		if err != nil {
-			return true, extra, err
+			return true, processWide, err
 		}
 		if r.Ignored {
 			l.misread(s, "ignored: "+r.Note)
@@ -229,17 +231,17 @@ func (l *Loaded) lay(layer Layer, s Setting) (taken, extra bool, err error) {
 			l.misread(s, r.Note)
 		}
 		if _, err := Set(t.Config, s.Key, r.Value); err != nil {
-			return true, extra, err
+			return true, processWide, err
 		}
 		l.origins[place{t.Config, s.Key}] = origin{layer.Source, s.Where}
 	}
-	return taken, extra, nil
+	return hasField, processWide, nil
 }
 
-// misread warns that the setting s was ignored, or is used with another value than the user wrote. The argument "why"
-// is the explanation for the user. The same key and value cause only one warning.
-func (l *Loaded) misread(s Setting, why string) {
-	warning := s.Where + ": " + Excerpt(why)
+// misread warns that the setting s was ignored, or is used with another value than the user wrote. The same key and
+// value cause only one warning.
+func (l *Loaded) misread(s Setting, explanation string) {
+	warning := s.Where + ": " + Excerpt(explanation)
 	if l.Misread[s.KV] == "" {
 		l.Misread[s.KV] = warning
 		l.Warnings = append(l.Warnings, warning)
@@ -270,7 +272,7 @@ func (l *Loaded) validate() []error {
 			}
 		}
 		if err != nil {
-			faults = append(faults, l.NameChangesFile(l.nameMisread(excerpted{err})))
+			faults = append(faults, l.NameChangesFile(l.addMisreadWarnings(excerpted{err})))
 		}
 	}
 	return faults
@@ -294,12 +296,12 @@ func (l *Loaded) discard(at place, faults error) error {
 	return faults
 }
 
-// nameMisread appends warnings to the validation error err. It adds the warning of each setting that err mentions, if
-// Load has ignored or changed that setting's value (see Loaded.Misread). For example:
+// addMisreadWarnings explains a validation error that may be caused by a value that Load has ignored or changed. If err
+// mentions such a setting, the method appends the setting's warning from Loaded.Misread. For example:
 //  1. The user mistypes a number, so Load ignores it and keeps the default.
 //  2. The default conflicts with another setting, so err describes a value that the user never wrote.
 //  3. The appended warning points the user to the mistyped number.
-func (l *Loaded) nameMisread(err error) error {
+func (l *Loaded) addMisreadWarnings(err error) error {
 	var causes []string
 	keys := keysOf(l.targets)
 	for kv, warning := range l.Misread {
@@ -365,8 +367,8 @@ func (l *Loaded) NameChangesFile(err error) error {
 	return fmt.Errorf("%w; %s", err, strings.Join(changed, "; "))
 }
 
-// Source returns where the value of the setting "key" in the Config struct t came from. The results are the kind of
-// source, such as FromFile, and the exact place, such as "broker.conf:12".
+// Source returns where the value of a setting of the target t came from. The results are the kind of source, such as
+// FromFile, and the exact place, such as "broker.conf:12".
 func (l *Loaded) Source(t Target, key string) (source Source, where string) {
 	if o, ok := l.origins[place{t.Config, key}]; ok {
 		return o.source, o.where

@@ -19,7 +19,7 @@ func Check(source string) error {
 // checkCast rejects a property that is used as a condition.
 func (p *parser) checkCast(x operand) error {
 	switch {
-	case !p.check:
+	case !p.strict:
 		return nil
 	case p.tok.kind == tokOpen || p.tok.kind == tokName:
 		return p.unexpected("a comparison")
@@ -45,7 +45,7 @@ func (p *parser) afterNot(x operand) bool {
 func (p *parser) checkEqual(left, right operand) error {
 	const hint = "compare a condition with TRUE, FALSE or another condition, and write it on the right of a property"
 	switch {
-	case !p.check:
+	case !p.strict:
 		return nil
 	case left.boolean() && !right.boolean():
 		return p.refuseOperand(right, "a condition", hint)
@@ -60,7 +60,7 @@ func (n *node) numeric() bool { return n.op == opNegate || n.op == opConstant &&
 
 // checkNegate rejects a sign before anything but a number: the result would be null.
 func (p *parser) checkNegate(x operand) error {
-	if !p.check || x.numeric() {
+	if !p.strict || x.numeric() {
 		return nil
 	}
 	return p.refuseOperand(x, "a number after the sign", "there is no arithmetic")
@@ -68,7 +68,7 @@ func (p *parser) checkNegate(x operand) error {
 
 // checkConstant rejects a condition that is false for all messages.
 func (p *parser) checkConstant(x operand) error {
-	if !p.check || x.node.hasProperty() {
+	if !p.strict || x.node.hasProperty() {
 		return nil
 	}
 	if r := (&evaluation{}); r.test(x.node) == True {

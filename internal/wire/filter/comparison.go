@@ -79,7 +79,7 @@ func (p *parser) test(left operand, not op, want string) (operand, error) {
 	if err != nil {
 		return left, err
 	}
-	if text == "" && p.check {
+	if text == "" && p.strict {
 		return left, p.fault(p.last.start, p.last.end, "a string that is not empty", "no message matches the empty string")
 	}
 	return p.put(left.start, node{op: o + not, left: left.node, constant: textValue([]byte(text))})

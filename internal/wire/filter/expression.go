@@ -44,11 +44,11 @@ const fewNames = 8
 // ignored: see Unread.
 func Compile(source string) (*Expr, error) { return parseExpression(source, false) }
 
-func parseExpression(source string, check bool) (*Expr, error) {
+func parseExpression(source string, strict bool) (*Expr, error) {
 	if len(source) > MaxLength {
 		return nil, newSyntaxError(source[:MaxLength], MaxLength, MaxLength, fmt.Sprintf("at most %d bytes", MaxLength), "")
 	}
-	p := parser{lexer: lexer{source: source}, slots: map[string]uint16{}, check: check}
+	p := parser{lexer: lexer{source: source}, slots: map[string]uint16{}, strict: strict}
 	root, read, err := p.parse()
 	if err != nil {
 		return nil, err

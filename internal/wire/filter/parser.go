@@ -59,12 +59,12 @@ type parser struct {
 	depth int
 	// cost estimates the work of evaluating the part of the expression that was parsed so far. MaxCost limits it.
 	cost int
-	// check is true if the parser is in strict mode. Strict mode refuses some expressions that RocketMQ accepts,
-	// because they are probably mistakes. An example is text after the end of the expression. The function Check uses
-	// strict mode, and Compile does not.
-	check bool
-	names []string
-	slots map[string]uint16
+	// strict is true if the parser refuses expressions that RocketMQ accepts but that are probably mistakes. An example
+	// is text after the end of the expression. The function Check is strict. Compile is not, because a broker must
+	// accept every filter that RocketMQ accepts.
+	strict bool
+	names  []string
+	slots  map[string]uint16
 }
 
 // operand is a node of the syntax tree, together with its start and end in the source text.
@@ -82,7 +82,7 @@ func (p *parser) parse() (*node, int, error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	if p.check && p.tok.kind != tokEnd {
+	if p.strict && p.tok.kind != tokEnd {
 		return nil, 0, p.unexpected(wantMore)
 	}
 	root, err := p.condition(x)
@@ -210,7 +210,7 @@ func (p *parser) list(separator tokenKind, o op, part func() (operand, error)) (
 	var operands []*node
 	for p.tok.kind == separator {
 		if operands == nil {
-			n, err := p.part(left, o)
+			n, err := p.chainOperand(left, o)
 			if err != nil {
 				return left, err
 			}
@@ -226,7 +226,7 @@ func (p *parser) list(separator tokenKind, o op, part func() (operand, error)) (
 		if err != nil {
 			return left, err
 		}
-		n, err := p.part(right, o)
+		n, err := p.chainOperand(right, o)
 		if err != nil {
 			return left, err
 		}
@@ -238,13 +238,11 @@ func (p *parser) list(separator tokenKind, o op, part func() (operand, error)) (
 	return p.put(left.start, node{op: o, operands: operands})
 }
 
-// part returns the syntax node for x, which is one operand of an AND or an OR. It returns an error if x cannot be true
-// or false, for example if x is a number.
+// chainOperand returns the syntax node for x, which is one operand of an AND or an OR. It returns an error if x cannot
+// be true or false, for example if x is a number.
 //
-// If p.check is set, part also refuses a constant that keeps an AND from ever being true, as in "a = 1 AND FALSE". The
-// function Check sets p.check, to find mistakes in a consumer's filter. The function Compile does not, because a broker
-// must accept every filter that RocketMQ accepts.
-func (p *parser) part(x operand, o op) (*node, error) {
+// In strict mode, it also refuses a constant that makes an AND impossible, as in "a = 1 AND FALSE".
+func (p *parser) chainOperand(x operand, o op) (*node, error) {
 	n, err := p.condition(x)
 	if err == nil && o == opAnd {
 		err = p.checkConstant(x)

@@ -60,14 +60,13 @@ type Record struct {
 const PosQueueID = 12
 
 // These are the byte positions of fields in an encoded record. They allow a field to be read or set without decoding
-// the record. For example, the commit log fills in the offsets and the store time after encoding. posStoreTimestamp and
-// posBody are right only for records with IPv4 addresses; the functions StoreTimestampPos and BodyPos work for all
-// records.
+// the record.
 const (
 	PosQueueOffset    = 20
 	PosPhysicalOffset = 28
 	PosSysFlag        = 36
 
+	// These two positions are right only with IPv4 addresses. StoreTimestampPos and BodyPos work for all records.
 	posStoreTimestamp = 56
 	posBody           = 88
 )
@@ -100,7 +99,7 @@ func BodyCRC(body []byte) uint32 { return crc32.ChecksumIEEE(body) & 0x7FFFFFFF 
 // appends.
 func RecordSize(r *Record) int {
 	n := recordOverheadV1 + len(r.Body) + len(r.Topic) + len(r.Properties)
-	if r.wide() {
+	if r.isV2() {
 		n++
 	}
 	if isV6(r.BornHost) {
@@ -112,8 +111,8 @@ func RecordSize(r *Record) int {
 	return n
 }
 
-// wide reports whether the record is encoded in the V2 layout, which has two bytes for the length of the topic.
-func (r *Record) wide() bool { return r.Magic == MagicV2 || len(r.Topic) > MaxTopicV1 }
+// isV2 reports whether the record is encoded in the V2 layout, which has two bytes for the length of the topic.
+func (r *Record) isV2() bool { return r.Magic == MagicV2 || len(r.Topic) > MaxTopicV1 }
 
 // isV6 reports whether the given address is encoded as an IPv6 address, in 16 bytes. An IPv4-mapped address is encoded
 // as IPv4, as in Java, because many clients support only IPv4.
@@ -150,7 +149,7 @@ func AppendRecord(dst []byte, r *Record) []byte {
 	}
 	magic := MagicV1
 	crc := r.BodyCRC
-	if r.wide() {
+	if r.isV2() {
 		magic = MagicV2
 	}
 	if crc == 0 && len(r.Body) > 0 {
@@ -218,8 +217,10 @@ type RecordError struct {
 func (e *RecordError) Error() string { return fmt.Sprintf("record: %s at byte %d", e.Reason, e.Pos) }
 
 // DecodeRecord decodes the record at the start of b into r, and returns the size of the record. The slices of r point
-// into b. If checkCRC is true, DecodeRecord also verifies the checksum of the body, and rejects a record whose end was
-// replaced by zeros, as after an incomplete write (see Record.EndMissing).
+// into b.
+//
+// If checkCRC is true, DecodeRecord also looks for damage. It verifies the checksum of the body, and rejects a record
+// that ends with zeros, as after an incomplete write (Record.EndMissing).
 //
 // For a blank record, which fills the unused end of a log file, DecodeRecord returns the size and ErrBlank. All other
 // errors have the type *RecordError.

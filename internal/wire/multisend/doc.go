@@ -6,8 +6,8 @@
 //
 // # Terms
 //
-// A merged request is one SEND_MESSAGES. Unlike the messages of a batch, each of its messages has its own queue, system
-// flags, born time and result. For each message, the broker stores the same record as for a SEND_MESSAGE_V2.
+// A merged request is one SEND_MESSAGES request. It differs from a batch: each message has its own queue, system flags,
+// born time and result. The broker stores each message as if it had come in its own SEND_MESSAGE_V2 request.
 //
 // An offer is a broker's signal that it accepts merged requests. A client gets the offer in two steps:
 //  1. The client sets [FlagAsk] in an ordinary send request.
