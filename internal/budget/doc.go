@@ -17,13 +17,13 @@
 // single connection without a user. An owner that holds half of the capacity gets no more.
 //
 // When several owners wait for memory, each gets an equal share of the bytes that become free (fair queuing). A new
-// reservation cannot bypass this queue. Within the queue, a small reservation may pass another owner's large one, but
-// the large one still gets its turn.
+// reservation must join the queue too. A small reservation may be served before another owner's large one, but the
+// large one still gets its turn.
 //
 // A small amount of extra memory, called the reserve, keeps essential traffic working when the capacity is used up:
 //   - Heartbeats, acknowledgements and similar requests may use the whole reserve, through Account.TryControl.
-//   - A small connection may use the reserve without waiting. A connection is small while it holds at most SmallBytes
-//     (64 KiB). All small connections together can get at most half the size of the reserve in this way.
+//   - A connection that holds at most 64 KiB (SmallBytes) may use the reserve without waiting. Together, these
+//     connections get at most half of the reserve.
 //
 // While memory is short, the budget frees memory by closing stalled connections, beginning with the one that holds the
 // most. A connection is stalled if it holds memory, but its peer has sent or received almost nothing for StallTime.
@@ -31,9 +31,9 @@
 // A caller should hold no memory while it waits for more. Otherwise several callers could each hold a part of what they
 // need, and wait for each other forever. Two types help callers that cannot follow this rule:
 //   - An [Overdraft] lets one caller at a time exceed the budget, so that this caller can finish.
-//   - The type [Turns] is for jobs that hold memory while they wait for a broker, such as the console's exports. A
-//     broker in the same process needs memory from the same Budget to respond. So the running jobs together get at most
-//     half of the capacity, and further jobs wait.
+//   - [Turns] limits the jobs that hold memory while they wait for a broker, such as the console's exports. The running
+//     jobs together get at most half of the capacity, and further jobs wait. This leaves memory for a broker in the
+//     same process, which needs it to respond.
 //
 // A nil *Budget, *Account or *Reservation has no limit and counts nothing. One mutex guards a budget and its accounts.
 // No callback runs while that mutex is locked, so all methods may be called with other locks held.

@@ -4,9 +4,8 @@
 // Package contract checks that a broker's state survives events such as a failover. The state consists of tables, such
 // as the topics or the consumer offsets.
 //
-// The broker declares each table in a state.Table struct. The tests also check that no declaration lacks a required
-// field. For example, if it sets Flush, which writes the table to disk, it must also set Files, which lists the files
-// to back up.
+// The broker declares each table in a state.Table struct. The tests also check that these declarations are complete.
+// For example, a table that is written to disk (field Flush) must also list its files for backups (field Files).
 //
 // The tests run whole servers on a simulated clock, and use these terms:
 //   - A case changes one table, and checks how a client sees that change. The cases are in cases_test.go.

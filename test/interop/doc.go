@@ -15,6 +15,6 @@
 //   - Tests that start many client processes run in parallel, but with at most one test for each CPU core. This is the
 //     default of "go test -parallel".
 //   - These tests restart a client that fails during its start.
-//   - A test that cannot restart its JVM does not call t.Parallel. So its JVM competes only with the test's own
-//     parallel subtests, never with other tests.
+//   - A test that cannot restart its JVM does not call t.Parallel, so no other test runs at the same time. Its own
+//     subtests may still run in parallel.
 package interop

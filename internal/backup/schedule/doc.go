@@ -8,9 +8,8 @@
 // backups at backupURL when the last one was made. To agree on which server makes the next backup, the schedulers ask
 // each other directly. No controller is involved.
 //
-// When a backup is due and none is running, the servers that can reach each other choose one among themselves to make
-// it. Servers whose last attempt has not failed are preferred. Among those, the server with the lowest address is
-// chosen.
+// When a backup is due and none is running, the servers that can reach each other choose one of them to make it. They
+// choose the server with the lowest address, but prefer the servers whose last attempt has not failed.
 //
 // During a network partition, two servers may not see each other, and may both make a backup. That does no harm.
 //

@@ -5,8 +5,8 @@
 // docs/internals/formats/consumequeue.md describes the format.
 //
 //   - A stream is the sequence of bytes of one consume queue.
-//   - A page is a piece of a stream, PageSize bytes long. It needs disk space only for the bytes that were written.
-//     Package segment splits a queue into files in the way that this package splits it into pages.
+//   - A page is a piece of a stream, PageSize bytes long. It needs disk space only for the bytes that were written. A
+//     page plays the role that a file has in package segment.
 //   - A record describes one change of a page: it holds the page's new content, or states that the page was removed.
 //     The records of all queues are appended to the same files. Only the newest record of a page is valid.
 //
@@ -16,9 +16,8 @@
 // Compact frees the disk space of records that newer ones have replaced. It copies the records that are still valid
 // from the oldest file to the newest file, and then removes the oldest file.
 //
-// Compact does not copy a record that says "this page was removed". The only job of that record is to cancel the
-// earlier records of the page. Any such earlier records are in the oldest file too, so they disappear when Compact
-// removes that file.
+// Compact does not copy a record that says "this page was removed". That record only cancels the earlier records of the
+// page. They can only be in the same file, the oldest one, so they disappear together with it.
 //
 // Changes become durable at each Sync, and whenever a file becomes full. A crash undoes all changes that have not
 // become durable yet.

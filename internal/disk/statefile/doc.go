@@ -23,9 +23,9 @@
 // they rewrite it each time they save changes. They rewrite a larger file only when its journal has become as large as
 // the file.
 //
-// A Sealed file contains its own checksum, and its backup holds the current content, not the previous content. So
-// damage to one copy is noticed and loses nothing. Sealed is used outside the message store, for example for the
-// controller's state and the name server's key-value settings. A SealedJournal is the journal of a Sealed file.
+// A Sealed file contains its own checksum, so damage is noticed. Its backup is a second copy of the current content, so
+// one damaged copy loses nothing. Sealed is used outside the message store, for example for the controller's state and
+// the name server's key-value settings. A SealedJournal is the journal of a Sealed file.
 //
 // The state files and their .bak backups are the same files that RocketMQ writes (MixAll.string2File, ConfigManager).
 //

@@ -3,9 +3,9 @@
 
 // Package vfs is the file system interface for all code that must survive crashes.
 //
-// The interfaces FS and File have only the operations that crash-safe storage needs. The type OS implements them with
-// the operating system. Package faultfs has an implementation for tests, which simulates power cuts, full disks and I/O
-// errors.
+// The interfaces FS and File have only the operations that crash-safe storage needs. The variable OS is the
+// implementation that uses the operating system. Package faultfs has an implementation for tests, which simulates power
+// cuts, full disks and I/O errors.
 //
 // Callers may assume the following, and no more:
 //

@@ -65,8 +65,8 @@ type File interface {
 	// Pass only the range that may have changed since the last sync, because even an unchanged part costs a system
 	// call.
 	//
-	// The callback "pause" lets the caller wait between parts. If it is not nil, it is called after each part with the
-	// time that the part took.
+	// If pause is not nil, it is called after each part, with the time that the part took. The caller can use it to
+	// wait between parts.
 	DatasyncInParts(off, n int64, pause func(took time.Duration)) error
 	// Evict removes [off, off+n) from the page cache, if possible. It does not change the content.
 	Evict(off, n int64)
@@ -91,8 +91,8 @@ func (u Usage) Ratio() float64 {
 	return float64(u.Total-u.Free) / float64(u.Usable())
 }
 
-// DataLost reports whether a read error means that the data is lost, because the disk cannot read the data, or because
-// the file ends before the requested offset. After any other error, a later read may succeed.
+// DataLost reports whether a read error is permanent: the disk cannot read the data, or the file ends before the
+// requested offset. After any other error, a later read may succeed.
 func DataLost(err error) bool {
 	if errors.Is(err, io.EOF) {
 		return true

@@ -7,8 +7,8 @@
 // The observed period, called the window, is divided into four equal steps. By default, the window is 2 minutes and a
 // step is 30 seconds. A group begins to fall behind if all of the following is true:
 //   - The lag has grown steadily: each step contributes more than a tenth of the total growth. For example, if the lag
-//     has grown by 1,000 messages, it must have grown by more than 100 in every step. A burst of sends that is shorter
-//     than half the window does not count, because it affects at most three steps.
+//     has grown by 1,000 messages, it must have grown by more than 100 in every step. So a short burst of sends does
+//     not count.
 //   - The lag has grown by at least 10 messages, and by at least 5 % of the messages that arrived in the window.
 //   - The lag is larger than the number of messages that arrived in the last step. A smaller lag may only mean that the
 //     consumers have not committed their newest offsets yet.

@@ -25,8 +25,8 @@
 //   - The offsets of a queue never go back.
 //   - A pull consumer starts at the offset that its group has committed last. The check is in model_commits_test.go.
 //   - A key stays in one queue of its topic, and ordered groups get the messages of a key in order.
-//   - If a canary consumer group (a consumer lane) takes over some messages of another group, exactly one of the two
-//     groups handles each message. The check is in operation_lanes_test.go.
+//   - If a canary consumer group takes over some messages of another group, exactly one of the two groups handles each
+//     message. The check is in operation_lanes_test.go.
 //   - No message arrives before it is due.
 //   - Anything that was deleted, purged, recalled or rolled back never reappears.
 //   - An operation that has reported success has had its effect.
@@ -41,12 +41,12 @@
 // The user manual in docs/ allows exceptions to these guarantees. For each exception, model_rules_test.go has a rule
 // that quotes the manual.
 //
-// The checker accepts a broken guarantee only if a rule explains it: the rule must find an event that could have been
-// the cause, such as a compaction or a power cut. For example, a compaction explains a missing message only if a later
-// message with the same key existed at that time.
+// The checker accepts a broken guarantee only if one of these rules finds an event that explains it, such as a
+// compaction or a power cut. For example, a compaction explains a missing message if a later message with the same key
+// existed at that time.
 //
-// Each run keeps a log of its events, called the history. The last line shows how many messages each rule has
-// explained.
+// Each run keeps a log of its events, called the history. The last line of the history shows how many messages each
+// exception rule has explained.
 //
 // A seed determines the schedule of faults and operations, but not the order of goroutines, so a failure may need
 // several runs to appear again. A failed run prints the history of what happened, and saves the logs of all servers and
@@ -66,7 +66,7 @@
 // "register". Give the file no build tag. feature_test.go describes the callbacks that a feature can provide, and
 // traffic_basic_test.go has examples.
 //
-// Code that runs in the simulation must not hold a contended sync.Mutex while it waits for a timer, the disk or the
-// network. A goroutine that waits for the mutex stops the simulated clock, so the test would hang. Use the locks of
-// package vsync in such code.
+// Code that runs in the simulation must not hold a sync.Mutex while it waits for a timer, the disk or the network. If
+// another goroutine waits for that mutex, the simulated clock stops, and the test hangs. Use the locks of package vsync
+// in such code.
 package cluster
