@@ -21,13 +21,13 @@
 //
 // # Rules
 //
-// A table in requests.go says which parts of each request and response contain names. If a client with a namespace
-// sends a request about topics, groups or messages that the table does not list, the server refuses it. So a forgotten
-// table entry cannot expose the data of another namespace.
+// A table in requests.go says which parts of each request and response contain names. A client with a namespace can
+// work with topics, groups and messages only through the requests in this table. The server refuses the rest, so a
+// forgotten table entry cannot expose the data of another namespace.
 //
-// The server adds the namespace to every name except TBW102, the template for auto-created topics. It does so even for
-// the names of system topics. That keeps a client with a namespace out of the real system topics, which hold the
-// messages of all namespaces.
+// The server adds the namespace even to the names of system topics. That keeps a client with a namespace out of the
+// real system topics, which hold the messages of all namespaces. Only one name is shared by all namespaces: TBW102, the
+// template for auto-created topics.
 //
 // The translation never overwrites the bytes of the original request, because other brokers may need them too. Package
 // listener serves several brokers on one port, and passes some requests, such as heartbeats, to all of them.

@@ -112,7 +112,7 @@ func Of(x *remoting.Exchange) string {
 // LimitList limits the response to that one. The response then keeps its full names.
 func LimitList(x *remoting.Exchange, confined string) string {
 	entry := requests[x.Request.Code]
-	if entry == nil || !entry.lists {
+	if entry == nil || !entry.listsAll {
 		return ""
 	}
 	if Of(x) == "" && confined != "" {

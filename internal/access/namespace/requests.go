@@ -12,14 +12,16 @@ import (
 // to the names in the request, and removed from the names in the response.
 type entry struct {
 	fields map[string]fieldKind // the header fields of the request that hold names, by key
-	// request is a function that adds the namespace to the names that entry.fields does not cover, such as names in the
-	// body. It may be nil.
+	// request adds the namespace to the names that are not in the header fields above, such as names in the body. It
+	// may be nil.
 	request func(*translation, *remoting.Exchange) error
-	// response is a function that removes the namespace from the names in the body of a successful response. It is nil
-	// if the body has no names to change, or if the body consists of messages (see the next field).
+	// response removes the namespace from the names in the body of a successful response. It is nil if the body has no
+	// names to change. It is also nil if the body consists of messages, because those are translated separately.
 	response func(*translation, []byte) ([]byte, error)
-	records  bool // the body of the response consists of messages
-	lists    bool // the response lists all topics or groups, and "response" removes those of other namespaces
+	// returnsMessages is true if the body of the response consists of messages.
+	returnsMessages bool
+	// listsAll is true if the response lists all topics or all groups. Those of other namespaces must be removed.
+	listsAll bool
 }
 
 // fieldKind describes which kind of name a header field contains, such as a topic or a list of groups. It determines
@@ -37,9 +39,8 @@ const (
 	properties // the encoded properties of a message
 )
 
-// usualFields lists the header fields that hold names of topics and groups. Different clients put different fields into
-// the same request, so there is one common list instead of a list for each request code. Send requests with
-// single-letter keys use letterFields instead.
+// usualFields lists the header fields that hold names of topics and groups. Most request codes share this one list,
+// because clients differ in which fields they put into a request.
 var usualFields = map[string]fieldKind{
 	"topic":         topicName,
 	"originTopic":   topicName,
@@ -58,18 +59,18 @@ var usualFields = map[string]fieldKind{
 	"properties":    properties,
 }
 
-// letterFields lists the header fields that can hold topic or group names in the compact form of a send request
+// sendV2Fields lists the header fields that can hold topic or group names in the compact form of a send request
 // (SEND_MESSAGE_V2). In that form, the key of each field is a single letter.
-var letterFields = map[string]fieldKind{"a": producerGroupName, "b": topicName, "c": topicOrTemplate, "i": properties}
+var sendV2Fields = map[string]fieldKind{"a": producerGroupName, "b": topicName, "c": topicOrTemplate, "i": properties}
 
 // These entries are shared by several request codes in the table "requests" below.
 var (
 	inHeader       = &entry{fields: usualFields}
-	returnsRecords = &entry{fields: usualFields, records: true}
+	returnsRecords = &entry{fields: usualFields, returnsMessages: true}
 	sendV1         = &entry{fields: usualFields, request: fullBatch("batch")}
-	sendV2         = &entry{fields: letterFields, request: fullBatch("m")}
+	sendV2         = &entry{fields: sendV2Fields, request: fullBatch("m")}
 	locks          = &entry{fields: usualFields, request: inRequest(fullLocks), response: inResponse(shortLocks)}
-	listsTopics    = &entry{response: inResponse(shortTopicList), lists: true}
+	listsTopics    = &entry{response: inResponse(shortTopicList), listsAll: true}
 	orderSetting   = &entry{request: fullOrderKey}
 )
 
@@ -144,7 +145,7 @@ var requests = map[int32]*entry{
 	protocol.GetTopicConfig:               {fields: usualFields, response: inResponse(shortTopicConfig)},
 	protocol.GetTopicStatsInfo:            {fields: usualFields, response: inResponse(shortTopicStats)},
 	protocol.QueryTopicConsumeByWho:       {fields: usualFields, response: inResponse(shortGroupList)},
-	protocol.GetAllTopicConfig:            {response: inResponse(shortTopicTable), lists: true},
+	protocol.GetAllTopicConfig:            {response: inResponse(shortTopicTable), listsAll: true},
 	protocol.GetSystemTopicListFromBroker: listsTopics,
 	protocol.ResumeCheckHalfMessage:       inHeader,
 
@@ -165,7 +166,7 @@ var requests = map[int32]*entry{
 	protocol.InvokeBrokerToGetConsumerStatus:      inHeader,
 
 	protocol.GetSubscriptionGroupConfig:    {fields: usualFields, response: inResponse(shortGroupConfig)},
-	protocol.GetAllSubscriptionGroupConfig: {fields: usualFields, response: inResponse(shortGroupTable), lists: true},
+	protocol.GetAllSubscriptionGroupConfig: {fields: usualFields, response: inResponse(shortGroupTable), listsAll: true},
 	protocol.UpdateAndGetGroupForbidden:    {fields: usualFields, response: inResponse(shortForbidden)},
 	protocol.GetConsumerConnectionList:     {fields: usualFields, response: inResponse(shortConnections)},
 	protocol.QueryTopicsByConsumer:         {fields: usualFields, response: inResponse(shortTopicList)},

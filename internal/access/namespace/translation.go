@@ -27,7 +27,7 @@ type translation struct {
 // request replaces the fields and the body of the request.
 func (t *translation) request(x *remoting.Exchange) error {
 	req := &x.Request
-	if t.entry.lists {
+	if t.entry.listsAll {
 		req.Fields = withoutPaging(req.Fields)
 	}
 	group := req.Fields.Text("consumerGroup")
@@ -136,7 +136,7 @@ func (t *translation) response(resp *remoting.Command) (edited *remoting.Command
 	switch {
 	case resp.Code != protocol.Success || resp.BodyLen() == 0:
 		return resp, nil
-	case t.entry.records && !t.keepFull:
+	case t.entry.returnsMessages && !t.keepFull:
 		return withShortRecords(t.namespace, resp)
 	case t.entry.response == nil:
 		return resp, nil
@@ -147,7 +147,7 @@ func (t *translation) response(resp *remoting.Command) (edited *remoting.Command
 	}
 	own := *resp
 	own.Body = body
-	if t.entry.lists { // the header describes the pages of the whole table
+	if t.entry.listsAll { // the header describes the pages of the whole table
 		own.Header = nil
 		own.Fields = nil
 	}

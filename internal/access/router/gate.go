@@ -53,29 +53,32 @@ type Gate struct {
 	// Namespaces adds a client's namespace to the topic and group names in its requests, and removes it from the
 	// responses. If it is nil, namespaces are ignored.
 	Namespaces *namespace.Edge
-	// OpenQueries lets anybody make read-only requests, even if access control is on. These are the requests whose
-	// Access.Action is Get, List or Known. (Known normally requires only an authenticated user.)
+	// OpenQueries lets anybody make read-only requests, even if access control is on. A request is read-only if its
+	// Access.Action is Get, List or Known.
 	//
 	// OpenQueries is meant for a process without a broker, such as a separate name server. Such a process may not know
 	// the users that are defined at the brokers. Without OpenQueries, it would refuse the queries of those users.
 	OpenQueries bool
 	// AllowLocalAdmin is true if clients on this machine may read and change secret keys while access control is off.
 	AllowLocalAdmin bool
-	// OnRefusal is called when the Gate refuses a request because the caller lacks the cluster key, or because a
-	// server-to-server request has come through a listener (a port for clients). Refusals that concern users and their
-	// rights are reported by Guard instead. OnRefusal may be nil, and must not block.
+	// OnRefusal is called when the Gate refuses a request for one of these reasons:
+	//   - The caller lacks the cluster key.
+	//   - A request that only servers may send has arrived at a listener, a port for clients.
+	//
+	// It is not called if a user is unknown or lacks a right, because Guard reports those refusals. OnRefusal may be
+	// nil, and must not block.
 	OnRefusal func(auth.Refusal)
 }
 
 // Check returns an error if an already authenticated caller lacks the given permission. The last argument is the name
 // of the request, for the error text.
 //
-// Check does not know which topics or groups the request names. So an action on topics needs the permission for all
-// topics, and an action on groups needs it for all groups. To check individual names, use Route.Rights.
+// Check does not know which topics or groups the request names. So it requires the permission on all topics, or on all
+// groups. To check individual names, use Route.Rights.
 //
 // Check does not block. It allocates memory only if it refuses the request.
 func (g Gate) Check(c Caller, a Access, what string) error {
-	if err := g.checkKey(c, a, what); err != nil || !g.guards(a) {
+	if err := g.checkKey(c, a, what); err != nil || !g.needsGuard(a) {
 		return err
 	}
 	k := g.Guard.Begin(auth.Caller(c), what)
@@ -88,43 +91,38 @@ func (g Gate) checkKey(c Caller, a Access, what string) error {
 	case !a.declared():
 		return errUndeclared
 	case a.Action == Internal && !c.HasKey && g.Key != nil:
-		return g.reported(c, what, g.Key.Missing(c.Addr, what))
+		return g.reportRefusal(c, what, g.Key.Missing(c.Addr, what))
 	}
 	return nil
 }
 
-// reported calls g.OnRefusal for a request that is refused with err, and returns err unchanged. If err is nil, it does
-// nothing and returns nil.
-func (g Gate) reported(c Caller, what string, err error) error {
+// reportRefusal passes the refusal err to g.OnRefusal, and returns err unchanged. A nil err is not reported.
+func (g Gate) reportRefusal(c Caller, what string, err error) error {
 	if err != nil && g.OnRefusal != nil {
 		g.OnRefusal(auth.Refusal{User: c.User, Addr: c.Addr, Request: what, Reason: answerOf(err).Remark})
 	}
 	return err
 }
 
-// CheckSecretKeys returns an error if the caller c is not allowed to read or change the secret keys of users. The
-// argument "local" is true if the request comes from a machine on which a server of the cluster runs.
+// CheckSecretKeys returns an error if the caller c may not read or change the secret keys of users. fromServerMachine
+// is true if the request comes from a machine that runs a server of the cluster.
 //
 // Secret keys are protected even while access control is off or only logs its refusals. Otherwise anybody could read or
 // set a secret key now, and use the key later, when access control is enforced.
-func (g Gate) CheckSecretKeys(c Caller, local bool, what string) error {
+func (g Gate) CheckSecretKeys(c Caller, fromServerMachine bool, what string) error {
 	switch {
 	case g.Guard != nil:
 		return g.Check(c, Manage.On(Cluster), what)
-	case c.HasKey, local && g.AllowLocalAdmin:
+	case c.HasKey, fromServerMachine && g.AllowLocalAdmin:
 		return nil
 	}
-	return g.reported(c, what, protocol.Errorf(protocol.NoPermission,
+	return g.reportRefusal(c, what, protocol.Errorf(protocol.NoPermission,
 		"cannot %s while access control is off: "+
 			"start the servers with --auth, or give servers and commands a cluster key", what))
 }
 
-// guards reports whether g.Guard must check the caller of a request with the given Access. It returns false only in
-// these cases:
-//   - Access control is off.
-//   - The request is open to everybody.
-//   - The request only reads, and g.OpenQueries is true.
-func (g Gate) guards(a Access) bool {
+// needsGuard reports whether g.Guard, which checks users and their rights, must check a request with the given Access.
+func (g Gate) needsGuard(a Access) bool {
 	isQuery := a.Action == Known || a.Action == Get || a.Action == List
 	return g.Guard != nil && a.Action != Open && !(g.OpenQueries && isQuery)
 }
@@ -134,7 +132,7 @@ func (g Gate) guards(a Access) bool {
 // the request must be refused.
 func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	x.User = ""
-	c, carried := g.caller(x)
+	c, identityInHeader := g.caller(x)
 	if certs := x.Conn.PeerCertificates(); len(certs) > 0 && g.Key != nil && g.Key.Retired(certs) {
 		_ = x.Conn.Close() // the other server then reconnects with the new cluster key
 		return protocol.Errorf(protocol.ServiceNotAvailable, "the cluster key has changed: connect again")
@@ -145,22 +143,22 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	if err := g.checkKey(c, r.Access, r.codeName); err != nil {
 		return err
 	}
-	if !g.guards(r.Access) || r.needsNoUser(x) {
+	if !g.needsGuard(r.Access) || r.needsNoUser(x) {
 		return g.translate(x, r)
 	}
 	req := &x.Request
 	forwarded := req.Remark == ForwardedMark
 	fields := req.Fields
-	if carried || forwarded {
+	if identityInHeader || forwarded {
 		fields = withoutCaller(fields)
 	}
 	k := g.Guard.Begin(auth.Caller(c), r.codeName)
 	k.Signed(fields, req.Body)
-	// If the request names no user, take the user from the client's TLS certificate. Skip this if the peer has the
-	// cluster key or has only forwarded the request.
+	// A client whose request names no user is identified by its TLS certificate. That works only if the client is
+	// connected directly: a certificate with the cluster key, or that of a forwarding server, identifies no user.
 	//
 	// The test of k.User() only saves the lookup. Certified never replaces a user that the request has named.
-	if !c.HasKey && !carried && !forwarded && k.User() == "" {
+	if !c.HasKey && !identityInHeader && !forwarded && k.User() == "" {
 		if user, ok := g.certUser(x.Conn); ok {
 			k.Certified(user)
 		}
@@ -175,14 +173,13 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 			return err
 		}
 	}
-	// Tell the Guard to watch the connection of a request that runs for a long time, such as a long-polling pull. If
-	// the user loses a needed right in that time, the Guard ends the request by closing the connection.
+	// Any client can set ForwardedMark, so the mark counts only on the kinds of request that replicas forward.
+	fromReplica := identityInHeader || (forwarded && r.Access.ServedBy != AnyServer)
+	// Some requests run for a long time, such as a long-polling pull. Tell the Guard to watch their connection. If the
+	// user loses a needed right, the Guard ends the request by closing the connection.
 	//
-	// Skip this for a request that a replica has forwarded, because the master holds it for at most one second. A
-	// request counts as forwarded in either of these cases:
-	//   - A server with the cluster key has named the original client in the header ("carried").
-	//   - It has ForwardedMark, and is a kind of request that replicas forward (ServedBy is not AnyServer).
-	if r.Rights.Lasts && !carried && !(forwarded && r.Access.ServedBy != AnyServer) {
+	// A request from a replica needs no watching, because it waits at the master for at most one second.
+	if r.Rights.Lasts && !fromReplica {
 		k.Lasts(x.Conn)
 	}
 	if r.unchecked {
@@ -226,9 +223,9 @@ func (g Gate) Caller(x *remoting.Exchange) Caller {
 	return c
 }
 
-// caller returns who has sent the request x, without checking the request's signature. Normally the identity comes from
-// the connection. If it comes from header fields that a forwarding server has added, the second result is true.
-func (g *Gate) caller(x *remoting.Exchange) (c Caller, carried bool) {
+// caller returns who has sent the request x, without checking its signature. Normally the identity comes from the
+// connection. identityInHeader is true if it comes from header fields that a forwarding server has added.
+func (g *Gate) caller(x *remoting.Exchange) (c Caller, identityInHeader bool) {
 	if o := x.Conn.Origin(); o != nil {
 		return Caller{Addr: o.Addr, HasKey: o.HasKey, Relayed: o.Unproven}, false
 	}

@@ -18,8 +18,8 @@ type LaneConfig struct {
 	Name string
 	// Workers is the maximum number of requests that run at the same time.
 	Workers int
-	// Capacity is the maximum number of waiting requests. If one more arrives, the lane refuses either the new request
-	// or a waiting one (see Lane.submit), with the remark [OVERLOAD].
+	// Capacity is the maximum number of waiting requests. If one more arrives, the lane refuses a request with the
+	// remark [OVERLOAD]. That can be the new request, or a waiting request of a busier connection.
 	Capacity int
 	// MaxBytes is the maximum total size of the waiting requests. The value 0 means 64 MiB.
 	MaxBytes int
@@ -42,8 +42,7 @@ type Lane struct {
 	queue   jobQueue
 	running int
 	timer   *time.Timer // fires when the oldest waiting request has waited for MaxWait
-	// idle holds one channel for each caller of the method whenIdle that is still waiting. The channels are closed when
-	// the lane's last worker ends.
+	// idle holds the channels that Lane.whenIdle has returned. They are closed when the last worker ends.
 	idle []chan struct{}
 }
 
@@ -101,14 +100,8 @@ func (l *Lane) Name() string {
 	return l.cfg.Name
 }
 
-// submit runs the handler of the request x with a copy of that request, either now or when a worker is free.
-//
-// A client that floods the lane must not lock out other clients. So if the lane is full, submit tries to make space for
-// x by refusing the newest requests of the busiest connection. That is the connection with the most waiting requests,
-// or with the most waiting bytes if only MaxBytes is exceeded.
-//
-// If the lane is full and the connection of x is itself one of the busier ones, submit refuses x by returning an error.
-// jobQueue.popLargest has the exact rule. submit also returns an error if there is no memory for the copy.
+// submit runs the handler on a copy of the request x, either now or when a worker is free. It returns an error if the
+// lane has no space for x, or if there is no memory for the copy.
 func (l *Lane) submit(r *Router, route *route, x *remoting.Exchange) error {
 	memory, ok := x.ReserveCopy()
 	if !ok {
@@ -119,6 +112,11 @@ func (l *Lane) submit(r *Router, route *route, x *remoting.Exchange) error {
 	l.mu.Lock()
 	waiting := l.queue.n
 	full := false
+	// A client that floods the lane must not lock out other clients. So if the lane is full, make space for x by
+	// refusing the newest requests of the busiest connection. That is the connection with the most waiting requests, or
+	// with the most waiting bytes if only MaxBytes is exceeded.
+	//
+	// popLargest returns nil if the connection of x is itself among the busier ones. Then x is refused.
 	for !full && l.running >= l.cfg.Workers && (l.queue.n >= l.cfg.Capacity || l.queue.bytes+size > l.cfg.MaxBytes) {
 		if j := l.queue.popLargest(x.Conn.ID(), l.queue.n < l.cfg.Capacity); j != nil {
 			refused = append(refused, j)
@@ -180,9 +178,9 @@ func (l *Lane) work(j *job) {
 	}
 }
 
-// growStack saves CPU time by growing a new worker's stack in one step to the size that a handler needs. The Go runtime
-// grows a stack by copying it, which is cheap while the stack is almost empty. Without this function, the stack was
-// copied several times deep inside the handler, which took 7% of the CPU time of pulls.
+// growStack grows the stack of a new worker in one step to the size that a handler needs. This saves CPU time, because
+// the Go runtime grows a stack by copying it, and the stack is still almost empty here. Growing it several times deep
+// inside the handler took 7% of the CPU time of pulls.
 //
 //go:noinline
 func growStack(i int) byte {

@@ -79,7 +79,7 @@ func (g *Gate) checkOrigin(x *remoting.Exchange, c Caller, r *route) error {
 		return nil
 	}
 	if r.Access.Action == Internal && !slices.Contains(ofCommands, r.Code) || r.Code == protocol.RelayConsumers || x.Request.Remark == ForwardedMark {
-		return g.reported(c, r.codeName, protocol.Errorf(protocol.NoPermission,
+		return g.reportRefusal(c, r.codeName, protocol.Errorf(protocol.NoPermission,
 			"%s is a request between servers, which a listener does not serve: give servers the address of the name server's own port", r.codeName))
 	}
 	return nil

@@ -142,10 +142,10 @@ func (r *Router) refuse(x *remoting.Exchange, err error) {
 
 // handle calls the handler and sends its response.
 //
-// If "flush" is true, the response is written to the connection at once. Otherwise the response is only queued, so that
-// several responses can be written together. Only the goroutine that reads the connection may pass false, because it
+// If writeNow is true, the response is written to the connection at once. If it is false, the response is only queued,
+// so that several responses share one write. Only the goroutine that reads the connection may pass false, because it
 // writes the queued responses afterwards.
-func (r *Router) handle(route *route, x *remoting.Exchange, flush bool) {
+func (r *Router) handle(route *route, x *remoting.Exchange, writeNow bool) {
 	x.Memory = x.Conn.Account().Reservation()
 	defer x.Memory.Release()
 	resp, err := r.call(route, x)
@@ -153,7 +153,7 @@ func (r *Router) handle(route *route, x *remoting.Exchange, flush bool) {
 	case err == nil && resp == nil:
 		return // the handler sends the response itself, later
 	case err == nil:
-		if size := resp.BodyLen(); size > budget.SmallBytes && !reserveResponse(route, x, size, flush) {
+		if size := resp.BodyLen(); size > budget.SmallBytes && !reserveResponse(route, x, size, writeNow) {
 			resp = answerOf(ErrNoMemory)
 		}
 	case err == ErrWouldBlock && route.onLane != nil:
@@ -165,7 +165,7 @@ func (r *Router) handle(route *route, x *remoting.Exchange, flush bool) {
 			r.logError(route, x, err)
 		}
 	}
-	if flush {
+	if writeNow {
 		x.ReplyTo().Send(resp)
 	} else {
 		x.ReplyTo().Queue(resp)
@@ -236,8 +236,9 @@ func (r *Router) Close(d time.Duration) {
 
 // RefusalOf returns the response that refuses a request with err.
 //
-// In JSON, the response always contains an empty object "extFields", to imitate RocketMQ. RocketMQ omits the object for
-// request codes without a response header. RefusalOf cannot do that, because it does not know the request code.
+// Encoded as JSON, the response has an empty object "extFields", like most of RocketMQ's refusals. RocketMQ omits that
+// object for the request codes that have no response header. RefusalOf always includes it, because it does not know the
+// request code.
 func RefusalOf(err error) *remoting.Command {
 	if e, ok := errors.AsType[*protocol.Error](err); ok {
 		return &remoting.Command{Code: e.Code, Remark: e.Remark, EmptyFields: true}
