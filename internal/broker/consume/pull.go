@@ -47,8 +47,8 @@ type Result struct {
 	// and not from Body. InPlace is set only if Request.SendsFiles is true.
 	InPlace *store.InPlace
 
-	// Resumed is true if the result comes from another goroutine than the one that called Reader.Pull. That happens,
-	// for example, if the pull had to wait for messages or for memory, or has an expensive filter.
+	// Resumed is true if the pull was postponed and has finished on another goroutine. For example, a pull is postponed
+	// if it has to wait for messages or for memory, or if its filter is expensive.
 	Resumed bool
 	Waited  bool // true if the pull was held until a message arrived or its timeout ended; implies Resumed
 }
@@ -64,13 +64,13 @@ type Reply interface {
 // caller should clear that field, and repeat the pull on a goroutine that may block.
 var ErrWouldBlock = errors.New("the pull would block")
 
-// pulling holds the state of one attempt to serve a pull. A pull that waits for messages makes a new attempt each time
+// attempt holds the state of one attempt to serve a pull. A pull that waits for messages makes a new attempt each time
 // it wakes up. Values of this type are reused through a pool.
-type pulling struct {
+type attempt struct {
 	// req is the pull request. In a held pull, req.QueueOffset may have moved past messages that the filter rejected.
 	//
-	// Do not keep the byte slices of req, such as the topic name, after this attempt, because their memory is reused.
-	// In the first attempt, they point into the received request. Later they point into pulling.names.
+	// Do not keep the byte slices of req, such as the topic name, after this attempt. They point into the received
+	// request or into attempt.names, and both buffers are reused.
 	req   Request
 	reply Reply
 	// held is the waiting pull that this attempt resumes. It is nil in the first attempt to serve a pull.
@@ -83,14 +83,14 @@ type pulling struct {
 	// puller.Client is empty.
 	puller offset.Puller
 	// cold is true if the pull probably reads from disk. This estimate is used only for the broker's statistics.
-	cold    bool
-	read    store.ReadRequest
-	limited bool          // true if the consumer group has a rate limit
-	pause   time.Duration // how long the pull must wait, for example because of the rate limit, or 0
-	// divided is true if this consumer group takes part in a canary release. Either other groups take some of this
-	// group's messages, or this group takes some of the messages of another group. See package canary.
-	divided bool
-	// wasRead is true if this attempt has called Store.Read, and pulling.result is the outcome of that call.
+	cold        bool
+	read        store.ReadRequest
+	rateLimited bool          // true if the consumer group has a rate limit
+	pause       time.Duration // how long the pull must wait, for example because of the rate limit, or 0
+	// inCanary is true if the consumer group takes part in a canary release, which divides the messages of one group
+	// among several groups. See package canary.
+	inCanary bool
+	// wasRead is true if this attempt has read the queue. It is false if the result was set without a read.
 	wasRead bool
 	result  store.ReadResult
 	answer  Result
@@ -100,24 +100,24 @@ type pulling struct {
 	memory  budget.Reservation
 }
 
-var pullings = sync.Pool{New: func() any { return new(pulling) }}
+var attemptPool = sync.Pool{New: func() any { return new(attempt) }}
 
 // maxKeptBody is the size, in bytes, of the largest buffer for a response body that is kept for reuse by later pulls.
 const maxKeptBody = 512 << 10
 
-func (p *pulling) release() {
+func (p *attempt) release() {
 	body := p.body[:0]
 	if cap(body) > maxKeptBody {
 		body = nil
 	}
 	p.inPlace.Reset()
 	p.memory.Release()
-	*p = pulling{body: body, inPlace: p.inPlace, names: p.names[:0]}
-	pullings.Put(p)
+	*p = attempt{body: body, inPlace: p.inPlace, names: p.names[:0]}
+	attemptPool.Put(p)
 }
 
 // requested returns the offset that the client has asked for.
-func (p *pulling) requested() int64 {
+func (p *attempt) requested() int64 {
 	if p.held != nil {
 		return p.held.requested
 	}
@@ -132,7 +132,7 @@ func (p *pulling) requested() int64 {
 //   - The connection closes while the request waits. reply.Answer is never called.
 //   - Pull returns an error. reply.Answer is never called.
 func (h *Reader) Pull(req *Request, reply Reply) error {
-	p := pullings.Get().(*pulling)
+	p := attemptPool.Get().(*attempt)
 	defer p.release()
 	p.req = *req
 	p.reply = reply
@@ -143,7 +143,7 @@ func (h *Reader) Pull(req *Request, reply Reply) error {
 
 // serve makes one attempt to serve a new or a held pull. If it returns nil, the pull has either been answered, or is
 // held and will be answered later.
-func (h *Reader) serve(p *pulling) error {
+func (h *Reader) serve(p *attempt) error {
 	p.cfg = h.d.Settings()
 	if refusal := h.admit(p); refusal != nil {
 		p.refuse(refusal)
@@ -200,13 +200,17 @@ func (h *Reader) serve(p *pulling) error {
 
 // find looks for the messages of a pull, and sets p.result.
 //
-// If the pull's filter is expensive to evaluate, the first attempt reads nothing and returns true. The caller must then
-// run the pull on a separate goroutine, where it does not delay other pulls.
-func (h *Reader) find(p *pulling) (slow bool, err error) {
+// For a new pull with an expensive filter, find reads nothing and returns true. The caller must then run the pull on a
+// separate goroutine, where it does not delay other pulls.
+func (h *Reader) find(p *attempt) (slow bool, err error) {
 	first := p.held == nil
 	heldSlow := !first && p.held.Slow
 	peerNotReading := !p.req.Inline && p.req.Peer.Backlogged()
 	if peerNotReading || (heldSlow && h.d.PendingPulls.Closing()) {
+		// A consumer that reads its connection too slowly gets no messages. Its unsent responses already pile up in the
+		// broker's memory, and it may have thousands more pulls waiting.
+		//
+		// A pull with an expensive filter gets none while the broker is stopping, so that it does not delay the stop.
 		h.setNoMessage(p)
 		return false, nil
 	}
@@ -248,7 +252,7 @@ func (h *Reader) find(p *pulling) (slow bool, err error) {
 	if waits {
 		p.pause = split.Pause
 	}
-	if p.limited {
+	if p.rateLimited {
 		h.d.Rates.Delivered(p.group.GroupName, p.result.Count)
 	}
 	h.keepOffset(p)
@@ -258,9 +262,9 @@ func (h *Reader) find(p *pulling) (slow bool, err error) {
 
 // throttle applies the consumer group's rate limit, by lowering the number of messages that the pull may read. It
 // returns true if the limit allows no message now. p.pause then says how long the pull must wait.
-func (h *Reader) throttle(p *pulling) bool {
-	p.limited = h.d.Rates.Limits(p.group.GroupName)
-	if p.limited {
+func (h *Reader) throttle(p *attempt) bool {
+	p.rateLimited = h.d.Rates.Limits(p.group.GroupName)
+	if p.rateLimited {
 		_, end := h.d.Store.QueueRange(p.read.Topic, p.read.QueueID)
 		queue := grouprate.Queue{Topic: p.read.Topic, ID: p.read.QueueID}
 		p.read.MaxCount, p.pause = h.d.Rates.Allow(p.group.GroupName, queue, end-p.read.Offset, p.read.MaxCount)
@@ -269,14 +273,14 @@ func (h *Reader) throttle(p *pulling) bool {
 }
 
 // send answers the pull with the result that has been prepared in p.answer.
-func (p *pulling) send() {
+func (p *attempt) send() {
 	p.answer.Resumed = p.held != nil
-	p.answer.Waited = p.held != nil && p.held.waiting
+	p.answer.Waited = p.held != nil && p.held.waitedForMessages
 	p.reply.Answer(&p.answer)
 }
 
 // refuse answers the pull with the error response r.
-func (p *pulling) refuse(r *pullRefusal) {
+func (p *attempt) refuse(r *pullRefusal) {
 	p.answer = Result{
 		Code:   r.Code,
 		Remark: r.Remark,
@@ -286,7 +290,7 @@ func (p *pulling) refuse(r *pullRefusal) {
 }
 
 // inMemory reports whether the pull can be served without reading the disk.
-func (h *Reader) inMemory(p *pulling) bool {
+func (h *Reader) inMemory(p *attempt) bool {
 	first, end := h.d.Store.QueueRange(p.topic.TopicName, p.req.QueueID)
 	outside := p.req.QueueOffset < first || p.req.QueueOffset >= end
 	return outside || h.d.Store.InMemory(p.topic.TopicName, p.req.QueueID, p.req.QueueOffset)
@@ -294,15 +298,15 @@ func (h *Reader) inMemory(p *pulling) bool {
 
 // setPulled records the offset of the group's next pull in this queue, and the connection that has pulled. This offset
 // can be ahead of the committed offset, because the consumer has yet to process the messages.
-func (h *Reader) setPulled(p *pulling) {
+func (h *Reader) setPulled(p *attempt) {
 	h.d.Offsets.SetPulled(p.req.Topic, p.req.Group, p.req.QueueID, h.pullAt(p, p.result.Next))
 }
 
-// pullAt describes p for offset.Table, which remembers each group's last pull of a queue. The argument "next" is the
-// queue offset at which the consumer will continue.
-func (h *Reader) pullAt(p *pulling, next int64) offset.Pull {
+// pullAt describes p for offset.Table, which remembers each group's last pull of a queue. nextOffset is the queue
+// offset at which the consumer will continue.
+func (h *Reader) pullAt(p *attempt, nextOffset int64) offset.Pull {
 	return offset.Pull{
-		Next:    next,
+		Next:    nextOffset,
 		At:      h.d.Store.TimeOfDay(),
 		By:      p.req.Peer.ID(),
 		Commits: p.req.SysFlag&protocol.PullCommit != 0,
@@ -312,7 +316,7 @@ func (h *Reader) pullAt(p *pulling, next int64) offset.Pull {
 
 // setMoved sets a result that makes the consumer continue at another offset, for example after an administrator has
 // reset the offset.
-func (h *Reader) setMoved(p *pulling, offset int64) {
+func (h *Reader) setMoved(p *attempt, offset int64) {
 	first, end := h.d.Store.QueueRange(p.topic.TopicName, p.req.QueueID)
 	p.body = p.body[:0]
 	p.result = store.ReadResult{Status: store.OffsetReset, Next: offset, Min: first, Max: end}
@@ -320,23 +324,20 @@ func (h *Reader) setMoved(p *pulling, offset int64) {
 
 // setNoMessage sets p.result to "no new message", without reading the queue. A consumer that gets this result pulls
 // again from the same offset.
-//
-// For example, a consumer gets this result if it reads its connection too slowly. Its unsent responses pile up in the
-// broker's memory, and it may have thousands more pulls waiting. Answering those without messages saves memory.
-func (h *Reader) setNoMessage(p *pulling) {
+func (h *Reader) setNoMessage(p *attempt) {
 	first, end := h.d.Store.QueueRange(p.topic.TopicName, p.req.QueueID)
 	p.body = p.body[:0]
 	p.result = store.ReadResult{Status: store.OffsetOverflowOne, Next: p.read.Offset, Min: first, Max: end}
 }
 
-// keepOffset replaces the result "offset moved" by "no new message" if this broker cannot be sure that the consumer's
-// offset is invalid. The consumer then asks for the same offset again.
+// keepOffset keeps a consumer at its offset if this broker cannot be sure that the offset is invalid. It changes the
+// result "offset moved" to "no new message", so the consumer asks for the same offset again.
 //
 // Normally, a consumer that asks for an offset outside the queue is told to move. But the offset may be valid at
 // another replica:
 //   - This broker may lack the newest messages. If the consumer moved back, it would receive messages twice.
 //   - This broker may lack the oldest messages. If the consumer moved forward, it would skip messages.
-func (h *Reader) keepOffset(p *pulling) {
+func (h *Reader) keepOffset(p *attempt) {
 	if pullCode(p.result.Status, p.read.Offset) != protocol.PullOffsetMoved {
 		return
 	}
@@ -353,7 +354,7 @@ func (h *Reader) keepOffset(p *pulling) {
 }
 
 // complete builds the response, p.answer, from p.result.
-func (h *Reader) complete(p *pulling) {
+func (h *Reader) complete(p *attempt) {
 	r := &p.result
 	status := r.Status
 	if status == store.OffsetOverflowOne && p.read.Offset > p.requested() {
@@ -375,8 +376,8 @@ func (h *Reader) complete(p *pulling) {
 		// A consumer that is far behind is normally told to pull from a slave. There are two exceptions:
 		//   - Its group has a rate limit. The slave would apply the limit separately, so the group would get twice its
 		//     rate.
-		//   - Its group takes part in a canary release. Slaves serve none of the groups in such a release.
-		if r.SuggestSlave && !p.limited && !p.divided {
+		//   - Its group takes part in a canary release. Only the master serves these groups.
+		if r.SuggestSlave && !p.rateLimited && !p.inCanary {
 			p.answer.Header.SuggestBrokerID = p.group.WhichBrokerWhenConsumeSlowly
 		}
 	}
@@ -393,7 +394,7 @@ func (h *Reader) complete(p *pulling) {
 }
 
 // count adds the messages of the response to the statistics.
-func (h *Reader) count(p *pulling) {
+func (h *Reader) count(p *attempt) {
 	group := p.group.GroupName
 	topic := p.topic.TopicName
 	messages := p.result.Count

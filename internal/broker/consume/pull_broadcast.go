@@ -14,7 +14,7 @@ import (
 )
 
 // setPuller sets the puller of a pull in broadcasting mode: the client that a proxy names, or the member on the connection.
-func (h *Reader) setPuller(p *pulling, consumers *group.Consumers, conn Peer) {
+func (h *Reader) setPuller(p *attempt, consumers *group.Consumers, conn Peer) {
 	switch {
 	case p.req.RequestSource == protocol.SourceProxyBroadcast:
 		p.puller.Client, p.puller.Proxied = string(p.req.ProxyClientID), true
@@ -29,7 +29,7 @@ func (h *Reader) setPuller(p *pulling, consumers *group.Consumers, conn Peer) {
 }
 
 // broadcastStart returns the offset at which a client in broadcasting mode must continue. ok is false if it is the requested one.
-func (h *Reader) broadcastStart(p *pulling) (offset int64, ok bool) {
+func (h *Reader) broadcastStart(p *attempt) (offset int64, ok bool) {
 	if p.puller.Client == "" || p.held != nil {
 		return 0, false
 	}
@@ -37,7 +37,7 @@ func (h *Reader) broadcastStart(p *pulling) (offset int64, ok bool) {
 }
 
 // recordBroadcast stores the offset of a client in broadcasting mode. The client has the messages before it.
-func (h *Reader) recordBroadcast(p *pulling) {
+func (h *Reader) recordBroadcast(p *attempt) {
 	if p.puller.Client == "" {
 		return
 	}

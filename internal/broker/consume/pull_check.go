@@ -42,7 +42,7 @@ func refusalOf(err *protocol.Error) *pullRefusal {
 
 // admit checks whether a pull is allowed, and returns a refusal if it is not. It also prepares an allowed pull for
 // reading: it sets the topic, the consumer group, the filter and the read request.
-func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
+func (h *Reader) admit(p *attempt) (refusal *pullRefusal) {
 	if h.d.Refusal != nil {
 		if err := h.d.Refusal(); err != nil {
 			return &pullRefusal{Error: *err}
@@ -93,7 +93,7 @@ func (h *Reader) admit(p *pulling) (refusal *pullRefusal) {
 
 // check returns a refusal if a new pull is not allowed, and otherwise nil. It makes RocketMQ's checks in RocketMQ's
 // order, and adds some of its own, such as checkDeliversToAll.
-func (h *Reader) check(p *pulling) *pullRefusal {
+func (h *Reader) check(p *attempt) *pullRefusal {
 	cfg := p.cfg
 	if err := protocol.CheckBrokerName(p.req.BrokerName, cfg.Broker); err != nil {
 		return &pullRefusal{Error: *err}
@@ -134,7 +134,7 @@ func (h *Reader) check(p *pulling) *pullRefusal {
 }
 
 // readable returns a refusal if the consumer group or topic of a pull does not exist or may not be read.
-func readable(p *pulling) *pullRefusal {
+func readable(p *attempt) *pullRefusal {
 	group := p.req.Group
 	topic := p.req.Topic
 	switch {
@@ -153,7 +153,7 @@ func readable(p *pulling) *pullRefusal {
 }
 
 // recheck repeats the checks whose outcome can have changed while the pull was held.
-func (h *Reader) recheck(p *pulling) *pullRefusal {
+func (h *Reader) recheck(p *attempt) *pullRefusal {
 	cfg := p.cfg
 	// Look up the topic and the consumer group again. Either may have been deleted while the pull was held, and must
 	// not be auto-created again. Get never creates anything.
@@ -173,12 +173,11 @@ func (h *Reader) recheck(p *pulling) *pullRefusal {
 	return nil
 }
 
-// isMember reports whether the client on conn counts as a member of a consumer group. The setting
-// rejectPullConsumerEnable uses this test to reject pull consumers that have not joined their group.
-//
+// isMember reports whether the client on conn counts as a member of a consumer group, for the setting
+// rejectPullConsumerEnable:
 //   - In a group of pull consumers, the client must have joined with a heartbeat on conn.
 //   - In a group of push consumers, every client counts as a member.
-//   - If the group has no members, the first argument is nil and the result is false.
+//   - If nobody has joined the group, consumers is nil and the result is false.
 func isMember(consumers *group.Consumers, conn Peer) bool {
 	return consumers != nil && (consumers.Type != protocol.ConsumeActively ||
 		slices.ContainsFunc(consumers.Members, func(c group.Client) bool { return c.Conn.ID() == conn.ID() }))
@@ -194,7 +193,7 @@ func groupOffline() *pullRefusal {
 // Members of a group may have different subscriptions for a while, for example during a deployment. A pull is then
 // filtered by the subscription of the member that sent it. With another member's subscription, the pull could skip
 // messages that its sender wants.
-func (h *Reader) subscription(p *pulling, consumers *group.Consumers) *pullRefusal {
+func (h *Reader) subscription(p *attempt, consumers *group.Consumers) *pullRefusal {
 	if p.req.SysFlag&protocol.PullSubscription != 0 {
 		var err *protocol.Error
 		p.filter, err = h.d.Filters.Parse(p.group.GroupName, p.topic.TopicName, p.req.ExpressionType,
@@ -218,15 +217,21 @@ func (h *Reader) subscription(p *pulling, consumers *group.Consumers) *pullRefus
 		return refusePull(protocol.SubscriptionNotExist, "the consumer's subscription not exist%s", protocol.HelpSuffix)
 	case ((differ && own == nil) || cmp.Or(own, sub).SubVersion < p.req.SubVersion) &&
 		filtersItself(&p.req.PullRequest):
+		// The broker does not know this client's current subscription. For example, the pull has version 8, but the
+		// client's last heartbeat had version 7. The client filters by tag itself, so send it all messages.
+		//
+		// If the broker refused the pull instead, a Java 5.x consumer would stall in about one of ten starts:
+		//  1. The client gives its subscription a new version in its first rebalance.
+		//  2. The client tries to report that version in a heartbeat. It gives up if it is already sending one.
+		//  3. The broker refuses the client's pulls for 30 s, until the next periodic heartbeat.
 		p.filter = Filter{Filter: filter.All()}
 		return nil
 	case sub.SubVersion < p.req.SubVersion:
 		return refusePull(protocol.SubscriptionNotLatest, "the consumer's subscription not latest")
 	}
 	var err *protocol.Error
-	// The broker keeps one compiled SQL92 expression for each consumer group and topic. If this member has subscribed
-	// with a different expression than its group, that compiled expression does not fit. Parse the member's own
-	// expression.
+	// The broker keeps only one compiled SQL92 expression for each consumer group and topic. If this member has
+	// subscribed with a different expression, parse that one.
 	if own != nil && own != sub && !protocol.IsTagExpression(own.ExpressionType) {
 		p.filter, err = h.d.Filters.Parse(group, topic, []byte(own.ExpressionType), []byte(own.SubString))
 	} else {
@@ -235,18 +240,8 @@ func (h *Reader) subscription(p *pulling, consumers *group.Consumers) *pullRefus
 	return refusalOf(err)
 }
 
-// filtersItself reports whether the client that sent the pull discards messages with unwanted tags after it receives
-// them. RocketMQ's clients do so because the broker filters only by the hash of the tag, and two tags can have the same
-// hash.
-//
-// The broker can serve such a client without knowing its current filter, by sending it all messages. For example, it
-// does so if a pull has subscription version 8, but the client's last heartbeat had version 7. If the client does not
-// filter, that pull is refused until some member of the group has reported version 8 or newer.
-//
-// If the broker refused all such pulls, a Java 5.x consumer would stall in about one of ten starts:
-//  1. The client gives its subscription a new version in its first rebalance.
-//  2. The client tries to report that version in a heartbeat. It gives up if it is already sending a heartbeat.
-//  3. The broker refuses the client's pulls for 30 s, until the next periodic heartbeat.
+// filtersItself reports whether the client that sent the pull discards received messages with unwanted tags. RocketMQ's
+// clients do so, because the broker compares only the hashes of tags, and two tags can have the same hash.
 func filtersItself(req *protocol.PullRequest) bool {
 	return string(req.ExpressionType) == protocol.ExpressionTag && len(req.Subscription) == 0
 }

@@ -33,9 +33,9 @@ type heldPull struct {
 	group    string
 	filter   Filter
 	maxCount int32
-	// large is a higher limit on the number of messages per pull, which only Goddard's clients request (LargeMessages).
-	// If it is greater than maxCount, it replaces maxCount, and may exceed the broker's default limit.
-	large int32
+	// largeCount is the request's LargeMessages, with which Goddard's clients ask for more messages per pull than the
+	// broker normally returns. If it is greater than maxCount, it replaces maxCount.
+	largeCount int32
 	// client is the consumer's client id. It is set only in broadcasting mode.
 	client  string
 	proxied bool
@@ -44,17 +44,18 @@ type heldPull struct {
 
 	// requested is the queue offset that the client has asked for. It never changes. In contrast, the embedded
 	// Pull.Offset advances past the messages that the SQL92 filter rejects while the pull is held.
-	requested  int64
-	until      int64 // the end of the pull's timeout, on the clock of longpoll.Now; Pull.Deadline may be earlier
+	requested int64
+	// timeoutAt is when the pull's timeout ends, on the clock of longpoll.Now. Pull.Deadline may be earlier.
+	timeoutAt  int64
 	maySuspend bool
-	// waiting is true once the pull has waited for messages. It is false if the pull has waited only for memory, or for
-	// a goroutine that runs slow filters.
-	waiting bool
+	// waitedForMessages is true once the pull has waited for new messages. A wait for memory, or for a goroutine that
+	// runs slow filters, does not count.
+	waitedForMessages bool
 }
 
 // newHeld creates the state of a pull that has to wait, for example for messages or for memory. It copies what is
 // needed to run the pull again later, because p and the request's buffer are reused as soon as the first run ends.
-func (h *Reader) newHeld(p *pulling) *heldPull {
+func (h *Reader) newHeld(p *attempt) *heldPull {
 	timeout := time.Duration(min(max(p.req.SuspendTimeout, 0), maxHold.Milliseconds())) * time.Millisecond
 	if !p.cfg.LongPolling {
 		timeout = p.cfg.ShortPolling
@@ -67,7 +68,7 @@ func (h *Reader) newHeld(p *pulling) *heldPull {
 		group:       p.group.GroupName,
 		filter:      p.filter,
 		maxCount:    p.req.MaxMessages,
-		large:       p.req.LargeMessages,
+		largeCount:  p.req.LargeMessages,
 		client:      p.puller.Client,
 		proxied:     p.req.RequestSource == protocol.SourceProxyBroadcast,
 		proxyClient: p.proxyClient(),
@@ -84,45 +85,37 @@ func (h *Reader) newHeld(p *pulling) *heldPull {
 		Owner:        held,
 		Slow:         p.filter.Slow(),
 	}
-	held.until = held.Deadline
+	held.timeoutAt = held.Deadline
 	if !held.filter.MatchesAll() && !held.filter.NeedsProperties() {
 		held.Pull.Filter = &held.filter
 	}
 	return held
 }
 
-// hold decides whether a pull is answered now or later. If later, it adds the pull to the pending pulls and returns
-// true. If it returns false, the caller must answer the pull.
+// hold decides whether a pull must wait, after an attempt to read its messages. If so, it adds the pull to the pending
+// pulls and returns true. If it returns false, the caller must answer the pull.
 //
-// The caller has just tried to read messages for the pull. The argument "wait" is true if the caller has found no
-// message and the client has asked for long polling.
-//
-// A pull that has already waited once is normally answered. It waits again in these cases:
-//   - The broker must not deliver messages now, for example because the consumer group has reached its rate limit.
-//   - An operator has paused the consumer.
-//   - The pull's SQL92 filter has rejected all new messages.
-//   - A canary release divides the messages between several consumer groups, and all new messages are meant for the
-//     other groups (see package canary).
-//
-// The SQL92 filter runs when the pull wakes up and reads the queue, never on the goroutine that writes the log. Each
-// read starts after the messages that were already rejected, so the filter checks each message only once.
-func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
+// wantsWait is true if the attempt has found no message and the client has asked for long polling.
+func (h *Reader) hold(p *attempt, wantsWait bool) (ok bool, err error) {
 	held := p.held
 	switch {
-	case held == nil && wait:
+	case held == nil && wantsWait:
 		held = h.newHeld(p)
-		// If the pull asks for messages older than this broker's first message, a new message does not help it. So
-		// resume it only when its timeout ends. The consumer was not told to skip the old messages, because another
-		// replica may still have them (see Reader.keepOffset).
+		// A pull can ask for messages older than this broker's first message, because another replica may still have
+		// them (see Reader.keepOffset). A new message does not help that pull, so resume it only when its timeout ends.
 		if p.result.Min > p.read.Offset {
 			held.DeadlineOnly = true
 		}
-	case wait && p.pause > 0 && longpoll.Now() < held.until:
+	case wantsWait && p.pause > 0 && longpoll.Now() < held.timeoutAt:
+		// The pull has waited before, and must still get no messages. For example, its group has reached its rate
+		// limit, or an operator has paused the consumer. Hold the pull again.
 	case held == nil || !p.wasRead || !p.filtersRecords() || longpoll.Now() >= held.Deadline:
+		// This is the usual case: a new pull that need not wait, or a pull that has already waited. Answer it.
 		return false, nil
-	case held.waiting && p.result.Status == store.NoMatchedMessage:
-		// New messages have arrived, but the SQL92 filter or the rules of a canary release have rejected all of them.
-		// Keep holding the pull, and let the next attempt start after the rejected messages.
+	case held.waitedForMessages && p.result.Status == store.NoMatchedMessage:
+		// New messages have arrived, but none is for this pull: its SQL92 filter has rejected them, or a canary release
+		// gives them to other groups. Hold the pull again. The next attempt starts after these messages, so each
+		// message is checked only once.
 		//
 		// Answer at most DefaultMissDelay after the first rejection, even if the pull's timeout is longer. The response
 		// lets the client move its offset past the rejected messages. Until then, they count as lag.
@@ -130,21 +123,21 @@ func (h *Reader) hold(p *pulling, wait bool) (ok bool, err error) {
 			held.Deadline = min(held.Deadline, longpoll.Now()+int64(longpoll.DefaultMissDelay))
 		}
 		held.Offset = p.result.Next
-	case !wait:
+	case !wantsWait:
 		return false, nil
 	}
 	if p.pause > 0 {
-		held.Deadline = min(held.until, longpoll.Now()+int64(p.pause))
+		held.Deadline = min(held.timeoutAt, longpoll.Now()+int64(p.pause))
 		held.DeadlineOnly = true
 	}
-	wasWaiting := held.waiting
-	held.waiting = true
+	waitedBefore := held.waitedForMessages
+	held.waitedForMessages = true
 	err = h.addPending(held)
 	if err == nil {
 		return true, nil
 	}
-	held.waiting = wasWaiting
-	if !wasWaiting && errors.Is(err, longpoll.ErrFull) {
+	held.waitedForMessages = waitedBefore
+	if !waitedBefore && errors.Is(err, longpoll.ErrFull) {
 		return false, errTooManyHeld
 	}
 	// The pull cannot be held, because the broker is stopping or holds too many pulls. Let the caller answer it now.
@@ -183,7 +176,7 @@ func (held *heldPull) Resume() {
 	if held.peer.Closed() {
 		return
 	}
-	p := pullings.Get().(*pulling)
+	p := attemptPool.Get().(*attempt)
 	defer p.release()
 	p.held = held
 	p.reply = held.reply
@@ -196,7 +189,7 @@ func (held *heldPull) Resume() {
 		QueueID:       held.QueueID,
 		QueueOffset:   held.Offset,
 		MaxMessages:   held.maxCount,
-		LargeMessages: held.large,
+		LargeMessages: held.largeCount,
 	}}
 	if held.maySuspend {
 		p.req.SysFlag = protocol.PullSuspend

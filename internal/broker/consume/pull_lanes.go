@@ -14,7 +14,7 @@ import (
 
 // checkLaneMember refuses a pull in broadcasting mode from a lane. Such a client commits no offset, so the lane would
 // never become empty, and would return messages that it has handled.
-func (h *Reader) checkLaneMember(p *pulling) *pullRefusal {
+func (h *Reader) checkLaneMember(p *attempt) *pullRefusal {
 	if p.group.LaneOf() == "" {
 		return nil
 	}
@@ -29,19 +29,19 @@ func (h *Reader) checkLaneMember(p *pulling) *pullRefusal {
 }
 
 // admitSide prepares the read of a group that has lanes, or is a lane.
-func (h *Reader) admitSide(p *pulling) {
+func (h *Reader) admitSide(p *attempt) {
 	if !h.isPaused(p) {
 		h.d.Sides.Asked(p.group)
 	}
 	family, lane := h.d.Sides.Of(p.group.GroupName)
-	p.divided = family != nil
-	if p.divided && lane == nil && p.topic.IsRetry() && protocol.GroupOfRetryTopic(p.topic.TopicName) == family.Base {
+	p.inCanary = family != nil
+	if p.inCanary && lane == nil && p.topic.IsRetry() && protocol.GroupOfRetryTopic(p.topic.TopicName) == family.Base {
 		p.read.Filter = &returnedFilter{reader: h, group: family.Base, next: p.read.Filter}
 	}
 }
 
 // filtersRecords reports whether only a read shows if a new message is for the pull.
-func (p *pulling) filtersRecords() bool { return p.divided || p.filter.NeedsProperties() }
+func (p *attempt) filtersRecords() bool { return p.inCanary || p.filter.NeedsProperties() }
 
 // returnedFilter applies the subscriptions of a group to the messages that its lanes have returned to its retry topic.
 // Clients filter nothing in that topic. It implements store.Filter.

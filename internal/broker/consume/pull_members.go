@@ -18,7 +18,7 @@ const pausedRecheck = time.Second
 
 // isPaused reports whether an operator has paused the consumer that sent the pull. A paused consumer stays connected,
 // but gets no messages.
-func (h *Reader) isPaused(p *pulling) bool {
+func (h *Reader) isPaused(p *attempt) bool {
 	if !p.group.HasPausedMembers() {
 		return false
 	}
@@ -30,17 +30,19 @@ func (h *Reader) isPaused(p *pulling) bool {
 }
 
 // proxyClient returns the id of the client for which a proxy pulls, or "".
-func (p *pulling) proxyClient() string {
+func (p *attempt) proxyClient() string {
 	if p.held != nil {
 		return p.held.proxyClient
 	}
 	return string(p.req.ProxyClientID)
 }
 
-// checkDeliversToAll refuses pulls in clustering mode if the consumer group has the attribute deliver.to=all. In such a
-// group, every member must receive every message. But consumers that pull in clustering mode divide the queues among
-// themselves, so each would miss the messages in the others' queues. Only pulls in broadcasting mode are allowed.
-func (h *Reader) checkDeliversToAll(p *pulling, consumers *group.Consumers) *pullRefusal {
+// checkDeliversToAll refuses a pull in clustering mode if the consumer group has the attribute deliver.to=all. Pulls in
+// broadcasting mode are allowed.
+//
+// With that attribute, every member must receive every message. In clustering mode, the members divide the queues among
+// themselves, so each would miss the messages in the other members' queues.
+func (h *Reader) checkDeliversToAll(p *attempt, consumers *group.Consumers) *pullRefusal {
 	proxiedBroadcast := p.req.RequestSource == protocol.SourceProxyBroadcast || (p.held != nil && p.held.proxied)
 	if !p.group.DeliversToAll() || proxiedBroadcast {
 		return nil

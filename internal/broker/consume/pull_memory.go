@@ -19,7 +19,7 @@ var errNoMemory = &protocol.Error{Code: protocol.SystemBusy, Remark: budget.Refu
 
 // awaitMemory holds a pull until there is memory for its first message. If its time is over, it returns errNoMemory: an answer without
 // messages would look like the end of the queue.
-func (h *Reader) awaitMemory(p *pulling) error {
+func (h *Reader) awaitMemory(p *attempt) error {
 	held := p.held
 	if held == nil {
 		held = h.newHeld(p)
@@ -27,7 +27,7 @@ func (h *Reader) awaitMemory(p *pulling) error {
 	if held.memory == nil {
 		held.memory = &memoryWaiter{until: longpoll.Now() + int64(memoryWait)}
 		if held.maySuspend {
-			held.memory.until = max(held.memory.until, held.until)
+			held.memory.until = max(held.memory.until, held.timeoutAt)
 		}
 	}
 	w := held.memory

@@ -21,9 +21,10 @@ var (
 	ErrClosed = errors.New("the broker is stopping and holds no more pulls")
 )
 
-// DefaultMissDelay is the longest time that a pull stays held after a miss. A miss is the arrival of a message that
-// does not match the pull's tag filter. That message counts as lag until the response to the pull moves the consumer's
-// offset past it. RocketMQ responds after 2.5 s on average, because its broker checks held pulls every 5 s.
+// DefaultMissDelay is the longest time that a pull stays held after its tag filter has rejected a new message (a miss).
+// The response moves the consumer's offset past that message, which counts as lag until then.
+//
+// RocketMQ responds after 2.5 s on average, because its broker checks held pulls every 5 s.
 const DefaultMissDelay = 3 * time.Second
 
 // tick is the precision of deadlines, in nanoseconds. All pulls that are due within one tick are resumed together.
@@ -98,9 +99,9 @@ func (l *PendingPulls) shard(topic string, queueID int32) *shard {
 // Hold adds p to the held pulls. A message that arrives from now on resumes p. A message that arrived just before the
 // call does not. So after Hold, the caller must check the queue again, and call Wake if there is a new message.
 //
-// Config.Capacity is the number of slots for held pulls, which all connections share. Hold returns ErrFull if p's
-// connection already uses at least as many slots as are still free. This leaves slots for other connections. For
-// example, with 1000 slots, a single connection can hold at most 500 pulls.
+// All connections share Config.Capacity slots for held pulls. To leave room for others, a connection gets another slot
+// only while it has fewer than are still free. So with 1000 slots, a single connection can hold at most 500 pulls.
+// Beyond that, Hold returns ErrFull.
 func (l *PendingPulls) Hold(p *Pull) error {
 	if !l.held.Take(p.ConnID, l.cfg.Capacity()) {
 		return ErrFull
@@ -119,13 +120,13 @@ func (l *PendingPulls) Hold(p *Pull) error {
 	link(s.conns, ofConn, p.ConnID, p)
 	s.due.push(p)
 	s.mu.Unlock()
-	l.expect(due)
+	l.scheduleCheck(due)
 	return nil
 }
 
-// Arrived resumes the pulls that wait for a new message in a queue. tagsCode is the hash code of the message's tag, and
-// the argument "next" is the queue offset that follows the message. Arrived does not block.
-func (l *PendingPulls) Arrived(topic string, queueID int32, next, tagsCode int64) {
+// Arrived resumes the pulls that wait for a new message in a queue. nextOffset is the queue offset that follows the
+// message, and tagsCode is the hash code of its tag. Arrived does not block.
+func (l *PendingPulls) Arrived(topic string, queueID int32, nextOffset, tagsCode int64) {
 	if l.held.Used() == 0 {
 		return
 	}
@@ -138,7 +139,7 @@ func (l *PendingPulls) Arrived(topic string, queueID int32, next, tagsCode int64
 			// Remember the next pull now, because resumeLocked may remove p from the list.
 			following := p.rings[ofQueue].next
 			switch {
-			case p.DeadlineOnly || next <= p.Offset:
+			case p.DeadlineOnly || nextOffset <= p.Offset:
 			case p.Filter == nil || p.Filter.MatchTags(tagsCode):
 				l.resumeLocked(s, p)
 			case !p.missed:
@@ -152,13 +153,13 @@ func (l *PendingPulls) Arrived(topic string, queueID int32, next, tagsCode int64
 	}
 	s.mu.Unlock()
 	if soonest != math.MaxInt64 {
-		l.expect(soonest)
+		l.scheduleCheck(soonest)
 	}
 }
 
-// missLocked handles the arrival of a message that the tag filter of the pull p rejects. It moves the deadline of p to
-// at most MissDelay from now, so that the response soon advances the consumer's offset past that message. It returns
-// the deadline, in Unix nanoseconds.
+// missLocked is called when the tag filter of p rejects a new message. It makes p due after at most MissDelay, so that
+// the response soon moves the consumer's offset past that message. It returns the time at which p is due, in Unix
+// nanoseconds.
 func (l *PendingPulls) missLocked(s *shard, p *Pull) int64 {
 	p.missed = true
 	if at := Now() + int64(l.cfg.MissDelay); at < p.due {
@@ -243,8 +244,8 @@ func (l *PendingPulls) resumeLocked(s *shard, p *Pull) {
 	if p.Slow {
 		r = &l.slow
 	}
-	// r.add cannot fail here. With the limit math.MaxInt, the workers' queue is never full, and Close closes that queue
-	// only after it has resumed all held pulls.
+	// r.add cannot fail here. The queue cannot be full, because the limit is math.MaxInt. It cannot be closed either,
+	// because Close resumes all held pulls before it closes the queue.
 	_ = r.add(p, math.MaxInt)
 }
 
@@ -268,9 +269,8 @@ func (l *PendingPulls) removeLocked(s *shard, p *Pull) {
 	l.held.Release(p.ConnID)
 }
 
-// expect makes PendingPulls.Run check the deadlines of the held pulls no later than the given time, which is in Unix
-// nanoseconds.
-func (l *PendingPulls) expect(due int64) {
+// scheduleCheck makes Run check the deadlines of the held pulls no later than the given time, in Unix nanoseconds.
+func (l *PendingPulls) scheduleCheck(due int64) {
 	for {
 		old := l.nextDue.Load()
 		if due >= old {
@@ -306,7 +306,7 @@ func (l *PendingPulls) Run(ctx context.Context) error {
 		// nextDue. Clearing nextDue afterwards would erase the deadline, and the pull would be resumed late.
 		l.nextDue.Store(math.MaxInt64)
 		if due := l.expire(now); due != math.MaxInt64 {
-			l.expect(due)
+			l.scheduleCheck(due)
 		}
 	}
 }
@@ -340,6 +340,6 @@ func (l *PendingPulls) Close() {
 		s.mu.Unlock()
 	}
 	l.WakeAll()
-	l.runner.wait()
-	l.slow.wait()
+	l.runner.shutdown()
+	l.slow.shutdown()
 }

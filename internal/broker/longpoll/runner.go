@@ -9,20 +9,20 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// runner is a pool of at most runner.limit goroutines that resume long-polling pulls whose wait is over. They call
-// Owner.Resume for each pull, in the order in which the pulls were added.
+// runner is a pool of goroutines that resume pulls whose wait is over. They call Owner.Resume for each pull, in the
+// order in which the pulls were added.
 //
 // The queued pulls are linked through their field Pull.next. So queuing a pull never blocks, and needs no extra memory.
 type runner struct {
-	limit int
+	limit int // the maximum number of goroutines
 
 	mu          vsync.Mutex
 	first, last *Pull
 	waiting     int // the number of pulls in the list
 	running     int
-	// closed is true if the runner is shutting down and accepts no more pulls. It is set by runner.wait.
+	// closed is true once shutdown has been called. The runner then accepts no more pulls.
 	closed bool
-	idle   *sync.Cond // created by wait, and signaled when the last goroutine has ended
+	idle   *sync.Cond // created by shutdown, and signaled when the last goroutine has ended
 }
 
 // add queues the pull p to be resumed by a worker goroutine. It returns ErrFull if the number of queued pulls has
@@ -78,9 +78,8 @@ func (r *runner) work() {
 	}
 }
 
-// wait shuts the runner down. It makes the runner refuse new pulls, and blocks until the workers have handled all pulls
-// that are already queued.
-func (r *runner) wait() {
+// shutdown makes the runner refuse new pulls, and blocks until the workers have handled all queued pulls.
+func (r *runner) shutdown() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.closed = true
