@@ -117,7 +117,7 @@ func (g *consumerGroup) join(m *Members, c Client, ms *Membership, now time.Time
 	case old == nil:
 		old = &member{Client: c, joined: now, settings: settings, fingerprint: ms.Fingerprint}
 		g.members[c.Conn], g.typical = old, old
-		m.note(c.Conn, func(groups *connGroups) { groups.consumers[g] = struct{}{} })
+		m.updateConnGroups(c.Conn, func(groups *connGroups) { groups.consumers[g] = struct{}{} })
 		m.joined("consumer", g.name, c, len(g.members))
 		list = insertClient(g.listLocked(), c)
 		notify = true
@@ -267,7 +267,7 @@ func (g *consumerGroup) leave(m *Members, conn Peer) bool {
 func (g *consumerGroup) removeLocked(m *Members, old *member) {
 	delete(g.members, old.Conn)
 	m.resize(old, 0)
-	m.note(old.Conn, func(groups *connGroups) { delete(groups.consumers, g) })
+	m.updateConnGroups(old.Conn, func(groups *connGroups) { delete(groups.consumers, g) })
 	m.left("consumer", g.name, old.Client, len(g.members))
 	if len(g.members) == 0 {
 		g.gone = true

@@ -40,7 +40,7 @@ func (t *Table) SetReadable(group, topic string, readable bool) error {
 	t.applyForbiddenLocked(&c)
 	n := t.appendLocked(c)
 	t.mu.Unlock()
-	return t.settle(n, "permissions")
+	return t.waitCommitted(n, "permissions")
 }
 
 // applyForbiddenLocked applies a change of the restrictions of a group.

@@ -29,8 +29,8 @@ type Membership struct {
 	From  protocol.ConsumeFromWhere
 	// Subscriptions holds all subscriptions of the client in this group. The caller must not modify them after Join.
 	Subscriptions []*protocol.SubscriptionData
-	// Unchanged is true if the client has left its subscriptions out of the heartbeat because they have not changed
-	// (withoutSub in heartbeat V2). The subscriptions that the broker already has then stay valid.
+	// Unchanged is true if the heartbeat has no subscriptions because they have not changed (withoutSub in heartbeat
+	// V2). The broker then keeps the subscriptions that it has.
 	Unchanged bool
 	// Fingerprint is a hash that the client computes over its subscriptions. It is 0 if the client uses version 1 of
 	// the heartbeat, which has no such hash.
@@ -72,14 +72,14 @@ type Members struct {
 	conns map[Peer]*connGroups
 	// producing maps the client id of each producer to the producer's newest connection.
 	producing map[string]Peer
-	// moving holds the client ids of the producers that are expected to reconnect ("move"), because the server through
-	// which they reached this broker is stopping. Reply messages for these producers wait a limited time for the new
-	// connection (see ProducerMoves).
+	// reconnecting holds the client ids of the producers that are expected to reconnect, because the server through
+	// which they reached this broker is stopping. Reply messages for them wait for the new connection (see
+	// ProducerMoves).
 	//
-	// The value is a counter, because a producer may move again within that time. Each move adds 1, and starts a timer
-	// that subtracts 1 again. The entry is removed when the counter reaches 0.
-	moving map[string]int
-	size   int // the memory that all memberships need, in bytes
+	// Each reconnect is expected only for a limited time, and these times can overlap. The value counts how many of
+	// them are still running.
+	reconnecting map[string]int
+	size         int // the memory that all memberships need, in bytes
 }
 
 // connGroups holds the consumer groups and producer groups that the client of one connection has joined.
@@ -93,21 +93,21 @@ type connGroups struct {
 // clients whose heartbeats have timed out.
 func NewMembers(o MembersOptions) *Members {
 	return &Members{
-		o:         o,
-		consumers: nametable.New[consumerGroup](),
-		producers: nametable.New[producerGroup](),
-		notify:    notifyQueue{groups: map[string]struct{}{}, wake: make(chan struct{}, 1)},
-		conns:     map[Peer]*connGroups{},
-		producing: map[string]Peer{},
-		moving:    map[string]int{},
+		o:            o,
+		consumers:    nametable.New[consumerGroup](),
+		producers:    nametable.New[producerGroup](),
+		notify:       notifyQueue{groups: map[string]struct{}{}, wake: make(chan struct{}, 1)},
+		conns:        map[Peer]*connGroups{},
+		producing:    map[string]Peer{},
+		reconnecting: map[string]int{},
 	}
 }
 
 // Join adds a client to a consumer group, or updates its membership from a heartbeat.
 //
-// A heartbeat may leave out unchanged subscriptions and carry only their hash, the Fingerprint. Join returns false if
-// the broker lacks the subscriptions, or has subscriptions with another hash. The client must then send its
-// subscriptions in full.
+// A heartbeat may carry only a hash of the subscriptions (Membership.Fingerprint) in place of the subscriptions
+// themselves. Join returns false if the broker has no subscriptions with that hash. The client must then send them in
+// full.
 func (m *Members) Join(c Client, ms Membership, now time.Time) (known bool) {
 	for {
 		g, _ := m.consumers.GetOrPut(ms.Group, func() *consumerGroup { return newConsumerGroup(ms.Group) })
@@ -152,9 +152,9 @@ func (m *Members) Disconnect(conn Peer) {
 	}
 }
 
-// Expire removes a client from a group if the client has sent no heartbeat for that group within MembersOptions.Expiry.
-// Once the client is in no group, Expire closes its connection. (RocketMQ closes the connection even if the client is
-// still in another group.)
+// Expire removes the group members whose heartbeats have timed out (see MembersOptions.Expiry). The timeout applies to
+// each of a client's groups separately. Expire closes a client's connection when the client is in no group any more.
+// (RocketMQ closes it at the first timeout.)
 //
 // When a consumer is removed because of a timeout, the other members of its group are not notified. They notice that it
 // is gone at their next rebalance.
@@ -256,9 +256,9 @@ func (m *Members) resize(c *member, size int) {
 	c.size = size
 }
 
-// note updates the list of the groups that the client on conn has joined, by calling f with m.mu held. Disconnect needs
-// this list to remove the client from its groups.
-func (m *Members) note(conn Peer, f func(*connGroups)) {
+// updateConnGroups calls f, with m.mu held, to change the list of the groups that the client on conn has joined.
+// Disconnect needs this list to remove the client from its groups.
+func (m *Members) updateConnGroups(conn Peer, f func(*connGroups)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	groups := m.conns[conn]

@@ -80,13 +80,13 @@ func (g *producerGroup) clientID(conn Peer) string {
 func (m *Members) expectProducer(clientID string, delay time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.moving[clientID]++
+	m.reconnecting[clientID]++
 	time.AfterFunc(delay, func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.moving[clientID]--
-		if m.moving[clientID] == 0 {
-			delete(m.moving, clientID)
+		m.reconnecting[clientID]--
+		if m.reconnecting[clientID] == 0 {
+			delete(m.reconnecting, clientID)
 		}
 	})
 }
@@ -96,5 +96,5 @@ func (m *Members) expectProducer(clientID string, delay time.Duration) {
 func (m *Members) ProducerMoves(clientID []byte) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.moving[string(clientID)] > 0 && m.producing[string(clientID)] == nil
+	return m.reconnecting[string(clientID)] > 0 && m.producing[string(clientID)] == nil
 }

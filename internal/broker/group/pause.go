@@ -13,8 +13,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Pause pauses or resumes a member of a consumer group. If the error is a *protocol.Error, nothing has changed. Any
-// other error means that the change is in effect, but could not be saved or replicated.
+// Pause pauses or resumes a member of a consumer group, and blocks until the change is on disk and the slaves have it.
+//
+// If the request is invalid, Pause returns an error and changes nothing. If saving or replicating fails, it also
+// returns an error, but the change is in effect.
 func (t *Table) Pause(h *protocol.PauseMemberHeader) error {
 	t.mu.Lock()
 	next, err := PreviewPause(t.names.Get(h.Group), h)
@@ -25,11 +27,11 @@ func (t *Table) Pause(h *protocol.PauseMemberHeader) error {
 	n := t.putLocked(next)
 	t.mu.Unlock()
 	t.changed(next)
-	return t.settle(n, "paused members")
+	return t.waitCommitted(n, "paused members")
 }
 
-// PreviewPause returns the settings that a consumer group would have after Table.Pause, without storing them. The first
-// argument holds the group's current settings. If it is nil, the error says that the group does not exist.
+// PreviewPause returns the settings that a consumer group would have after Table.Pause, without storing them. It takes
+// the group's current settings. If these are nil, it returns an error because the group does not exist.
 func PreviewPause(before *Config, h *protocol.PauseMemberHeader) (*Config, error) {
 	if before == nil {
 		return nil, protocol.Errorf(protocol.SubscriptionGroupNotExist, "group %.255s does not exist", h.Group)
@@ -40,10 +42,10 @@ func PreviewPause(before *Config, h *protocol.PauseMemberHeader) (*Config, error
 // Notify asks the members of a consumer group to rebalance their queues. It does not block.
 func (m *Members) Notify(group string) { m.notify.add(group) }
 
-// Active returns the consumer group without its paused members, which are listed in the given group settings. If all
-// members are paused, the result has an empty list of members. The receiver is not modified.
+// Active returns the consumer group without its paused members. The group's settings g say which members are paused. If
+// all are, the result has an empty list of members. Active does not modify c.
 //
-// Both the receiver and the settings may be nil. The result is nil only if the receiver is nil.
+// c and g may be nil. The result is nil only if c is nil.
 func (c *Consumers) Active(g *Config) *Consumers {
 	if c == nil || !g.HasPausedMembers() {
 		return c
@@ -84,9 +86,10 @@ func (c *Consumers) OnConn(conn uint64) string {
 	return ""
 }
 
-// MayRead reports whether the client is a member of the consumer group and might be reading the topic. It does not
-// check permissions. A member might be reading the topic if it has subscribed to it, or if its heartbeats list no
-// subscriptions at all.
+// MayRead reports whether a client might be reading a topic as a member of a consumer group. It does not check
+// permissions. The result is true for two kinds of members:
+//   - those that have subscribed to the topic,
+//   - those whose heartbeats list no subscriptions at all.
 func (m *Members) MayRead(group, clientID, topic string) bool {
 	g := m.consumers.Get(group)
 	if g == nil {

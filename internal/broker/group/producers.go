@@ -120,7 +120,7 @@ func (g *producerGroup) join(m *Members, c Client, now time.Time) bool {
 		next.size = old.size
 	}
 	g.members[c.Conn] = next
-	m.note(c.Conn, func(groups *connGroups) {
+	m.updateConnGroups(c.Conn, func(groups *connGroups) {
 		groups.producers[g] = struct{}{}
 		m.producing[c.ID] = c.Conn
 	})
@@ -141,7 +141,7 @@ func (g *producerGroup) removeLocked(m *Members, old *member) {
 	m.resize(old, 0)
 	m.left("producer", g.name, old.Client, len(g.members))
 	last := false
-	m.note(old.Conn, func(groups *connGroups) {
+	m.updateConnGroups(old.Conn, func(groups *connGroups) {
 		delete(groups.producers, g)
 		last = len(groups.producers) == 0
 	})

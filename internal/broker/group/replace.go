@@ -46,7 +46,7 @@ func (t *Table) Replace(groups map[string]*Config, forbidden map[string]map[stri
 	if last == 0 {
 		return nil
 	}
-	return t.settle(last, "settings")
+	return t.waitCommitted(last, "settings")
 }
 
 // Apply applies a change of the master (Options.Record) to the groups of a slave.

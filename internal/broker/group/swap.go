@@ -27,7 +27,7 @@ func (t *Table) Swap(list []Replacement) error {
 	if last == 0 {
 		return nil
 	}
-	return t.settle(last, "settings")
+	return t.waitCommitted(last, "settings")
 }
 
 // Preview returns the settings that Update would give to a group that has the settings before, nil if it does not exist. The error is a

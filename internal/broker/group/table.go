@@ -24,10 +24,10 @@ import (
 // Config holds the settings of a consumer group. A Config is shared between goroutines, and must not be modified.
 type Config = protocol.SubscriptionGroupConfig
 
-// maxAutoCreated is the maximum length of the name of an auto-created consumer group: 248 characters. The group's retry
-// topic is named "%RETRY%" plus the group's name, and that must fit in 255 characters. Not all clients enforce this
-// limit themselves.
-const maxAutoCreated = protocol.MaxRetryTopicLength - len(protocol.RetryPrefix)
+// maxAutoCreatedName is the maximum length of the name of an auto-created consumer group: 248 characters. The group's
+// retry topic is named "%RETRY%" plus the group's name, and that must fit in 255 characters. Not all clients enforce
+// this limit themselves.
+const maxAutoCreatedName = protocol.MaxRetryTopicLength - len(protocol.RetryPrefix)
 
 // maxConfigBytes is the maximum size of the settings of a consumer group as JSON. Slaves receive the settings in one
 // record of the log, and refuse a record that is too large.
@@ -68,8 +68,9 @@ type Options struct {
 	// during the call. Changed must not block.
 	Changed func(c *Config)
 	// Replaced, if set, is called with a group's old and new settings when they change. For a new group, the old
-	// settings are nil. A slave calls it too, when it copies the change from its master. Unlike Changed, it runs with
-	// the table's lock held, so it must not call methods that take this lock. It must not block.
+	// settings are nil. It is also called on a slave that copies a change from its master.
+	//
+	// Replaced runs with the table's lock held. It must not block, or call methods that take this lock.
 	Replaced func(before, after *Config)
 }
 
@@ -88,9 +89,10 @@ type Table struct {
 	// denied permissions. Never modify a stored map: to change a permission, replace the whole map.
 	forbidden *nametable.Table[map[string]int32]
 	full      faultlog.Fault // limits the log messages about reaching Options.Limit
-	// creations lets Durable check whether a new consumer group is on disk yet. It maps the name of each group created
-	// after Open to the sequence number (uint64) of its creation in the journal, the file that logs this table's
-	// changes. The map is changed with mu held.
+	// creations lets Durable check whether a new consumer group is on disk yet. It is changed with mu held.
+	//
+	// The keys are the names of the groups created since Open. Each value is a uint64: the sequence number of the
+	// group's creation in the table's journal.
 	creations sync.Map
 }
 
@@ -159,10 +161,10 @@ func (t *Table) isLMQ(name string) bool {
 	return t.o.LMQ && protocol.IsLMQ(name) && nametable.ValidGroup(name)
 }
 
-// Find returns the settings of a consumer group. If the group is missing and auto-creation is allowed, Find creates it
-// with default settings. If the group is missing and cannot be auto-created, Find returns nil. Find does not wait until
-// a new group is on disk. To wait for that, call WaitDurable. Find corresponds to RocketMQ's method
-// findSubscriptionGroupConfig.
+// Find returns the settings of a consumer group. It auto-creates a missing group with default settings, or returns nil
+// if that is not allowed. It corresponds to RocketMQ's method findSubscriptionGroupConfig.
+//
+// Find does not wait until a new group is on disk. To wait for that, call WaitDurable.
 func (t *Table) Find(name string) *Config {
 	if c := t.Get(name); c != nil {
 		return c
@@ -235,12 +237,14 @@ func creatable(name string) bool {
 	if len(name) <= protocol.MaxGroupLength {
 		return protocol.CheckGroup(name) == nil
 	}
-	return len(name) <= maxAutoCreated && protocol.CheckTopic(protocol.RetryTopic(name)) == nil
+	return len(name) <= maxAutoCreatedName && protocol.CheckTopic(protocol.RetryTopic(name)) == nil
 }
 
-// Update creates consumer groups or replaces their settings. The caller must have checked the names. If the error is a
-// *protocol.Error, nothing has changed. Any other error means that the changes could not be saved or replicated. They
-// are then in effect, but may be lost in a crash.
+// Update creates consumer groups or replaces their settings, and blocks until the changes are on disk and the slaves
+// have them. The caller must have checked the names.
+//
+// If any settings are invalid, Update returns an error and changes nothing. If saving or replicating fails, it also
+// returns an error. The changes are then in effect, but may be lost in a crash.
 func (t *Table) Update(list ...*Config) error {
 	list = slices.DeleteFunc(slices.Clone(list), func(c *Config) bool { return t.isLMQ(c.GroupName) })
 	if len(list) == 0 {
@@ -270,7 +274,7 @@ func (t *Table) Update(list ...*Config) error {
 		t.o.Logger.Info("consumer group changed by an administrator", "group", c.GroupName)
 		t.changed(c)
 	}
-	return t.settle(last, "settings")
+	return t.waitCommitted(last, "settings")
 }
 
 // checkSize returns an error if the settings of a consumer group ask for too many retry queues, or take more than
@@ -301,7 +305,7 @@ func (t *Table) Delete(name string) (bool, error) {
 	n := t.deleteLocked(name)
 	t.mu.Unlock()
 	t.o.Logger.Info("consumer group deleted", "group", name)
-	return true, t.settle(n, "deletion")
+	return true, t.waitCommitted(n, "deletion")
 }
 
 // putLocked stores the settings of a consumer group in memory and appends the change to the journal. It returns the
@@ -336,9 +340,9 @@ func (t *Table) deleteLocked(name string) uint64 {
 // table's version (RocketMQ's DataVersion).
 func (t *Table) appendLocked(c change) uint64 { return t.stored.AppendLocked(c.at, t.o.Record) }
 
-// settle blocks until change number n of the journal is on disk and the slaves have it. The second argument describes
-// the change in error messages.
-func (t *Table) settle(n uint64, what string) error {
+// waitCommitted blocks until change number n of the journal is on disk and the slaves have it. The string describes the
+// change in error messages.
+func (t *Table) waitCommitted(n uint64, what string) error {
 	if err := t.stored.WaitDurable(n); err != nil {
 		return fmt.Errorf("save the %s of a consumer group: %w", what, err)
 	}

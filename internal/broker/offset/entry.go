@@ -60,7 +60,7 @@ func (q *queue) restarts() bool {
 // put sets an offset, and reports whether that is a change. The entry of the queue is locked.
 func (t *Table) put(q *queue, k kind, offset int64) (changed bool) {
 	if k == reset && !q.has[k] {
-		t.pending.Add(1)
+		t.pendingResets.Add(1)
 	}
 	changed = !q.has[k] || q.offsets[k] != offset
 	q.has[k], q.offsets[k] = true, offset
@@ -73,7 +73,7 @@ func (t *Table) put(q *queue, k kind, offset int64) (changed bool) {
 // unset is like put, but removes the offset.
 func (t *Table) unset(q *queue, k kind) (changed bool) {
 	if changed = q.has[k]; changed && k == reset {
-		t.pending.Add(-1)
+		t.pendingResets.Add(-1)
 	}
 	q.has[k] = false
 	return changed

@@ -42,7 +42,7 @@ type loader struct {
 // clear empties a table that is being opened.
 func (t *Table) clear() {
 	t.entries, t.byTopic, t.byGroup, t.deleted = nametable.New[entry](), index{}, index{groupFirst: true}, deletedTopics{}
-	t.pending.Store(0)
+	t.pendingResets.Store(0)
 }
 
 // load reads the file at a path with its journal. found is false if there is no file.

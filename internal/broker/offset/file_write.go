@@ -134,7 +134,7 @@ func (c *encoder) committedTables(entries iter.Seq[*entry]) {
 func (c *encoder) allTables(entries iter.Seq[*entry]) {
 	c.committedTables(entries)
 	c.table("pullOffsetTable", entries, func(e *entry) { c.offsetsLocked(e, pulled) })
-	if c.nulls || c.pending.Load() > 0 {
+	if c.nulls || c.pendingResets.Load() > 0 {
 		c.table("pendingResets", entries, func(e *entry) { c.offsetsLocked(e, reset) })
 	}
 }

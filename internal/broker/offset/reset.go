@@ -31,7 +31,7 @@ func (t *Table) setReset(topic, group string, queue int32, offset int64) {
 
 // entryIfResets is like entryOf, but returns nil without a look-up if the table has no pending reset.
 func (t *Table) entryIfResets(topic, group []byte) *entry {
-	if t.pending.Load() == 0 {
+	if t.pendingResets.Load() == 0 {
 		return nil
 	}
 	return t.entryOf(topic, group)

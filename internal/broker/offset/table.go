@@ -28,10 +28,10 @@ type Options struct {
 	FS vfs.FS // the file system; nil means vfs.OS
 	// Path is the path of consumerOffset.json or of lmqConsumerOffset.json. Its directory must exist.
 	Path string
-	// Before is the path at which an earlier run may have stored the offset file, or "". If there is no file at Path,
-	// the file at Before is renamed to Path.
+	// Before is the path that the offset file may have had in an earlier run, or "". If there is no file at Path, the
+	// table renames this one to Path.
 	//
-	// This keeps the offsets when an operator changes enableLmq, because that setting selects the name of the file:
+	// That keeps the offsets when an operator changes enableLmq. This setting selects the name of the file:
 	// consumerOffset.json or lmqConsumerOffset.json.
 	Before string
 	LMQ    bool // true if LMQ topics are enabled (enableLmq)
@@ -52,9 +52,9 @@ type Options struct {
 
 	// ReadsLite reports whether a consumer group reads lite topics, which are small streams inside a parent topic.
 	//
-	// When a topic is deleted, the table normally remembers the groups that have read it. This keeps their clients from
-	// continuing at old offsets if the topic is created again. For a deleted lite topic, the table skips this step if
-	// ReadsLite returns true, because the clients of such a group hold no offsets.
+	// The clients of these groups keep no offsets of their own. So when a lite topic is deleted, the table need not
+	// remember these groups. It remembers other readers of a deleted topic, to keep their clients from continuing at
+	// old offsets if the topic is created again.
 	//
 	// ReadsLite is called with locks held, and must not block. A nil function means false.
 	ReadsLite func(group string) bool
@@ -76,56 +76,54 @@ type Options struct {
 	// VersionStep returns the number of offset commits after which the table's version number (Table.Version) is
 	// increased. The setting is consumerOffsetUpdateVersionStep.
 	VersionStep func() int64
-	// Recorded reports whether the broker writes the changes of this table to the commit log, from which the slaves
-	// copy them. If so, the table collects its changes until the broker fetches them with TakeChanges. A nil function
-	// means false.
+	// Recorded reports whether the broker writes the changes of this table to the commit log, for the slaves to copy.
+	// If so, the table keeps its changes until the broker fetches them with TakeChanges. A nil function means false.
 	Recorded func() bool
-	// LogOffset returns the physical offset up to which the changes in the commit log (see Recorded) have been applied
-	// to the table. The table saves this position in the offset file. At its next start, the broker loads the file, and
-	// then replays the changes from this position on.
+	// LogOffset returns a physical offset in the commit log. The table contains all changes that were logged before
+	// that position. The position is saved in the offset file, so that the next start can replay the later changes.
 	//
 	// If the log has no records for this table, LogOffset returns -1. A nil function means the same.
 	LogOffset func() int64
 	Now       func() time.Time // returns the current time; nil means time.Now
 }
 
-// Table holds the offsets of all consumer groups of a broker. All methods may be called concurrently. They allocate
-// only for new pairs of topic and group.
+// Table holds the offsets of all consumer groups of a broker. All methods may be called concurrently. Committing or
+// querying an offset normally allocates no memory.
 //
 // Lock order: writing, generations.committing, mu, entry.mu, feed.mu.
 type Table struct {
 	o Options
 	// entries maps a key "topic@group" to its offsets. It can be read without a lock.
 	//
-	// Each insertion copies a part of this map. That is too slow for light message queues (LMQs), because a broker can
-	// have very many of them. So the offsets of LMQs are not in this map, and are looked up in the field byTopic.
+	// The offsets of light message queues (LMQs) are not in this map, only in byTopic and byGroup. A broker can have
+	// very many LMQs, and adding them here would be too slow: each insertion copies a part of the map.
 	entries *nametable.Table[entry]
 
 	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
 	byTopic, byGroup index
 	deleted          deletedTopics
-	// unsavedMarks holds the names of the topics whose entry in t.deleted has an unsaved change.
+	// unsavedMarks holds the names of the deleted topics whose mark has changed since it was last saved.
 	//
-	// Such an entry is called a mark. It lists the consumer groups that have read the deleted topic. If the topic is
+	// A mark is an entry in t.deleted. It lists the consumer groups that have read the deleted topic. If the topic is
 	// created again, these groups must start at offset 0, and not at their old offsets.
 	unsavedMarks map[string]struct{}
 	version      protocol.DataVersion
 
 	generations generations
 
-	// Three tasks need to know which entries have changed since they last ran. Each task has its own list:
-	//   - "unrecorded" is read by TakeChanges, so that the changes are written to the log.
-	//   - "unsaved" is read by Flush, which writes the changes to the offset file.
-	//   - "uncounted" is read by TakeAdvances, for the statistics.
+	// Each of these lists holds the entries that have changed since one task last ran:
+	//   - unrecorded: TakeChanges passes the changes on to the commit log.
+	//   - unsaved: Flush writes them to the offset file.
+	//   - uncounted: TakeAdvances passes them on to the statistics.
 	unrecorded, unsaved, uncounted feed
 	changed                        chan struct{}
 	liteChanged                    atomic.Pointer[func(queue, group string)]
 	lightChanged                   atomic.Pointer[func(queue string)]
 	commits                        atomic.Int64 // the number of commits since the table was opened
-	// pending is the number of offset resets that an operator has made, but no consumer has received yet.
-	pending atomic.Int64
-	rewinds rewinds     // recent offset resets that the consumer of a queue may have missed
-	dirty   atomic.Bool // true if the table has a change that the file lacks
+	// pendingResets is the number of offset resets that no consumer has received yet.
+	pendingResets atomic.Int64
+	rewinds       rewinds     // recent offset resets that the consumer of a queue may have missed
+	dirty         atomic.Bool // true if the table has a change that the file lacks
 
 	// writing guards the fields below, and is held while the offset file is written. That can take long, because the
 	// write first waits for Options.Sync to make the stored messages durable.
@@ -133,8 +131,8 @@ type Table struct {
 	file    *statefile.Table
 	// saving holds the changed entries that are being written to the offset file at this moment.
 	saving atomic.Pointer[[]*entry]
-	// savingAt is the position in the commit log that Options.LogOffset returned for the write in progress. After that
-	// write, the file contains every change of this table that was logged before this position.
+	// savingAt is the position in the commit log that belongs to the write in progress. After that write, the file
+	// contains every change that was logged before this position.
 	savingAt int64
 	// logOffset is a position in the commit log. The file on disk contains every change of this table that was logged
 	// before this position.
@@ -176,10 +174,11 @@ func (t *Table) Publish(topic, group []byte, queue int32, offset int64) {
 // offset file, as it can in RocketMQ.
 const MaxStray = 64
 
-// CommitStray commits an offset for a queue id that does not exist in the topic. The argument "queues" is the number of
-// queues that the topic has. In each topic, a group may have offsets for at most MaxStray such ids. If this commit
-// would exceed that limit, CommitStray changes nothing and returns false.
-func (t *Table) CommitStray(topic, group []byte, queue, queues int32, offset int64) (kept bool) {
+// CommitStray commits an offset for a queue id that does not exist in the topic, which has queueCount queues.
+//
+// A group may have offsets for at most MaxStray such ids in each topic. If this commit would exceed that limit,
+// CommitStray changes nothing and returns false.
+func (t *Table) CommitStray(topic, group []byte, queue, queueCount int32, offset int64) (kept bool) {
 	for {
 		e := t.entryForClient(topic, group)
 		if e == nil {
@@ -187,17 +186,17 @@ func (t *Table) CommitStray(topic, group []byte, queue, queues int32, offset int
 			// removed the offset.
 			return true
 		}
-		if kept, gone := e.commitStray(t, queue, queues, offset); !gone {
+		if kept, gone := e.commitStray(t, queue, queueCount, offset); !gone {
 			return kept
 		}
 	}
 }
 
-func (e *entry) commitStray(t *Table, queue, queues int32, offset int64) (kept, gone bool) {
+func (e *entry) commitStray(t *Table, queue, queueCount int32, offset int64) (kept, gone bool) {
 	e.mu.Lock()
 	_, known := e.findLocked(queue).get(committed)
 	gone = e.gone
-	kept = known || e.strayLocked(queues) < MaxStray
+	kept = known || e.strayLocked(queueCount) < MaxStray
 	if !gone && kept {
 		e.setLocked(t, e.ensureLocked(queue), offset, true)
 	}
@@ -208,29 +207,27 @@ func (e *entry) commitStray(t *Table, queue, queues int32, offset int64) (kept, 
 	return kept, gone
 }
 
-// strayLocked counts the committed offsets that belong to queues that do not exist. The argument is the topic's number
-// of queues. For example, if the topic has 4 queues, an offset for the queue id 7 is counted.
-//
-// As a shortcut, strayLocked returns 0 without counting if the entry has fewer than MaxStray queues in total. That is
-// exact enough, because the caller only needs to know whether the limit MaxStray has been reached.
-func (e *entry) strayLocked(queues int32) (n int) {
+// strayLocked counts the committed offsets of queues that do not exist. For example, if queueCount is 4, an offset for
+// the queue id 7 is counted.
+func (e *entry) strayLocked(queueCount int32) (n int) {
 	if len(e.queues) < MaxStray {
+		// The count must be below MaxStray. That is all the caller needs to know, so skip the counting.
 		return 0
 	}
 	for i := range e.queues {
-		if q := &e.queues[i]; q.has[committed] && (q.id < 0 || q.id >= queues) {
+		if q := &e.queues[i]; q.has[committed] && (q.id < 0 || q.id >= queueCount) {
 			n++
 		}
 	}
 	return n
 }
 
-// commit sets the committed offset of a queue. If the argument "revises" is true, a change of the offset also increases
-// the entry's revision number. The POP service uses that number to notice changes that it has not made itself.
+// commit sets the committed offset of a queue. With bumpRevision, a change also increases the entry's revision number,
+// by which the POP service notices changes that it has not made itself.
 //
 // If the entry has been removed from the table in the meantime, the method changes nothing and returns false. The
 // caller must then look up the entry again, and repeat the commit.
-func (e *entry) commit(t *Table, queue int32, offset int64, revises bool) bool {
+func (e *entry) commit(t *Table, queue int32, offset int64, bumpRevision bool) bool {
 	e.mu.Lock()
 	if e.gone {
 		e.mu.Unlock()
@@ -238,13 +235,13 @@ func (e *entry) commit(t *Table, queue int32, offset int64, revises bool) bool {
 	}
 	q := e.ensureLocked(queue)
 	e.advanceLocked(t, q, offset)
-	e.setLocked(t, q, offset, revises)
+	e.setLocked(t, q, offset, bumpRevision)
 	e.mu.Unlock()
 	t.count()
 	return true
 }
 
-func (e *entry) setLocked(t *Table, q *queue, offset int64, revises bool) {
+func (e *entry) setLocked(t *Table, q *queue, offset int64, bumpRevision bool) {
 	if q.restarts() {
 		// The topic was deleted and created again, and the group must read the new topic from its start. Ignore this
 		// offset, because it is a position in the deleted topic.
@@ -252,7 +249,7 @@ func (e *entry) setLocked(t *Table, q *queue, offset int64, revises bool) {
 	}
 	changed := t.put(q, committed, offset)
 	switch {
-	case changed && revises:
+	case changed && bumpRevision:
 		t.revisedLocked(e)
 	case changed:
 		t.changedLocked(e)
@@ -309,14 +306,14 @@ func (t *Table) Offsets(topic, group string) map[int32]int64 {
 	return nil
 }
 
-// Clone replaces the committed offsets of the consumer group "to" in one topic with those of the group "from". It
-// reports whether that changed any offset. If "from" has no offsets in the topic, Clone does nothing.
-func (t *Table) Clone(topic, from, to string) (changed bool) {
-	offsets := t.Offsets(topic, from)
+// Clone replaces the committed offsets of toGroup in one topic with those of fromGroup. It reports whether that changed
+// any offset. If fromGroup has no offsets in the topic, Clone does nothing.
+func (t *Table) Clone(topic, fromGroup, toGroup string) (changed bool) {
+	offsets := t.Offsets(topic, fromGroup)
 	if offsets == nil {
 		return false
 	}
-	e := t.lock(topic, to)
+	e := t.lock(topic, toGroup)
 	changed = e.replaceLocked(t, committed, offsets)
 	if changed {
 		t.revisedLocked(e)
@@ -485,9 +482,9 @@ func (t *Table) entryForClient(topic, group []byte) *entry {
 	if e := t.entryOf(topic, group); e != nil {
 		return e
 	}
-	// Hold t.mu from the existence check until the entry is added. Otherwise the topic or group could be deleted
-	// between the two steps, and the new entry would stay forever. With the lock, RemoveTopic and RemoveGroup run
-	// either before the check, which then fails, or after the entry is added, and then they remove it.
+	// Hold t.mu from the existence check until the entry is added. If the topic or group were deleted between these two
+	// steps, the new entry would stay forever. RemoveTopic and RemoveGroup need the same lock, so they cannot run in
+	// between.
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.exists(string(topic), string(group)) {

@@ -122,7 +122,7 @@ func TestReset(t *testing.T) {
 	if got, _ := table.Query("T", "G", 0); got != 5 {
 		t.Fatalf("got %d", got)
 	}
-	if n := table.pending.Load(); n != 0 {
+	if n := table.pendingResets.Load(); n != 0 {
 		t.Fatalf("%d pending", n)
 	}
 }
@@ -160,8 +160,8 @@ func TestRemove(t *testing.T) {
 			if d := cmp.Diff(c.left, left); d != "" {
 				t.Fatal(d)
 			}
-			if int(table.pending.Load()) != len(c.left) || table.entries.Len() != len(c.left) {
-				t.Fatalf("%d pending resets, %d entries", table.pending.Load(), table.entries.Len())
+			if int(table.pendingResets.Load()) != len(c.left) || table.entries.Len() != len(c.left) {
+				t.Fatalf("%d pending resets, %d entries", table.pendingResets.Load(), table.entries.Len())
 			}
 			table.Commit("T", "G", 0, 9) // a removed entry must not take it
 			if got, ok := table.Query("T", "G", 0); (!ok || got != 9) && !table.PendingReset([]byte("T"), []byte("G"), 0) {
@@ -505,8 +505,8 @@ func TestConcurrentUse(t *testing.T) {
 	for _, topic := range []string{"T0", "T1", "T2"} {
 		table.RemoveTopic(topic)
 	}
-	if table.entries.Len() != 0 || table.byGroup.count != 0 || table.byTopic.count != 0 || table.pending.Load() != 0 {
-		t.Fatalf("left: %d entries, %d groups, %d topics, %d resets", table.entries.Len(), table.byGroup.count, table.byTopic.count, table.pending.Load())
+	if table.entries.Len() != 0 || table.byGroup.count != 0 || table.byTopic.count != 0 || table.pendingResets.Load() != 0 {
+		t.Fatalf("left: %d entries, %d groups, %d topics, %d resets", table.entries.Len(), table.byGroup.count, table.byTopic.count, table.pendingResets.Load())
 	}
 }
 
