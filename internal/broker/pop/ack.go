@@ -99,7 +99,7 @@ func (s *Service) StartAck(h *protocol.AckHeader, from Peer, w Waiter) error {
 			return errExpired
 		}
 		s.mu.Lock() // the first ack may not be committed yet
-		s.journal.unconfirmed = true
+		s.journal.forceWrite = true
 	}
 	s.commitAndUnlock(w)
 	if wake {
@@ -189,7 +189,7 @@ func (s *Service) StartBatchAck(acks []protocol.BatchAck, w Waiter) error {
 		}
 	}
 	s.mu.Lock()
-	s.journal.unconfirmed = s.journal.unconfirmed || stale
+	s.journal.forceWrite = s.journal.forceWrite || stale
 	s.commitAndUnlock(w)
 	for _, n := range woken {
 		s.unlocked(n)

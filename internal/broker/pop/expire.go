@@ -23,14 +23,14 @@ import (
 )
 
 const (
-	// expiryBatch is the maximum number of messages that the expiry task handles in one round. The expiry task (see
-	// expirer) retries the messages whose invisible time has ended.
+	// expiryBatch is the maximum number of unacknowledged messages that are copied to retry or dead-letter topics in
+	// one round.
 	expiryBatch = 1024
 	// expiryBytes limits the memory used to retry unacknowledged messages. After the broker has appended this many
 	// bytes to retry and dead-letter topics, it waits until they are stored before it reads more messages.
 	expiryBytes = 4 << 20
-	// expiryPause is the shortest time between two searches for messages whose invisible time has ended. If a search
-	// finds a full batch (expiryBatch messages), the next one starts without this pause.
+	// expiryPause is the pause between two searches for messages whose invisible time has ended. It is skipped after a
+	// search that has found a full batch, because more messages may be waiting.
 	expiryPause = 10 * time.Millisecond
 	// retryPause is how long a background task waits before it retries work that has failed.
 	retryPause = time.Second
@@ -46,16 +46,15 @@ const (
 //   - Free the memory of unused lite topics.
 func (s *Service) Run(ctx context.Context) error {
 	e := &expirer{Service: s, wasReset: map[key]bool{}, unconfirmed: map[key]forwarded{}}
-	return background.RunAll(ctx, e.run, s.importCheckpoints, s.dropOrphans, s.releaseIdle)
+	return background.RunAll(ctx, e.run, s.importCheckpoints, s.cancelStalePolls, s.releaseIdle)
 }
 
-// dropOrphans periodically cancels the long-polling requests that should no longer wait, until ctx ends. It cancels a
-// request in these cases:
+// cancelStalePolls periodically cancels the long-polling requests that should no longer wait, until ctx ends. It
+// cancels a request in these cases:
 //   - The client has disconnected.
-//   - An operator has paused or resumed the client, or has changed the group's attribute deliver.to.
-//   - The client no longer has its own offsets, which each client of a group with deliver.to=all needs. For example, a
-//     new client on the same host has taken them over. See Service.outdated.
-func (s *Service) dropOrphans(ctx context.Context) error {
+//   - The rules for the client have changed, for example because an operator has paused it. Service.outdated lists
+//     these changes.
+func (s *Service) cancelStalePolls(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if s.polls.count.Load() == 0 {
 			background.Wait(ctx, time.Hour, s.polls.held)
@@ -72,32 +71,31 @@ func (s *Service) dropOrphans(ctx context.Context) error {
 // message.
 type expirer struct {
 	*Service
-	// found keeps the expirer from copying a message that an earlier master has already copied. It caches the newest
-	// such copies in each retry or dead-letter queue. copiedBefore fills and checks it.
+	// earlierCopies caches the copies that an earlier master has stored in each retry or dead-letter queue.
+	// copiedBefore uses it to avoid copying a message twice.
 	//
-	// The inner map holds the time at which each copy was stored. Its key is the copy's PreparedOffset, which
-	// identifies the original message (see copiedBefore).
-	found map[copyQueue]map[int64]int64
+	// The inner map has one entry for each copy. The key is the copy's PreparedOffset, which identifies the original
+	// message. The value is the time at which the copy was stored.
+	earlierCopies map[copyQueue]map[int64]int64
 	// wasReset holds the queues of %RETRY%GROUP whose messages must be delivered again, because an operator has reset
 	// the group's offset there.
 	//
 	// %RETRY%GROUP is the retry topic of pull consumers. POP consumers do not read it, so the expirer forwards its
 	// messages to the group's POP retry topics (see forward.go). Without a reset, it forwards each message only once.
 	wasReset map[key]bool
-	// unconfirmed is a map that keeps the expirer from forwarding messages twice after an error:
-	//  1. The expirer copies a range of messages from a queue of %RETRY%GROUP to the POP retry topics.
-	//  2. The disk or the replicas fail to confirm the copies. The expirer stores the range here, under that queue.
+	// unconfirmed keeps the expirer from forwarding messages twice after an error. Its keys are queues of %RETRY%GROUP.
+	//  1. The expirer copies a range of messages from one of these queues to the POP retry topics.
+	//  2. The disk or the replicas fail to confirm the copies. The expirer stores the range here.
 	//  3. On its next attempt, the expirer finds the range here, and only waits for the confirmation again.
 	unconfirmed map[key]forwarded
 }
 
-// copyQueue names a retry or dead-letter queue, and the consumer group whose messages are copied to that queue. It is
-// the key of the cache expirer.found.
-//
-// In a group with deliver.to=all, every member receives every message, so the same message can be copied to the queue
-// once for each member. To tell these copies apart, the field group then names one member, not the whole group.
+// copyQueue is the key of expirer.earlierCopies: a retry or dead-letter queue, and the consumer group whose messages
+// are copied to it.
 type copyQueue struct {
 	store.QueueName
+	// group is usually the name of the consumer group. With deliver.to=all, it names one member instead, because the
+	// same message can be copied once for each member.
 	group string
 }
 
@@ -117,7 +115,7 @@ func (e *expirer) run(ctx context.Context) error {
 		case err != nil && copied == 0:
 			background.Wait(ctx, retryPause, nil)
 		case !full:
-			e.found = nil
+			e.earlierCopies = nil
 			background.Wait(ctx, expiryPause, nil)
 			e.sleep(ctx)
 		}
@@ -173,9 +171,10 @@ func (s *Service) retries(group string) int32 {
 	return protocol.DefaultRetryMaxTimes
 }
 
-// round handles up to expiryBatch popped messages whose lease (invisible time) has ended without an acknowledgement. It
-// returns how many leases it has removed. The second result is true if the limit expiryBatch was reached, so more such
-// messages may be waiting.
+// round handles up to expiryBatch messages that were not acknowledged within their invisible time. It copies them to
+// retry or dead-letter topics, and removes their leases.
+//
+// full is true if round has reached that limit, so more messages may be waiting.
 func (e *expirer) round() (removed int, full bool, err error) {
 	e.mu.Lock()
 	used := len(e.table.subscriptions) > 0
@@ -190,9 +189,9 @@ func (e *expirer) round() (removed int, full bool, err error) {
 	list, ordered := e.table.ended(e.d.Now(), expiryBatch, e.retries)
 	e.unlock()
 	if len(list) > 0 {
-		// Write the current end times of the leases to the log before copying the messages. A new master recognizes an
-		// existing copy only if the copy was stored after the lease's end (see copiedBefore). So an outdated end time
-		// could cause a second retry:
+		// Before copying the messages, write the current end times of their leases to the log. A new master recognizes
+		// a copy only if it was stored after the end of the lease. With an outdated end time, a message could be
+		// retried twice:
 		//  1. A lease's end moves from 10:05 to 10:01, for example in shortenFutureLeases. The log still says 10:05.
 		//  2. At 10:01, this broker copies the message to the retry topic, and crashes.
 		//  3. The next master ignores that copy, which is older than 10:05, and copies the message again.
@@ -204,9 +203,8 @@ func (e *expirer) round() (removed int, full bool, err error) {
 		removed, err = e.finish(copies)
 		// Wait until the removal of these leases is in the log, before copying the next batch of messages.
 		//
-		// A crash can leave messages that are already copied but still have their leases. The wait limits these
-		// messages to one batch. So the next master searches for the copies only in the last expiryBatch messages of
-		// the retry or dead-letter queue (see copiedBefore). If it misses a copy, it copies that message again.
+		// After a crash, at most one batch of messages is then copied but still has its leases. The next master relies
+		// on this: it looks for existing copies only among the last expiryBatch messages of a queue (see copiedBefore).
 		if removed > 0 {
 			err = errors.Join(err, e.commit())
 		}
@@ -300,18 +298,17 @@ func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
 	return e.isDue(&c.expiry) && !e.copiedBefore(c), nil
 }
 
-// isDue reports whether a message whose lease (invisible time) has ended still has to be copied to the retry or
-// dead-letter topic. It returns false if the lease has been removed or changed in the meantime, for example by a late
-// acknowledgement.
-//
-// isDue also returns false if the topic or the consumer group has been deleted. It then discards the group's read
-// position and leases in x.queue. The leased messages do not count as acknowledged, so the group's committed offset
-// stays as it is.
+// isDue reports whether an unacknowledged message still has to be copied to the retry or dead-letter topic. It returns
+// false in two cases:
+//   - The message's lease has been removed or changed in the meantime, for example by a late acknowledgement.
+//   - The topic or the consumer group has been deleted.
 func (s *Service) isDue(x *expiry) bool {
 	s.mu.Lock()
 	defer s.unlock()
 	q := x.queue
 	if s.currentLocked(q.key) == q && (s.d.Topics.Get(q.topic) == nil || !s.groupExists(q.name)) {
+		// The topic or the group is gone, so discard the cursor and the leases of this queue. The leased messages do
+		// not count as acknowledged, so the committed offset stays as it is.
 		s.table.do(q, change{op: opDrop})
 		s.ready.forget(q.topic)
 	}
@@ -359,19 +356,19 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		// All properties together are too large. Remove those that were just added: the time of the first pop and the
 		// group's name.
 		//
-		// Also remove PropRetryTopic, or POP consumers could miss this retry. In a retry topic that POP and pull
-		// consumers share, retry.Filter treats a message with PropRetryTopic but without the group's name as a retry
-		// for the pull consumers.
+		// Also remove PropRetryTopic, or POP consumers could miss this retry. POP and pull consumers can share a retry
+		// topic. There, a message that has PropRetryTopic but no group name goes to the pull consumers (see
+		// retry.Filter).
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
-	last := x.last
+	deadLetter := x.deadLetter
 	if group != x.queue.group && !nameMember(&m, s.d.Broadcast.Label(x.queue.group), b.PropertyLimit) {
 		// In this group, every member gets every message. A retry must name the member that did not acknowledge the
 		// message, or all members would get the retry. The properties have no room for that name, so make the message a
 		// dead letter.
-		last = true
+		deadLetter = true
 	}
-	if last || (!x.uncounted && r.ReconsumeTimes >= s.retries(group)) {
+	if deadLetter || (!x.uncounted && r.ReconsumeTimes >= s.retries(group)) {
 		dead, err := s.d.Topics.EnsureDLQ(group)
 		if err != nil {
 			return m, err
@@ -413,7 +410,7 @@ func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
 }
 
 // copiedBefore reports whether an unacknowledged message already has a copy in the retry or dead-letter topic. That
-// happens if an earlier master stored the copy, but stopped before it recorded that this was done.
+// happens if an earlier master stored the copy, but stopped before it removed the lease of the original.
 //
 // A message counts as that copy if all of these are true:
 //   - It is among the last expiryBatch messages of the retry or dead-letter queue.
@@ -428,11 +425,11 @@ func (e *expirer) copiedBefore(c *copying) bool {
 		return false
 	}
 	to := copyQueue{store.QueueName{Topic: c.message.Topic, QueueID: c.message.QueueID}, c.queue.group}
-	if e.found[to] == nil {
-		if e.found == nil {
-			e.found = map[copyQueue]map[int64]int64{}
+	if e.earlierCopies[to] == nil {
+		if e.earlierCopies == nil {
+			e.earlierCopies = map[copyQueue]map[int64]int64{}
 		}
-		e.found[to] = map[int64]int64{}
+		e.earlierCopies[to] = map[int64]int64{}
 		first, end := e.d.Store.QueueRange(to.Topic, to.QueueID)
 		ownMember, _ := message.FindProperty(c.message.Properties, message.PropOriginMember)
 		var buffer []byte
@@ -447,11 +444,11 @@ func (e *expirer) copiedBefore(c *copying) bool {
 			group, _ := message.FindProperty(r.Properties, message.PropOriginGroup)
 			member, _ := message.FindProperty(r.Properties, message.PropOriginMember)
 			if string(group) == c.queue.base() && bytes.Equal(member, ownMember) && r.StoreTimestamp <= e.leadsSince {
-				e.found[to][r.PreparedOffset] = r.StoreTimestamp
+				e.earlierCopies[to][r.PreparedOffset] = r.StoreTimestamp
 			}
 		}
 	}
-	stored, ok := e.found[to][c.message.PreparedOffset]
+	stored, ok := e.earlierCopies[to][c.message.PreparedOffset]
 	return ok && stored >= c.visibleAt
 }
 

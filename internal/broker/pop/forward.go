@@ -129,7 +129,9 @@ func (e *expirer) forward(k key, topicSince int64, onlyPops bool) error {
 		sentBackAt := cmp.Or(r.PreparedOffset, r.PhysicalOffset)
 		dead := lite || !e.d.Topics.Existed(to.topic, sentBackAt)
 		c := &copying{s: e.Service, pending: &pending, expiry: expiry{
-			queue: &queue{key: key{name: to}}, lease: lease{offset: r.QueueOffset, popTime: e.d.Now(), uncounted: true}, last: dead,
+			queue:      &queue{key: key{name: to}},
+			lease:      lease{offset: r.QueueOffset, popTime: e.d.Now(), uncounted: true},
+			deadLetter: dead,
 		}}
 		copies = append(copies, c)
 		if c.message, c.err = e.copyOf(r, &c.expiry); c.err != nil {

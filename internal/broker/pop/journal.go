@@ -36,10 +36,11 @@ func (waiterFunc) Flush()                {}
 // The goroutine waits for the result of each write before it starts the next one. Changes that are made during that
 // wait go into the next write.
 //
-// If a state record cannot be written, its changes stay in table.out, and the next record repeats them. Dropping the
-// changes could lose messages. For example, the log could miss the change that marks message 5 as unacknowledged, but
-// contain a later change that says that all messages before 7 were delivered. After a restart, message 5 would count as
-// acknowledged, and would never be retried.
+// If a state record cannot be written, its changes stay in table.out, and the next record repeats them. Dropping them
+// could lose a message:
+//  1. The dropped change marks message 5 as unacknowledged.
+//  2. A later change, which reaches the log, says that all messages before 7 were delivered.
+//  3. After a restart, message 5 counts as acknowledged, and is never retried.
 type journal struct {
 	// waiters holds the callers that wait until all changes made so far are committed to the log.
 	waiters []Waiter
@@ -48,13 +49,12 @@ type journal struct {
 	// failed is the error from the latest attempt to write POP changes to the log, or nil if that attempt succeeded.
 	failed error
 	closed bool
-	// unconfirmed forces the journal to write a state record even if nothing has changed. The result of that write
-	// shows whether the broker can commit to the log. For example, the flag is set in these cases:
+	// forceWrite makes the journal write a state record even if nothing has changed. The result shows whether the
+	// broker can commit to the log, which only a working master can. For example, the flag is set in these cases:
 	//   - A consumer acknowledges a message for which this broker has no lease. A new master may have delivered that
-	//     message, so this broker may report success only if it is still the master. Only a master can commit.
-	//   - A write has failed. The broker refuses pops until a write succeeds, and refused pops cause no writes. Without
-	//     a forced write, it might refuse pops forever.
-	unconfirmed bool
+	//     message, so this broker must prove that it is still the master before it reports success.
+	//   - A write has failed, and the broker has to find out when writing works again.
+	forceWrite bool
 }
 
 const (
@@ -133,11 +133,11 @@ func (s *Service) write() {
 	j := &s.journal
 	var waiters []Waiter
 	s.mu.Lock()
-	for len(j.waiters) > 0 || ((len(s.table.out.buffer) > 0 || j.unconfirmed) && !j.closed) {
+	for len(j.waiters) > 0 || ((len(s.table.out.buffer) > 0 || j.forceWrite) && !j.closed) {
 		waiters, j.waiters = j.waiters, waiters[:0]
 		size := len(s.table.out.buffer)
 		wait := s.recordLocked()
-		j.unconfirmed = false
+		j.forceWrite = false
 		s.mu.Unlock()
 		err := wait()
 		s.mu.Lock()
@@ -146,7 +146,7 @@ func (s *Service) write() {
 		} else {
 			// Force another write, even if there are no changes. The broker now refuses pops until a write succeeds,
 			// and refused pops cause no writes. Without a forced write, it might refuse pops forever.
-			j.unconfirmed = true
+			j.forceWrite = true
 		}
 		j.failed = err
 		s.mu.Unlock()
@@ -165,7 +165,7 @@ func (s *Service) write() {
 // log has committed them.
 func (s *Service) recordLocked() (wait func() error) {
 	out := &s.table.out
-	if (len(out.buffer) == 0 && !s.journal.unconfirmed) || !s.started.Load() {
+	if (len(out.buffer) == 0 && !s.journal.forceWrite) || !s.started.Load() {
 		return func() error { return nil }
 	}
 	out.restart()
@@ -195,9 +195,10 @@ func answer(waiters []Waiter, err error) {
 	}
 }
 
-// Close makes the service refuse further changes of the POP state. A background goroutine may still be writing earlier
-// changes to the log, and the returned function blocks until that goroutine has ended. The goroutine ends, at the
-// latest, shortly after the store is closed.
+// Close makes the service refuse further changes of the POP state.
+//
+// A goroutine may still be writing earlier changes to the log. The returned function blocks until it has ended, which
+// is at the latest shortly after the store is closed.
 func (s *Service) Close() (wait func()) {
 	s.polls.close()
 	s.mu.Lock()

@@ -31,10 +31,8 @@ func (n name) base() string {
 	return group
 }
 
-// groupExists reports whether the consumer group that n names exists.
-//
-// In a group with deliver.to=all, each member has its own offsets, and n can name a single member of the group. That
-// member must then exist too.
+// groupExists reports whether the consumer group of n exists. With deliver.to=all, n can name a single member of the
+// group. That member must then exist too.
 func (s *Service) groupExists(n name) bool {
 	return s.hasGroup(n.base()) && (n.base() == n.group || s.d.Broadcast.Label(n.group) != "")
 }
@@ -56,11 +54,11 @@ func (s *Service) isPaused(r *request) bool {
 }
 
 const (
-	// maxStarting limits how many requests may wait at once for a new member's start offsets to be saved and
-	// replicated. Only members of groups with deliver.to=all have offsets of their own.
+	// maxStarting limits how many requests may wait at once for the start offsets of a new member to be saved and
+	// replicated. This concerns groups with deliver.to=all, in which each member has its own offsets.
 	//
-	// A waiting request occupies one of the worker goroutines that serve the pulls and pops of all groups. By default
-	// there are at least 18 workers, so the limit leaves some for other requests.
+	// Each waiting request occupies one of the workers that serve all pulls and pops. By default there are at least 18
+	// workers, so the limit leaves some for other requests.
 	maxStarting = 8
 	// startPause is how long the broker waits before it sends an empty response to a new member whose start offsets
 	// cannot be set yet (see errNotStarted). The pause keeps the member from retrying in a busy loop.
@@ -115,16 +113,13 @@ func (s *Service) admitMember(p *poll, c settings) error {
 	return s.startMember(p.name, a.Since)
 }
 
-// startMember sets where a new member of a consumer group starts to read. It is for groups in which every member gets
-// every message (deliver.to=all), and so has its own offsets. It sets the offsets in all queues of a topic and of its
-// retry topics, and blocks until they are committed.
+// startMember sets the offsets at which a new member starts to read a topic and its retry topics. It blocks until they
+// are committed. It is used in groups with deliver.to=all, in which each member has its own offsets.
 //
-// Normally the member starts at the first message whose store time is at least "since", in Unix milliseconds.
-//
-// The first member to read the topic is an exception. The group may have consumed the topic as an ordinary group,
-// before it got deliver.to=all. The first member then continues at the group's old offsets, so that no unread message
-// is skipped.
-func (s *Service) startMember(n name, since int64) error {
+// Normally the member starts at the first message that was stored at or after the Unix time sinceMillis.
+func (s *Service) startMember(n name, sinceMillis int64) error {
+	// The group may have read the topic as an ordinary group, before it got deliver.to=all. The first member then
+	// continues at the group's old offsets, so that no unread message is skipped.
 	continues := !s.d.Broadcast.HasReader(n.base(), n.topic)
 	starts := map[key]int64{}
 	for _, stored := range n.storedTopics() {
@@ -135,7 +130,7 @@ func (s *Service) startMember(n name, since int64) error {
 		for id := range min(t.ReadQueueNums, protocol.MaxQueues) {
 			start, known := s.d.Offsets.Query(stored, n.base(), id)
 			if !continues || !known {
-				start = s.d.Store.OffsetByTime(stored, id, since, false)
+				start = s.d.Store.OffsetByTime(stored, id, sinceMillis, false)
 			}
 			starts[key{name{n.group, stored}, id}] = start
 		}
@@ -212,8 +207,8 @@ func (r *request) reviveQueue() int32 {
 // In a group with deliver.to=all, each member gets every message, and is tracked under an internal group name of its
 // own. The handle's field reviveQueue identifies the member, and groupOfHandle returns that member's internal name.
 //
-// groupOfHandle returns an error if the client itself sends an internal name. The broker checks access rights for the
-// group name in the request. With an internal name, a client could bypass the ACL of the real group.
+// groupOfHandle returns an error if the client itself sends an internal name. Rights are checked on the group name in
+// the request, so an internal name would bypass the ACL of the real group.
 func groupOfHandle(group string, reviveQueue int32) (string, error) {
 	if protocol.IsMemberGroup(group) {
 		return "", groupMissing(group)

@@ -178,7 +178,7 @@ func (m *model) expire() {
 		switch {
 		case m.hidden[number] > m.now:
 			m.Fatalf("message %d expires at %d, before %d", number, m.now, m.hidden[number])
-		case x.last != m.ordered || x.last && m.counts[number] <= modelRetries:
+		case x.deadLetter != m.ordered || x.deadLetter && m.counts[number] <= modelRetries:
 			m.Fatalf("expiry %+v after %d deliveries", x, m.counts[number])
 		case m.counts[number] > modelRetries:
 			m.done[number] = true

@@ -13,7 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// queue is a type that tracks what one consumer group has popped from one message queue of a topic.
+// queue tracks what one consumer group has popped from one message queue of a topic.
 //
 // The cursor marks how far the group has popped. Each message before the cursor is either leased or finished. A leased
 // message was delivered, but is not acknowledged yet. A finished message was acknowledged, copied to the retry or
@@ -39,17 +39,18 @@ type queue struct {
 	// invisible time has ended.
 	checkAt int64
 
-	// The fields below are not part of the saved POP state, and the type "table" ignores them. They belong to Service,
-	// which uses them to coordinate concurrent pops and to commit the group's offset.
+	// The fields below are not part of the saved POP state. Only Service uses them, to coordinate concurrent pops and
+	// to commit the group's offset.
 
 	// reading is a mutex that a pop holds while it reads messages from the store and moves the cursor past them. It
 	// keeps two pops from taking the same messages.
 	reading vsync.Mutex
-	// contended keeps pops from piling up behind a slow read from tiered storage. It is the time at which the first pop
-	// that needs tiered storage found q.reading locked. Once maxContention has passed since then, all such pops stop
-	// waiting for the mutex. The holder of the mutex resets contended to nil when it has finished reading.
-	contended atomic.Pointer[time.Time]
-	seen      observed
+	// contendedSince keeps pops from piling up behind a slow read from tiered storage. It is the time since which pops
+	// that need tiered storage have been waiting for q.reading. After maxContention, they give up.
+	//
+	// The pop that holds q.reading resets the time to nil when it has finished reading.
+	contendedSince atomic.Pointer[time.Time]
+	seen           observed
 	// users is the number of pops that are using this queue at this moment.
 	users atomic.Int32
 	// usedAt is the time of the last pop, in Unix milliseconds.
@@ -77,16 +78,17 @@ type demand struct {
 	visibleAt int64 // the time at which the new leases end, in Unix milliseconds
 }
 
-// exhausted reports whether a message of an ordered queue has used up its retries, so that the current delivery is its
-// last one. The argument is the consumer group's maximum number of retries. The result is false if l.uncounted is set,
-// because the next delivery then does not count as a retry.
-func (l *lease) exhausted(retries int32) bool { return !l.uncounted && l.redeliveries >= retries }
+// exhausted reports whether a message of an ordered queue has used up its retries, so that it must not be delivered
+// again. maxRetries is the consumer group's limit.
+//
+// If the next delivery is free and does not count as a retry (l.uncounted), the result is false.
+func (l *lease) exhausted(maxRetries int32) bool { return !l.uncounted && l.redeliveries >= maxRetries }
 
 // nextRedeliveries returns the redelivery count that the message would have if it were delivered again now. Normally
 // that is the current count plus 1. The count stays the same in two cases:
-//   - The lease has not ended. Such a message is delivered again only if its client got no response to an ordered pop,
-//     and repeats the pop.
-//   - l.uncounted is set. For example, the broker has ended the lease because the message never reached a consumer.
+//   - The lease has not ended yet. This happens when a client repeats an ordered pop because it got no response.
+//   - The delivery must not count as a retry (l.uncounted), for example because the previous one never reached a
+//     consumer.
 func (l *lease) nextRedeliveries(now int64) int32 {
 	if l.visibleAt <= now && !l.uncounted && l.redeliveries < math.MaxInt32 {
 		return l.redeliveries + 1
@@ -126,11 +128,11 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 		return nil, true
 	case q.locked(d, now):
 		for l := range q.leases.from(0) {
-			// If the oldest unacknowledged message has no retries left, it blocks the ordered queue until a background
-			// task, the expirer, moves it to the dead-letter topic. So make the expirer check the queue now.
+			// If the oldest unacknowledged message has no retries left, it blocks the queue until a background task
+			// moves it to the dead-letter topic. Make that task check the queue now.
 			//
-			// Usually that check is already scheduled. The exception is when an operator has lowered the group's retry
-			// limit, so that the message has run out of retries unexpectedly.
+			// Usually the check is already scheduled. It is missing if an operator has just lowered the group's retry
+			// limit.
 			if l.visibleAt <= now && l.exhausted(d.retries) {
 				t.checkBy(q, now)
 			}
@@ -156,25 +158,24 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 }
 
 // take records that a pop delivers the messages at the given offsets for the first time. It gives each message a lease,
-// which hides the message from other pops during its invisible time. It then moves the cursor to the offset "next",
-// where the following pop starts to read.
-func (t *table) take(q *queue, d *demand, offsets []int64, next int64) {
+// which hides the message from other pops during its invisible time. The next pop starts to read at newCursor.
+func (t *table) take(q *queue, d *demand, offsets []int64, newCursor int64) {
 	if len(offsets) > 0 {
 		t.setOrder(q, d)
 	}
 	for _, offset := range offsets {
 		t.do(q, change{op: opLease, lease: lease{offset: offset, popTime: d.popTime, visibleAt: d.visibleAt}})
 	}
-	if next != q.cursor {
-		t.do(q, atOffset(opCursor, next))
+	if newCursor != q.cursor {
+		t.do(q, atOffset(opCursor, newCursor))
 	}
 }
 
 // retake records that an ordered pop delivers unacknowledged messages again. Each message gets a new lease, which
-// restarts its invisible time. The caller passes copies of the old leases, which it got from table.plan. retake
-// overwrites these copies with the new leases.
+// restarts its invisible time.
 //
-// A lease may have changed since the caller got its copy. In that case, retake does nothing and returns false.
+// The slice holds the old leases, as returned by table.plan, and retake overwrites them with the new ones. If a lease
+// has changed since the call of plan, retake does nothing and returns false.
 func (t *table) retake(q *queue, d *demand, again []lease, now int64) bool {
 	if slices.ContainsFunc(again, func(l lease) bool { return !q.has(l) }) {
 		return false
@@ -285,29 +286,23 @@ func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (le
 type expiry struct {
 	queue *queue
 	lease
-	// last is true if the message must go to the dead-letter topic, even if its ReconsumeTimes is below the retry
-	// limit. Ordered queues, for example, need this: they redeliver a message unchanged, so its ReconsumeTimes never
-	// grows.
-	last bool
+	// deadLetter is true if the message must go to the dead-letter topic, whatever its ReconsumeTimes. Ordered queues,
+	// for example, need this: they redeliver a message unchanged, so its ReconsumeTimes never reaches the retry limit.
+	deadLetter bool
 }
 
-// ended finds the popped messages whose lease (invisible time) has ended by the given time. The background task that
-// retries unacknowledged messages calls it.
-//
-// The result "list" holds the leases whose messages must be copied to a retry or dead-letter topic, up to the given
-// limit. The caller must pass each of these leases to table.finish or table.postpone.
-//
-// The result "ordered" lists the ordered queues that this call has searched for ended leases. An ended lease can
-// unblock such a queue, so the caller must wake the pops that wait for these queues.
-//
-// The callback returns the maximum number of retries of a consumer group.
-func (t *table) ended(now int64, limit int, retries func(group string) int32) (list []expiry, ordered []*queue) {
+// ended finds the popped messages whose lease (invisible time) has ended by now. It has two results:
+//   - list holds the leases whose messages must be copied to a retry or dead-letter topic, at most limit of them. The
+//     caller must pass each one to table.finish or table.postpone.
+//   - ordered holds the ordered queues that were searched. An ended lease can unblock an ordered queue, so the caller
+//     must wake the pops that wait for these queues.
+func (t *table) ended(now int64, limit int, maxRetries func(group string) int32) (list []expiry, ordered []*queue) {
 	for len(t.active) > 0 && t.active[0].checkAt <= now && len(list) < limit {
 		q := t.active[0]
-		allowed := retries(q.group)
+		allowed := maxRetries(q.group)
 		q.checkAt = q.leases.ended(now, func(l lease) bool {
 			if !q.ordered || l.exhausted(allowed) {
-				list = append(list, expiry{queue: q, lease: l, last: q.ordered})
+				list = append(list, expiry{queue: q, lease: l, deadLetter: q.ordered})
 			}
 			return len(list) < limit
 		})
@@ -345,8 +340,8 @@ func (t *table) postpone(q *queue, l lease, until int64) {
 	}
 }
 
-// confine discards the POP state for messages outside the range of offsets [low, end). It forgets the unacknowledged
-// deliveries of these messages. It also moves the cursor, the next offset to pop, so that low <= cursor <= end.
+// confine limits the POP state of q to the offsets [low, end). It removes the leases of all other messages, and moves
+// the cursor so that low <= cursor <= end.
 func (t *table) confine(q *queue, low, end int64) {
 	var outside []int64
 	for l := range q.leases.from(0) {

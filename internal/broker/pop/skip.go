@@ -124,7 +124,7 @@ func (s *Service) skip(q *queue, h *protocol.SkipHeader) (p skipping, err error)
 		q.seen.from = max(q.seen.from, p.End) // Status must not call them acknowledged
 	}
 	s.publishLocked(q)
-	s.journal.unconfirmed = true // also an empty skip succeeds only at the master
+	s.journal.forceWrite = true // also an empty skip succeeds only at the master
 	return p, nil
 }
 
@@ -137,7 +137,7 @@ func (s *Service) CopyToDeadLetters(h *protocol.SkipHeader) error {
 		return err
 	}
 	s.mu.Lock()
-	s.journal.unconfirmed = true // a record follows the copy, so the commit covers both
+	s.journal.forceWrite = true // a record follows the copy, so the commit covers both
 	s.mu.Unlock()
 	if err := s.commit(); err != nil {
 		return err
@@ -156,7 +156,7 @@ func (s *Service) appendDeadLetter(k key, l lease) error {
 		return protocol.Errorf(protocol.InvalidParameter, "the message at offset %d is not stored any more, or is part of a batch record: skip it without a dead letter", l.offset)
 	}
 	l.popTime = cmp.Or(l.popTime, s.d.Now())
-	c := &copying{s: s, pending: new(sync.WaitGroup), expiry: expiry{queue: &queue{key: k}, lease: l, last: true}}
+	c := &copying{s: s, pending: new(sync.WaitGroup), expiry: expiry{queue: &queue{key: k}, lease: l, deadLetter: true}}
 	if c.message, err = s.copyOf(&r, &c.expiry); err != nil {
 		return err
 	}

@@ -191,7 +191,7 @@ func (t *taking) takeFrom(from source) (err error) {
 	} else if t.room() > 0 {
 		if err = t.lockReading(q, cursor); err == nil {
 			cursor, err = t.read(q, from)
-			q.contended.Store(nil)
+			q.contendedSince.Store(nil)
 			q.reading.Unlock()
 		}
 	}
@@ -207,8 +207,8 @@ func (t *taking) lockReading(q *queue, cursor int64) error {
 			q.reading.Lock()
 			break
 		}
-		if since := q.contended.Load(); since == nil {
-			q.contended.CompareAndSwap(nil, new(time.Now()))
+		if since := q.contendedSince.Load(); since == nil {
+			q.contendedSince.CompareAndSwap(nil, new(time.Now()))
 		} else if time.Since(*since) > maxContention {
 			return unreadable(q.key, cursor, protocol.ErrTierFetching)
 		}

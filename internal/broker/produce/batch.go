@@ -11,17 +11,17 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// batchOverhead is the number of bytes by which the total size of a batch's records may exceed the maximum message
-// size. RocketMQ's class MessageExtEncoder allows the same margin.
+// batchOverhead is added to the maximum message size to get the limit for all records of a batch, in bytes. RocketMQ's
+// class MessageExtEncoder allows the same margin.
 const batchOverhead = 64 << 10
 
 var errBatchTooLarge = errors.New("batch is too large")
 
 // prepareBatch checks a batch of messages, and prepares s.message for storing it.
 //
-// As in RocketMQ, the broker ignores the delay levels and transaction flags of the individual messages. The only
-// properties that it adds to the messages come from the request's header, for example the producer's trace context (see
-// sharedProperties).
+// As in RocketMQ, the broker ignores the delay levels and transaction flags of the individual messages. It adds no
+// properties of its own to them. It only copies some from the request's header, such as the producer's trace context
+// (see sharedProperties).
 //
 // Usually each message of a batch is stored as its own record. The exception is an inner batch: a single record that
 // holds the whole batch, and that the consumer's client splits into messages again. A batch is stored in this way if
@@ -30,8 +30,8 @@ var errBatchTooLarge = errors.New("batch is too large")
 //   - The topic has queue.type=BatchCQ.
 //   - The topic uses neither deduplication nor compaction. These features need one record per message.
 //
-// A batch that is empty or too large gets the response code SYSTEM_ERROR, as it does in RocketMQ. But an inner batch
-// that is too large gets MESSAGE_ILLEGAL.
+// An empty or oversized batch gets the response code SYSTEM_ERROR, as in RocketMQ. An oversized inner batch gets
+// MESSAGE_ILLEGAL instead.
 func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	p := &s.sent
 	m := &s.message

@@ -17,9 +17,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// duplicateWait is the longest time that a send waits to learn whether its message is a duplicate. The broker may first
-// have to load its list of the topic's recent messages, or wait until an earlier send of the same message is committed.
-// Clients time out after 3 s, so the broker gives up earlier, while the client can still receive the error.
+// duplicateWait is the longest time that a send waits to learn whether its message is a duplicate. It is shorter than
+// the clients' timeout of 3 s, so that a client still receives the error.
+//
+// A send waits while the broker loads its list of the topic's recent messages, or until an earlier send of the same
+// message is committed.
 const duplicateWait = 2 * time.Second
 
 // appendOnce appends the messages of a send to a topic that has a deduplication window. It leaves out the messages that
@@ -44,7 +46,12 @@ func (h *Sender) appendOnce(s *sending, p *Pending, w store.Waiter) (refused *Re
 		p.set(s)
 		status, complete := once.Complete()
 		if places := once.Places(); places != nil {
-			p.duplicates = &duplicates{places: places, status: status, topic: s.topic.TopicName, only: complete}
+			p.duplicates = &duplicates{
+				places:        places,
+				status:        status,
+				topic:         s.topic.TopicName,
+				allDuplicates: complete,
+			}
 		}
 		h.inFlight.Add(1)
 		if complete {
@@ -78,7 +85,8 @@ type duplicates struct {
 	places []dedup.Place
 	status store.Status // the status with which the original messages were stored
 	topic  string
-	only   bool // true if all messages are duplicates, so that nothing is appended
+	// allDuplicates is true if the send has no new message, so that nothing is appended.
+	allDuplicates bool
 }
 
 // answer completes the response r to a send that contains duplicates. A duplicate is not stored, so r gives the id and

@@ -29,8 +29,8 @@ type MergedRequest struct {
 	// Quota charges one message of the given size to the quotas. If it returns an error, the message is refused with
 	// that error. Quota is nil if there are no quotas.
 	Quota func(bytes int) error
-	// Refund takes back what Quota has charged for a message that is then refused with ErrDeclined. The client will
-	// send that message again, so without the refund it would be charged twice. Refund is nil if there are no quotas.
+	// Refund undoes the charge of Quota for a message that is refused with ErrDeclined. The client sends that message
+	// again, and must not be charged twice. Refund is nil if there are no quotas.
 	Refund func(bytes int)
 }
 
@@ -69,8 +69,8 @@ func (h *Sender) StartMerged(req *MergedRequest, reply MergedReply) error {
 	}
 
 	results := newMergedResults(len(req.Messages), reply)
-	held := heldAppendsPool.Get().(*heldAppends)
-	held.sender = h
+	collector := collectorPool.Get().(*appendCollector)
+	collector.sender = h
 	for i := range req.Messages {
 		m := &req.Messages[i]
 		slot := &results.slots[i]
@@ -84,13 +84,13 @@ func (h *Sender) StartMerged(req *MergedRequest, reply MergedReply) error {
 		single.BornTimestamp = m.BornTimestamp
 		single.Properties = m.Properties
 		single.Body = m.Body
-		declined := h.startSlot(&single, t, slot, held)
+		declined := h.startSlot(&single, t, slot, collector)
 		if declined && req.Refund != nil {
 			req.Refund(quotaBytes(m))
 		}
 	}
-	held.appendAll()
-	heldAppendsPool.Put(held)
+	collector.appendAll()
+	collectorPool.Put(collector)
 	results.leave(false)
 	return nil
 }
@@ -112,13 +112,17 @@ func (h *Sender) admitMerged(req *MergedRequest, m *multisend.Message) error {
 // quotaBytes returns the size with which a message counts against quotas.
 func quotaBytes(m *multisend.Message) int { return len(m.Body) + len(m.Properties) }
 
-// startSlot checks one message of a merged request, and starts to store it in the topic t. An ordinary message is
-// collected in "held", to be appended later together with others. A message that needs special handling, such as a
-// delayed one, is appended at once (see sharesAppend). The message's result, success or error, is written to "slot".
+// startSlot checks one message of a merged request, and starts to store it in the topic t. The result, success or
+// error, is written to the slot.
 //
-// startSlot reports whether it has refused the message with ErrDeclined, which it does if storing the message would
-// block. The client then sends the message again in a separate request.
-func (h *Sender) startSlot(req *Request, t *topic.Config, slot *mergedSlot, held *heldAppends) (declined bool) {
+// An ordinary message goes to the collector, to be appended later together with others. A message that needs special
+// handling, such as a delayed one, is appended at once.
+//
+// declined is true if storing the message would block. The result is then ErrDeclined, and the client sends the message
+// again in a separate request.
+func (h *Sender) startSlot(
+	req *Request, t *topic.Config, slot *mergedSlot, collector *appendCollector,
+) (declined bool) {
 	s := newSending(h, req)
 	defer s.done()
 	err := s.checkQueue(t)
@@ -132,10 +136,10 @@ func (h *Sender) startSlot(req *Request, t *topic.Config, slot *mergedSlot, held
 	if s.sharesAppend() {
 		slot.pending.set(s)
 		h.inFlight.Add(1)
-		held.add(&s.message, slot)
+		collector.add(&s.message, slot)
 		return false
 	}
-	held.appendAll() // the messages of a queue must be stored in the order of the request
+	collector.appendAll() // the messages of a queue must be stored in the order of the request
 	slot.owner.waiting.Add(1)
 	refused, err := h.appendPrepared(s, &slot.pending, slot)
 	switch {
@@ -165,9 +169,9 @@ func (s *sending) sharesAppend() bool {
 		message.Transaction(m.SysFlag) == 0
 }
 
-// heldAppends collects the messages of a merged request that have passed their checks. This lets the broker append all
-// messages for the same queue with one call of the store.
-type heldAppends struct {
+// appendCollector collects the messages of a merged request that have passed their checks. This lets the broker append
+// all messages for the same queue with one call of the store.
+type appendCollector struct {
 	sender     *Sender
 	messages   []store.Message
 	slots      []*mergedSlot // slots[i] gets the result of messages[i]
@@ -178,11 +182,11 @@ type heldAppends struct {
 	run   []store.Message
 }
 
-var heldAppendsPool = sync.Pool{New: func() any { return new(heldAppends) }}
+var collectorPool = sync.Pool{New: func() any { return new(appendCollector) }}
 
 // add saves m for the next call of appendAll. It copies the message and its properties, but not its body. So the body
 // must stay valid until appendAll is called.
-func (a *heldAppends) add(m *store.Message, slot *mergedSlot) {
+func (a *appendCollector) add(m *store.Message, slot *mergedSlot) {
 	if len(a.messages) > 0 && a.messages[0].NoWait != m.NoWait {
 		a.appendAll() // messages that are appended together must have the same value of NoWait
 	}
@@ -195,7 +199,7 @@ func (a *heldAppends) add(m *store.Message, slot *mergedSlot) {
 
 // appendAll appends to the log all messages that have been collected so far. Messages for the same queue keep their
 // order.
-func (a *heldAppends) appendAll() {
+func (a *appendCollector) appendAll() {
 	if len(a.messages) == 0 {
 		return
 	}
@@ -218,13 +222,14 @@ func (a *heldAppends) appendAll() {
 	a.properties = a.properties[:0]
 }
 
-// runLength returns how many messages can be appended in the next call of the store. The argument lists the remaining
-// messages, as indexes into a.messages, sorted by queue. runLength counts from the start of that list until the queue
-// changes or the total size gets too large. The result is at least 1.
-func (a *heldAppends) runLength(indexes []int) int {
-	// All records of one append must go into the same log file, so limit the append to 1/16 of a file. Otherwise, with
-	// small files, an append could be refused for being larger than a file. It could also waste much of the current
-	// file by not fitting into the space that is left.
+// runLength returns how many of the given messages can be appended in one call of the store. That is at least 1. It
+// counts from the first message until the queue changes or the total size gets too large.
+//
+// The indexes refer to a.messages, and are sorted by queue.
+func (a *appendCollector) runLength(indexes []int) int {
+	// All records of one append must go into the same log file, so limit the append to 1/16 of a file. A larger append
+	// could leave much of the current file unused, because it does not fit into the rest. With small files, it could
+	// even be refused for being larger than a file.
 	room := a.sender.d.Settings().Store.LogFileBytes / 16
 	queueID := a.messages[indexes[0]].QueueID
 	for n, i := range indexes {
@@ -240,7 +245,7 @@ func (a *heldAppends) runLength(indexes []int) int {
 //
 // Each message has a mergedSlot, which waits for the result of that message. But the store notifies only one waiter for
 // the whole call. So appendRun links the slots into a list, and the first slot passes the results on to the others.
-func (a *heldAppends) appendRun(indexes []int) {
+func (a *appendCollector) appendRun(indexes []int) {
 	for n, i := range indexes {
 		a.run = append(a.run, a.messages[i])
 		if n > 0 {

@@ -30,9 +30,9 @@ type Pending struct {
 	messageType stats.MessageType
 	innerBatch  bool
 	oneway      bool
-	// returned is true if a consumer has sent this message back because it failed to process it. Such a message goes to
-	// the group's retry topic or dead-letter topic.
-	returned bool
+	// isSendBack is true if a consumer has sent the message, after it failed to process the original. The message goes
+	// to the group's retry topic or dead-letter topic.
+	isSendBack bool
 	// many is true if the store wrote this message together with many others. One goroutine would take too long to send
 	// all their responses, so other goroutines send them. See Pending.Many.
 	many bool
@@ -50,7 +50,7 @@ func (p *Pending) set(s *sending) {
 	p.cfg = s.cfg
 	p.began = s.req.Arrived
 	p.oneway = s.req.Oneway
-	p.returned = s.dead || (s.req.ReconsumeTimes > 0 && s.topic.IsRetry())
+	p.isSendBack = s.dead || (s.req.ReconsumeTimes > 0 && s.topic.IsRetry())
 	p.topic = s.message.Topic
 	p.storedQueueID = s.message.QueueID
 	p.queueID = s.queueID
@@ -71,14 +71,14 @@ func (p *Pending) Finish(a *store.Appended, r *Result) {
 	stored := a.Status.Stored()
 	h.inFlight.Add(-1)
 	p.many = a.GroupSize >= manyAnswers
-	if p.duplicates == nil || !p.duplicates.only {
+	if p.duplicates == nil || !p.duplicates.allDuplicates {
 		h.count(p.topic, p.storedQueueID, p.messageType, a)
 		if stored {
 			h.d.Stats.PutTook(p.topic, p.queueID, time.Since(p.began))
 		}
 	}
 	r.Code, r.Remark = h.outcome(a)
-	if p.returned && stored && a.Unconfirmed() {
+	if p.isSendBack && stored && a.Unconfirmed() {
 		// A consumer has failed to process a message, and has sent this copy to its retry topic. The slaves have not
 		// confirmed the copy, so a failover can still lose it.
 		//
@@ -118,8 +118,8 @@ func (p *Pending) Many() bool { return p.many }
 
 // Send stores a message or a batch, and blocks until the outcome is known. req.Inline must not be set.
 //
-// If the send fails, the error is a *protocol.Error. The Result is nil if the broker is refusing all messages, for
-// example because it is not the master. If only this send has failed, Send returns both a Result and the error.
+// If the send fails, the error is a *protocol.Error. Normally Send then returns a Result too. The Result is nil only if
+// the broker refuses all messages, for example because it is not the master.
 //
 // Result.Header.MaybeStored is true if the message may be stored despite the error. For example, the message can be in
 // the log although the replicas have not confirmed it.

@@ -21,16 +21,16 @@ type Request struct {
 	Origin
 	Body   []byte
 	Oneway bool // the client wants no response, so the result has no message ids
-	// MayWait is used to slow down a client that sends large messages. It lets Start block until the log has free
-	// buffer memory, even if Origin.Inline is set. Inline still forbids all other waits, such as the wait for a new
-	// topic. Without Inline, Start may always block, and MayWait has no effect.
+	// MayWait lets Start block until the log has free buffer memory, which slows down a client that sends large
+	// messages. Set it only if the calling goroutine serves a single connection, so that the wait delays no others.
 	//
-	// Set MayWait only if the calling goroutine serves a single connection, so that the wait delays no others.
+	// MayWait matters only together with Origin.Inline, which otherwise forbids all blocking. It allows no other wait,
+	// such as the wait for a new topic.
 	MayWait bool
 }
 
-// abandoned reports whether the client has asked for a response but has closed its connection before receiving the
-// response. The check makes a system call, so do not call it for every send.
+// abandoned reports whether the client has closed its connection while it was still waiting for the response. The check
+// makes a system call, so do not call it for every send.
 func (r *Request) abandoned() bool {
 	return !r.Oneway && r.Conn != nil && r.Conn.PeerClosed()
 }
@@ -89,17 +89,16 @@ func (h *Sender) appendPrepared(s *sending, p *Pending, w store.Waiter) (refused
 	p.set(s)
 	h.inFlight.Add(1)
 	h.d.Store.Append(&s.message, w)
-	// Call Store.Commit to start writing the message, unless the request runs inline, on the goroutine that reads the
-	// connection. That goroutine calls Commit itself, after handling all the requests that it has received. One write
-	// then stores the messages of many requests.
+	// Store.Commit starts writing the message. An inline request leaves that call to the goroutine that reads the
+	// connection, which makes it once for all the requests that it has received. Their messages then share one write.
 	if !s.req.Inline {
 		h.d.Store.Commit()
 	}
 	return nil, nil
 }
 
-// mustNotRunInline reports whether the request may have to create a topic, or to wait until a new topic is on disk. If
-// the result is true, the request must be served on a goroutine that is allowed to block.
+// mustNotRunInline reports whether a send needs a goroutine that may block. That is the case if the send may have to
+// create a topic, or to wait until a new topic is on disk.
 func (h *Sender) mustNotRunInline(req *protocol.SendRequest) bool {
 	if hasPrefix(req.Topic, protocol.RetryPrefix) {
 		return true

@@ -65,9 +65,10 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 	if err != nil {
 		return false, err
 	}
-	// A broker without write permission, for example one that is being drained, refuses retries but accepts dead
-	// letters. After a refusal, the client itself sends the message to the retry topic on another broker. The client
-	// has no such fallback for the dead-letter topic, so a dead letter must not be refused.
+	// A broker without write permission, for example one that is being drained, refuses retries. The client then sends
+	// the message to the retry topic on another broker.
+	//
+	// Dead letters are accepted anyway, because the client has no such fallback for them.
 	if !protocol.CanWrite(identity.Perm) && !protocol.IsDeadLetterTopic(to.Topic) {
 		return false, sendForbidden(identity)
 	}
@@ -78,7 +79,7 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 	request := &redelivery.Request{
 		ID:         redelivery.RequestID{Topic: to.Topic, TopicSince: since, PhysicalOffset: req.Offset},
 		Reply:      reply,
-		CopyExists: h.duplicateTime(to),
+		CopyExists: h.repeatWindow(to),
 		Answer:     func(a *store.Appended) (int32, string) { return h.answer(m, a) },
 	}
 	if !h.sentBack.Begin(request) {
@@ -94,36 +95,31 @@ func (h *Sender) SendBack(req *SendBackRequest, reply redelivery.Reply) (taken b
 	return true, nil
 }
 
-// deadLetterExists is how long the broker remembers a send-back request that has created a dead letter. If the client
-// repeats the request within this time, the broker does not store a second dead letter.
-const deadLetterExists = 10 * time.Minute
+// deadLetterRepeatWindow is how long the broker remembers a send-back request that has created a dead letter. If the
+// client repeats the request within this time, the broker does not store a second dead letter.
+const deadLetterRepeatWindow = 10 * time.Minute
 
-// duplicateTime returns how long the broker ignores repeats of a send-back request, instead of storing another copy of
-// the message. For a dead letter, that is deadLetterExists.
-//
-// For a retry, the time ends when the stored copy is due for delivery. A later repeat may report a new failure, which
-// needs a new retry: a consumer can receive the original message twice, for example after a rebalance, and fail both
-// times. An earlier repeat needs no new retry, because the stored copy is still to be delivered.
-//
-// The result for a retry is the delay minus 1 ms. Store times are rounded down to whole milliseconds, so a copy can be
-// due up to 1 ms before its full delay has passed.
-func (h *Sender) duplicateTime(to redelivery.Target) time.Duration {
+// repeatWindow returns how long the broker ignores repeats of a send-back request, instead of storing another copy of
+// the message.
+func (h *Sender) repeatWindow(to redelivery.Target) time.Duration {
 	if to.Level == 0 {
-		return deadLetterExists
+		return deadLetterRepeatWindow
 	}
+	// For a retry, ignore repeats until the stored copy is due. Until then, that copy still provides the retry. After
+	// that, a repeat may report a new failure, for example if a rebalance has delivered the original message twice.
+	//
+	// Subtract 1 ms, because a copy can be due that much early: store times are rounded down to whole milliseconds.
 	return h.d.Levels().Delay(to.Level) - time.Millisecond
 }
 
 // answer returns the response code and remark for a send-back request. Its arguments are the copy of the message for
 // the retry or dead-letter topic, and the outcome of storing that copy.
-//
-// answer reports success even if no slave is available, as long as the master has stored the copy. The reason is that a
-// client reacts to an error by sending the message to the retry topic itself. The master would then have two copies,
-// its own and the client's, and would deliver both. While the slave is down, this would happen at every retry: 2
-// copies, then 4, then 8.
 func (h *Sender) answer(m *store.Message, a *store.Appended) (code int32, remark string) {
 	h.inFlight.Add(-1)
 	h.count(m.Topic, m.QueueID, stats.Delay, a)
+	// Report success even if no slave is available, because the master has stored the copy. After an error, the client
+	// would send the message to the retry topic itself, and the master would deliver both copies. While the slave is
+	// down, every retry would double the copies: 2, then 4, then 8.
 	if a.Status == store.OK || a.Status == store.SlaveNotAvailable {
 		return protocol.Success, ""
 	}
@@ -154,11 +150,11 @@ func (h *Sender) RetryTopic(g *group.Config, unit bool) (*topic.Config, error) {
 // target returns where to store a message that a consumer has sent back. Usually that is the retry topic, after a
 // delay. It is the dead-letter topic if the message has used up its retries, or if the client asks for that.
 //
-// The result "since" is the physical offset at which the retry or dead-letter topic was created (topic.Config.Since).
-// It distinguishes that topic from a deleted topic of the same name.
+// topicSince is the physical offset at which the chosen topic was created. It distinguishes that topic from a deleted
+// topic of the same name.
 func (h *Sender) target(
 	req *protocol.SendBackRequest, r *message.Record, g *group.Config, retry *topic.Config, version int32,
-) (to redelivery.Target, since int64, err error) {
+) (to redelivery.Target, topicSince int64, err error) {
 	to = redelivery.Target{StoreHost: h.d.StoreHost, Reason: message.CleanFailureReason(req.FailureReason)}
 	limit := g.RetryMaxTimes
 	if version >= protocol.V3_4_9 && req.MaxReconsumeTimes != nil {

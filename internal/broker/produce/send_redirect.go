@@ -43,12 +43,12 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	if err != nil {
 		return protocol.Errorf(protocol.SystemError, "delay level %.64q is not a number", p.delay)
 	}
-	// Ignore the property WAIT=false (do not wait for the disk or the slaves) in a send to a retry topic. The retry
+	// A send to a retry topic always waits for the disk and the slaves, even with the property WAIT=false. The retry
 	// must not be lost, because after the response the consumer commits an offset past the failed message.
 	//
-	// A consumer can send WAIT=false without meaning to. Like RocketMQ, the broker sets that property on a message that
-	// is sent back for a retry. If the message fails again and the consumer sends it directly to the retry topic, the
-	// consumer copies all its properties, including WAIT=false.
+	// A consumer can send WAIT=false without meaning to:
+	//  1. The broker sets that property on a message that is sent back for a retry, as RocketMQ does.
+	//  2. The retry fails too. The consumer sends it directly to the retry topic, with all its properties.
 	s.message.NoWait = p.noWait && !s.topic.IsRetry()
 	s.half = p.transaction && !(s.req.ReconsumeTimes > 0 && level > 0)
 	if s.half {
@@ -78,8 +78,8 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	return h.schedule(s)
 }
 
-// deadLetterTopic returns the consumer group's dead-letter topic if a message that was sent to a retry topic must go
-// there instead. It returns nil if the message may be retried. It does not store the message.
+// deadLetterTopic decides whether a message that was sent to a retry topic becomes a dead letter. If so, it returns the
+// consumer group's dead-letter topic. It returns nil if the message may be retried.
 //
 // The message becomes a dead letter in two cases:
 //   - It has used up its retries.
@@ -111,13 +111,11 @@ var errNoMessageBody = &protocol.Error{Code: protocol.SystemError, Remark: "the 
 
 var errNoKey = &protocol.Error{Code: protocol.MessageIllegal, Remark: "Required message key is missing"}
 
-// isTombstone reports whether a message without a body belongs to a compacted topic. Such a message is a tombstone: it
-// deletes its message key from the topic. The broker refuses all other messages without a body.
-//
-// For a retry or dead letter without a body, isTombstone checks the original topic instead of t. Otherwise the broker
-// would refuse the retry of a tombstone as an empty message.
+// isTombstone reports whether a message without a body is a tombstone, which deletes its message key from a compacted
+// topic. The broker refuses all other messages without a body.
 func (h *Sender) isTombstone(s *sending, t *topic.Config) bool {
 	if t.IsRetry() || s.dead {
+		// The retry or dead letter of a tombstone has no body either. So check the topic of the original message.
 		origin, _ := message.FindProperty(s.req.Properties, message.PropRetryTopic)
 		t = h.d.Topics.GetBytes(origin)
 	}

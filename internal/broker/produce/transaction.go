@@ -51,22 +51,22 @@ func (h *Sender) End(req *protocol.EndTransactionRequest, from Origin, reply red
 	}
 }
 
-// These constants control how a transaction's commit or rollback (Sender.End) waits for a half message that is being
-// moved. The broker sometimes moves a half message to the end of the log, so that an old log file can be deleted
-// (package "move"). Sender.End checks every movePoll whether the move has finished, for at most moveWait.
+// The broker sometimes moves a half message to the end of the log, so that an old log file can be deleted (see package
+// move). A commit or rollback that arrives meanwhile waits for the move to finish. It checks every movePoll, for at
+// most moveWait.
 //
-// The broker waits instead of returning an error, because most producers never read the response to a commit or
-// rollback. They would not notice the error, and would not send the request again.
+// Returning an error would not work, because most producers never read the response to a commit or rollback. They would
+// not send the request again.
 const (
 	movePoll = 2 * time.Millisecond
 	moveWait = 2 * time.Second
 )
 
-// endAt does the work of End for one half message. The parameter "at" is the physical offset of that message.
+// endAt does the work of End for the half message at the physical offset halfOffset.
 func (h *Sender) endAt(
-	at int64, req *protocol.EndTransactionRequest, from Origin, reply redelivery.Reply,
+	halfOffset int64, req *protocol.EndTransactionRequest, from Origin, reply redelivery.Reply,
 ) (taken bool, err error) {
-	if from.Inline && !h.d.Store.RecordInMemory(at) {
+	if from.Inline && !h.d.Store.RecordInMemory(halfOffset) {
 		return false, ErrWouldBlock
 	}
 	e := endings.Get().(*ending)
@@ -75,7 +75,7 @@ func (h *Sender) endAt(
 	e.handler = h
 	e.reply = reply
 	e.inline = from.Inline
-	half, err := e.read(at, req)
+	half, err := e.read(halfOffset, req)
 	if err != nil {
 		return false, err
 	}
@@ -90,7 +90,7 @@ func (h *Sender) endAt(
 			"commitOrRollback is %d; want %d to commit, %d to roll back, or 0", decision, transaction.Commit,
 			transaction.Rollback)
 	}
-	if !req.FromTransactionCheck && h.late(&half, h.d.Timers.Now()) {
+	if !req.FromTransactionCheck && h.tooLateToEnd(&half, h.d.Timers.Now()) {
 		return false, &protocol.Error{Code: protocol.IllegalOperation}
 	}
 	if err := h.admit(); err != nil {
@@ -111,13 +111,12 @@ func (h *Sender) endAt(
 	return taken, err
 }
 
-// late reports whether it is too late for a producer to commit or roll back a transaction on its own initiative.
+// tooLateToEnd reports whether a producer has missed the deadline to commit or roll back a transaction on its own.
+// After the deadline, it can end the transaction only by answering a check from the broker, as in RocketMQ.
 //
-// A half message can set an immunity time, which is the delay before its first check. The producer is too late once
-// the message is older than both its immunity time and the transaction timeout. The producer can then end the
-// transaction only by answering a check from the broker, as in RocketMQ. Without an immunity time, there is no
-// deadline.
-func (h *Sender) late(half *transaction.Half, now time.Time) bool {
+// Only a half message with an immunity time (a delay before its first check) has a deadline. The deadline is the longer
+// of that time and the transaction timeout, counted from the creation of the message.
+func (h *Sender) tooLateToEnd(half *transaction.Half, now time.Time) bool {
 	immunity, ok := half.Immunity()
 	return ok &&
 		now.UnixMilli()-half.Record.BornTimestamp > max(immunity, h.d.Settings().TransactionTimeout).Milliseconds()
@@ -171,7 +170,7 @@ type ending struct {
 	// another one, from the append until it calls e.Flush.
 	users atomic.Int32
 
-	// memory holds the bytes of the half message. The field e.record is decoded from these bytes, and points into them.
+	// memory holds the bytes of the half message. The decoded e.record points into them.
 	memory     []byte
 	record     message.Record
 	properties []byte
