@@ -98,8 +98,8 @@ func requestRights() map[int32]router.Rights {
 		protocol.TriggerLiteDispatch)
 	set(router.Rights{Group: group, Or: auth.Get, Note: "without a name, on all groups"}, protocol.CheckConsumerGroups)
 	set(router.Rights{Group: group}, protocol.PauseMember)
-	set(router.Rights{Group: []string{"groupName"}, Note: noteLane}, protocol.DeleteSubscriptionGroup)
-	set(router.Rights{Find: inBody(needDeletedGroups), Note: noteLane}, protocol.DeleteSubscriptionGroupList)
+	set(router.Rights{Group: []string{"groupName"}, Note: consumerLaneNote}, protocol.DeleteSubscriptionGroup)
+	set(router.Rights{Find: inBody(needDeletedGroups), Note: consumerLaneNote}, protocol.DeleteSubscriptionGroupList)
 	set(router.Rights{Group: consumerGroup, Or: auth.Sub}, protocol.GetConsumerConnectionList)
 	set(router.Rights{Group: consumerGroup}, protocol.GetConsumerRunningInfo)
 	set(router.Rights{Group: consumerGroup, Stored: true}, protocol.ConsumeMessageDirectly)
@@ -111,40 +111,39 @@ func requestRights() map[int32]router.Rights {
 	}, protocol.GetConsumeStats)
 	set(router.Rights{
 		Find: inBody(func(n needs, b *protocol.SubscriptionGroupConfig) { n.group(b.GroupName) }),
-		Note: noteLane,
+		Note: consumerLaneNote,
 	}, protocol.UpdateAndCreateSubscriptionGroup)
-	set(router.Rights{Find: inBody(needGroupList), Note: noteLane}, protocol.UpdateAndCreateSubscriptionGroupList)
+	set(router.Rights{Find: inBody(needGroupList), Note: consumerLaneNote},
+		protocol.UpdateAndCreateSubscriptionGroupList)
 	set(router.Rights{
 		Find: inBody(func(n needs, b *protocol.MessageRequestMode) { n.both(b.Topic, b.ConsumerGroup) }),
 	}, protocol.SetMessageRequestMode)
 	return all
 }
 
-// noteLane is text for the generated documentation of rights. It is added to requests that can change a consumer lane.
-// A lane is a consumer group that takes a share of the messages of another group, its base group: for example, 5
-// percent in a canary release.
+// consumerLaneNote appears in the generated documentation of rights, next to the requests that can change a consumer
+// lane.
 //
-// Changing a lane affects the base group, so laneChanges.checkRights requires Create on the base group.
-const noteLane = "a consumer lane also needs Create on its base group"
+// A consumer lane is a group that takes a share of the messages of a base group, for example 5 percent in a canary
+// release. So changing the lane affects the base group too. laneChanges.checkRights enforces the rule in this note.
+const consumerLaneNote = "a consumer lane also needs Create on its base group"
 
-// needs checks the caller's rights on the topics and consumer groups that are passed to its methods. On each of them,
-// the caller needs one of the rights in the field "actions", such as auth.Sub. An empty name stands for all topics or
-// all consumer groups.
+// needs checks the caller's rights on topics and consumer groups. Each method takes a name to check. An empty name
+// stands for all topics or all consumer groups.
 type needs struct {
 	check   *auth.Check
-	actions auth.Actions
+	actions auth.Actions // the caller needs at least one of these rights on each name
 }
 
 func (n needs) topic(name string) { n.check.Need(n.actions, auth.Topic, []byte(name)) }
 func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(name)) }
 
-// both requires one of the rights in n.actions on a topic, and likewise on a consumer group. Use it only for requests
-// that cannot return another group's retry messages, such as an acknowledgement. For other requests, call n.topic and
-// n.group.
+// both checks the caller's rights on a topic and on a consumer group. Use it only for a request that cannot return the
+// retry messages of another group, such as an acknowledgement.
 //
-// The choice matters if two groups share a retry topic. For example, %RETRY%a_b holds the retries of group "a_b", and
-// also the POP retries of group "a" in topic "b". If group "a_b" sends a request for this retry topic, n.topic requires
-// rights on group "a" too, but n.both does not.
+// The reason is that two groups can share a retry topic. For example, %RETRY%a_b holds the retries of group "a_b", and
+// also the POP retries of group "a" in topic "b". Normally, a request for this topic needs rights on both groups. This
+// method requires them only on the given group.
 func (n needs) both(topic, group string) {
 	n.check.AsMember([]byte(group))
 	n.topic(topic)
@@ -172,8 +171,7 @@ func inBody[T any](find func(needs, *T)) func(*auth.Check, auth.Actions, *remoti
 // fields that hold the topic, the properties and the batch flag.
 //
 // A message can list light message queues (LMQs) that also receive it. The sender needs the right to send to each of
-// these LMQs too. This check does not decode the messages of a batch. So if one of them lists LMQs, the sender needs
-// the right to send to all topics.
+// these LMQs too.
 func needSend(
 	topics *topic.Table, topicField, propertiesField, batchField string,
 ) func(*auth.Check, auth.Actions, *remoting.Command) {
@@ -193,6 +191,8 @@ func needSend(
 		if properties, _ := req.Fields.Get(propertiesField); bytes.Contains(properties, dispatch) {
 			queues(properties)
 		}
+		// A batch is not decoded here, so the names of its LMQs are unknown. If it may list any, require the right to
+		// send to all topics.
 		batch, _ := req.Fields.Get(batchField)
 		if bytes.EqualFold(batch, []byte("true")) && bytes.Contains(req.Body, dispatch) {
 			k.Need(actions, auth.Topic, nil)

@@ -127,14 +127,14 @@ func (c *storedCheck) before(handle router.HandlerFunc, inline bool) router.Hand
 func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	guard := c.gate.Guard
 	caller := auth.Caller(c.gate.Caller(x))
-	// If mustBeQueued is true, the requested offset needs proof that a real record starts there: a consume queue must
-	// point to it. Without this proof, a client could read other topics:
+	// Before a request may return or copy a record, a consume queue must point to its offset. That proves that a real
+	// record starts there. Without this proof, a client could read other topics:
 	//  1. The client sends a message whose body looks like the header of a long record.
 	//  2. The client asks for the record at the offset of that body.
 	//  3. The broker returns this fake record. It includes the next messages in the log, whatever their topics.
 	//
-	// Every request that returns or copies a record needs the proof, even if the caller has all rights. For example,
-	// the gRPC endpoint has all rights, but it passes on physical offsets that ordinary clients have chosen.
+	// Even a caller with all rights needs the proof. For example, the gRPC endpoint has all rights, but it passes on
+	// offsets that ordinary clients have chosen.
 	//
 	// The proof is skipped in log-only mode, in which access control logs missing rights but allows the request.
 	mustBeQueued := c.actions == auth.Sub && !guard.LogOnly()
@@ -149,8 +149,8 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	if inline && !c.store.RecordInMemory(offset) {
 		return router.ErrWouldBlock
 	}
-	// Only offsets in the local log, which starts at logBegin, need the IsQueued check below. A lower offset is read
-	// from the tiered store, which returns data only if a record starts at that offset.
+	// An offset below logBegin is read from the tiered store. It needs no proof from a consume queue, because the
+	// tiered store returns data only if a real record starts there.
 	logBegin, _ := c.store.LogRange()
 	encoded, err := c.store.View(offset)
 	var record message.Record
@@ -180,9 +180,9 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 
 // withRightToParent adds an access check to the handler of GetLiteClientInfo or GetLiteGroupInfo.
 //
-// These requests ask about a consumer group that reads the lite topics of one parent topic. The group's attribute
-// lite.bind.topic names the parent topic. The responses reveal the names of these lite topics. So the caller needs
-// auth.Get or auth.Sub on the parent topic.
+// These requests return the names of the lite topics that a consumer group reads. All of those belong to one parent
+// topic, which the group's attribute lite.bind.topic names. So the caller needs the right Get or Sub on that parent
+// topic.
 func (b *Broker) withRightToParent(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		var req protocol.LiteInfoHeader

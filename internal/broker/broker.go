@@ -98,8 +98,8 @@ type Deps struct {
 	// ClockOffset, if set, returns how far the clock of this machine is ahead of the clocks of most other servers. The
 	// broker reports a large offset to the controllers.
 	ClockOffset func() time.Duration
-	// Copying, if set, reports whether a replica of the broker group is being moved to this server. It also returns the
-	// highest rate at which that replica may copy the log, in bytes per second. A rate of 0 means no limit.
+	// Copying, if set, reports whether a replica of the broker group is being moved to this server. The result rate
+	// limits how fast that replica may copy the log, in bytes per second. A rate of 0 means no limit.
 	Copying func() (moving bool, rate int64)
 	// Key is the cluster key, with which servers authenticate each other. It is nil if the cluster has no key.
 	Key *clusterkey.Key
@@ -143,13 +143,15 @@ type Deps struct {
 	// Timings holds the intervals and timeouts of failover. The zero value means role.DefaultTimings.
 	Timings role.Timings
 
-	// unused is true if the data directory had no topics when the broker was opened.
-	unused bool
+	// noTopicsFile is true if the data directory had no topics.json when the broker was opened.
+	noTopicsFile bool
 	// reopened is the reason why the process has closed the broker and is now opening it again. It is nil when the
 	// process opens the broker for the first time.
 	reopened *role.ReopenError
-	// started is the time from which the broker counts its uptime. [Open] sets it once, so the uptime keeps counting
-	// when a [Server] reopens its broker, for example to truncate the log. It is zero if no Server runs the broker.
+	// started is the time from which the broker counts its uptime. It is zero if no [Server] runs the broker.
+	//
+	// A Server sometimes closes and reopens its broker, for example to truncate the log. It keeps this time, so that
+	// the uptime continues.
 	started time.Time
 
 	// ScrubParts adds checks to the broker's periodic scan for damaged data (see package scrub). These checks cover
@@ -271,8 +273,8 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	// This check cannot be part of Config.Validate, which a starting server may call before it knows the controllers'
-	// addresses. The server gets these addresses later, from the controller that runs in the same process.
+	// This check cannot be part of Config.Validate. A starting server may call Validate before it has learned the
+	// controllers' addresses from the controller in its own process.
 	if cfg.Replication.Controller && len(cfg.Replication.Controllers) == 0 {
 		return nil, errors.New("enableControllerMode=true needs controllerAddr, the addresses of the controllers")
 	}
@@ -324,8 +326,8 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		}
 		if err != nil {
 			if closeErr := b.close(); closeErr != nil {
-				// Include err only as text, so that errors.Is does not match it. err may be context.Canceled. Callers
-				// treat that error as a normal stop, and would overlook closeErr.
+				// Include err only as text, without wrapping it. It may be context.Canceled, which callers treat as a
+				// normal stop. They would then overlook closeErr.
 				return nil, fmt.Errorf("%v; %w", err, closeErr)
 			}
 			return nil, err
@@ -353,8 +355,7 @@ func (b *Broker) createClientTables(context.Context, *Deps) error {
 }
 
 // resizeStore tells the store how much memory it may use now. The brokers of a process divide its memory among
-// themselves, and this broker's share may have changed while the store was being opened. Opening includes log recovery,
-// which can take long.
+// themselves, and this broker's share may have changed during a long log recovery.
 func (b *Broker) resizeStore(context.Context, *Deps) error {
 	b.shares.setStore(b.store)
 	return b.shares.configureStore()
@@ -366,9 +367,10 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := remoting.DefaultConfig()
 	rc.Logger = b.log
 	rc.Sign = router.Signer(b.gate.Guard.Credentials())
-	// Identify this broker as Goddard, so that a stopping Goddard server waits for the broker to close the connection
-	// (see remoting.Server.Shutdown). Otherwise the broker might not learn whether its last request was executed. The
-	// server recognizes Goddard by LanguageGo together with the default rc.Version.
+	// Identify this broker as Goddard. Other servers recognize it by LanguageGo together with the default rc.Version.
+	//
+	// A stopping Goddard server then waits for this broker to close the connection (see remoting.Server.Shutdown). That
+	// wait lets the broker learn whether its last request was executed.
 	rc.Language = remoting.LanguageGo
 	b.client = remoting.NewClient(nil, d.Key.Dial, rc)
 	b.registrations = remoting.NewClient(nil, d.Key.Dial, rc)
@@ -388,8 +390,8 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	return nil
 }
 
-// createRole creates b.role, which decides whether the broker is the master. The parameter forStore holds the
-// dependencies with which the store will be opened. createRole adds the callbacks of b.role to them.
+// createRole creates b.role, which decides whether the broker is the master. It also adds the callbacks that the store
+// needs from b.role to forStore. So it must run before the store is opened.
 func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 	b.role, err = role.New(role.Deps{
 		Memory:  d.Memory,
@@ -582,7 +584,8 @@ func (b *Broker) connectionConfig(d *Deps) remoting.Config {
 // Config returns the current settings. The caller must not modify them.
 func (b *Broker) Config() *Config { return b.cfg.Load() }
 
-// Serve accepts connections on the main port and on the fast port, which may be nil. The fast port is RocketMQ's VIP
-// channel: it accepts all requests except pulls, and clients before 4.5 send their messages to it. Serve returns nil
-// after Shutdown.
+// Serve accepts connections on the main port and on the fast port, which may be nil. It returns nil after Shutdown.
+//
+// The fast port is RocketMQ's VIP channel, to which clients before 4.5 send their messages. It does not serve the
+// requests with which consumers fetch messages, such as pulls and pops.
 func (b *Broker) Serve(main, fast net.Listener) error { return b.ports.serve(main, fast) }

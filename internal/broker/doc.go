@@ -24,27 +24,26 @@
 //
 // Handlers must follow these rules when they use pooled or shared values:
 //
-//   - Values of the types [sending], [sendWaiter] and [laterReply] are reused through pools. Do not use a value after
-//     it has returned to its pool, not even in a log line. These methods return their receiver to the pool:
-//     sending.done, sendWaiter.Flush, laterReply.Flush and laterReply.Answer.
+//   - Values of the types [sendWaiter], [laterReply] and produce.sending are reused through pools. Do not use a value
+//     after it has returned to its pool, not even in a log line. These methods return their receiver to the pool:
+//     sendWaiter.Flush, laterReply.Flush, laterReply.Answer and sending.done.
 //   - topic.Config, group.Config, group.Consumers and the settings are immutable snapshots. To change one, make a copy.
 //   - The function passed to nametable.Table.GetOrPut must not call methods of the same Table.
 //
-// A handler that stores something for a connection must check Conn.Closed afterwards, and remove the data again if the
-// connection is closed. The reason is that the cleanup of a closed connection (the callback ConnClosed) runs only once.
-// It may run while the handler is still working, and would then miss the data.
+// A handler that stores data for a connection must check Conn.Closed afterwards. If the connection is closed, the
+// handler must remove the data itself. The cleanup of a closed connection (the callback ConnClosed) runs only once, and
+// may have run before the data was stored.
 //
-// To decide whether a send waits for the disk, use store.Message.NoWait, never the message property WAIT. Package
-// produce sets NoWait from the producer's request. NoWait and WAIT disagree when the broker copies a delayed or
-// sent-back message. The copy has WAIT=false, as in RocketMQ, but must still wait for the disk: the original is not
-// delivered again, so losing the copy would lose the message.
+// To decide whether a send waits for the disk, use store.Message.NoWait, never the message property WAIT. The two
+// differ when the broker copies a delayed or sent-back message. The copy has WAIT=false, as in RocketMQ. It must still
+// wait for the disk, because the original is not delivered again.
 //
 // Settings can change while the broker runs, so get them from Broker.cfg, a config.Live, each time they are needed. Its
 // method Load returns the values in effect. Its method Configured also includes the changes that take effect only at
 // the next start.
 //
 // The broker's second port, the fast port, is always the main port minus 2, because clients compute it that way. It
-// accepts no pulls.
+// accepts no pulls or pops.
 //
 // # Lock order
 //
@@ -119,10 +118,11 @@
 // storage.go). The reason is that the broker renames a state file that it finds damaged. Without the lock, it could
 // rename a file that another running broker uses.
 //
-// Consumer offsets have a version number, their generation, so that the master can ignore outdated offsets from a slave
-// (see offset/generation.go). A slave keeps the offsets that consumers commit there, and passes them on to the master
-// later. Meanwhile the topic may have been created again, the offsets reset, or the consumer group deleted. Each of
-// these events begins a new generation, and the master ignores offsets from older ones.
+// Consumer offsets have a version number, called their generation, so that the master can ignore outdated offsets from
+// a slave (see offset/generation.go):
+//  1. A consumer commits an offset at a slave.
+//  2. A new generation begins, because the topic is created again, the offsets are reset, or the group is deleted.
+//  3. The slave passes the offset on to the master. The master ignores it, because its generation is old.
 //
 // A new generation is numbered as follows:
 //   - When a topic is created again, the number is the end offset of the commit log. It is stored in the settings of

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// routeMargin is extra time that Drain waits for clients. It is added to the setting shutdownWaitTimeSeconds. In
-	// this time, the name servers learn of the new master, and a client's request for the new route completes.
+	// routeMargin is how much longer than shutdownWaitTimeSeconds Drain waits for clients. The extra time lets the name
+	// servers learn of the new master, and lets a client's request for the new route complete.
 	routeMargin = time.Second
 	// drainInterval is the pause between two calls of HasSlowClients, while Drain waits for clients to move to the new
 	// master.
@@ -26,11 +26,10 @@ const (
 // this broker forwards its clients' requests to the new master. Drain blocks until the clients have had time to refresh
 // their routes and find the new master.
 //
-// Drain does not wait for clients if this broker is not the master, or if no other broker takes over. This broker then
-// serves its clients as before.
+// If this broker is a slave, or no other broker takes over, Drain returns without waiting for clients. The broker then
+// serves them as before.
 //
-// If the broker group has controllers, Drain asks them not to elect this broker while it is stopping. Drain does so
-// even if this broker is a slave, or if no other broker takes over.
+// In every case, Drain asks the controllers, if there are any, not to elect this broker while it is stopping.
 func (s *Server) Drain() {
 	b := s.Broker()
 	if !b.role.HandOver() {
@@ -54,8 +53,8 @@ func (s *Server) Drain() {
 // own clients that connect directly with the remoting protocol: they refresh their routes only every 30 s, even after
 // an error. Drain gives them time for that refresh.
 //
-// The result is always false on a slave, or if shutdownWaitTimeSeconds is 0. A master that has just handed over its
-// role does not count as a slave.
+// The result is always false if shutdownWaitTimeSeconds is 0. It is also false on a slave. A master that has just
+// handed over its role still counts as a master here.
 //
 // The following clients do not count as slow:
 //   - Goddard's SDK, which finds the new master at once.

@@ -40,7 +40,7 @@ func (b *Broker) openFormat(_ context.Context, d *Deps) (err error) {
 		return err
 	}
 	_, noTopics := d.FS.Stat(filepath.Join(cfg.Store.Root, "config", "topics.json"))
-	d.unused = noTopics != nil
+	d.noTopicsFile = noTopics != nil
 	if cfg.Store.QueueIndex == store.QueuePacked { // an older release would find no queues
 		return b.format.MarkLocal(dataformat.V4)
 	}
@@ -52,7 +52,7 @@ func (b *Broker) openUpgrade(_ context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
 	deps := upgrade.Deps{
 		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Format: b.format, LogEnd: b.store.LogEnd, Refusal: b.refusal,
-		New:     d.unused && b.store.LogEnd() == 0 && cfg.Identity.Role != Slave,
+		New:     d.noTopicsFile && b.store.LogEnd() == 0 && cfg.Identity.Role != Slave,
 		Config:  func() *upgrade.Config { return &b.cfg.Load().Upgrade },
 		Mirrors: b.mirrors,
 		Record: func(kind string, change []byte) error {

@@ -19,9 +19,9 @@ import (
 const (
 	maxHeartbeatGroups = 10_000  // the maximum number of producer and consumer groups of one client
 	maxClientID        = 1 << 10 // the longest client id, in bytes
-	// maxProducerGroup is the maximum length of the name of a producer group, in bytes. Client libraries limit an
-	// application's group name to 255 bytes, but the broker must accept more. A library sends message traces through a
-	// producer group of its own, whose name contains the application's group name.
+	// maxProducerGroup is the maximum length of the name of a producer group, in bytes. It must exceed the 255 bytes
+	// that client libraries allow applications. For message traces, a library creates its own producer group, whose
+	// name is the application's group name with more text around it.
 	maxProducerGroup = 1 << 10
 	// maxSubscriptionBytes limits the size, in bytes, of the subscriptions that one heartbeat lists for one consumer
 	// group. The size includes an overhead for each topic and tag.
@@ -90,8 +90,8 @@ func clientOf(x *remoting.Exchange, id string) group.Client {
 	return group.Client{Conn: connPeer{x.Conn}, ID: id, Language: language.String(), Version: max(x.Request.Version, 0)}
 }
 
-// membershipOf converts c to a group.Membership. c is the entry for one consumer group in the heartbeat hb, with the
-// client's message model and subscriptions. Missing and unknown values are replaced by RocketMQ's defaults.
+// membershipOf converts c, the entry for one consumer group in the heartbeat hb, to a group.Membership. It replaces
+// missing and unknown values by RocketMQ's defaults.
 func membershipOf(hb *protocol.HeartbeatData, c *protocol.ConsumerData) group.Membership {
 	m := group.Membership{
 		Group:         c.GroupName,

@@ -23,9 +23,12 @@ type InProcess struct{ b *Broker }
 
 // Master returns an InProcess, through which code in this process can call the broker directly.
 //
-// The second result is false if the broker is not the master, is stopping, or refuses writes because its clients are
-// being moved to a mirror cluster (a cut-over). The caller must then not use the InProcess. It must send its request
-// over the network, where the request can be forwarded to the master.
+// ok is false in these cases:
+//   - The broker is not the master.
+//   - The broker is stopping.
+//   - The broker refuses writes, because its clients are being moved to a mirror cluster.
+//
+// The caller must then send its request over the network instead, where it can be forwarded to the master.
 func (s *Server) Master() (_ InProcess, ok bool) {
 	b := s.Broker()
 	ok = b.role.Serves(router.SettledMaster) && b.cutover.Refusal() == nil && b.background.Ending().Err() == nil
@@ -91,29 +94,28 @@ func (p InProcess) Pop(ctx context.Context, from netip.AddrPort, req *protocol.P
 //  2. If the slaves do not answer, that wait ends only when the store is closed.
 //  3. Shutdown closes the store only after all calls of InProcess have returned.
 //
-// If ctx carries a budget.Reservation, popHere adds the size of the returned messages to it. The messages then count
-// against the server's memory limit until the caller releases the reservation. Without a reservation, they are not
-// counted.
+// To count the returned messages against the server's memory limit, put a budget.Reservation into ctx. popHere adds
+// their size to it, and the caller must release it.
 func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protocol.PopResult, error) {
 	type outcome struct {
 		result *protocol.PopResult
 		err    error
 	}
 	done := make(chan outcome, 1)
-	callers := budget.FromContext(ctx)
+	callerMemory := budget.FromContext(ctx)
 	// Give the pop its own memory reservation. If the broker stops, the pop can still be running after the caller has
 	// released its reservation. Bytes added to a released reservation would count against the memory limit forever.
 	//
 	// If the pop finishes first, its bytes move to the caller's reservation. If the broker stops first, a goroutine
 	// releases them when the pop has finished.
-	memory := callers.Account().Reservation()
-	cancel := b.Pop().StartPop(req, callerHere(ctx.Done()), &memory, func(r *protocol.PopResult, err error) {
+	memory := callerMemory.Account().Reservation()
+	cancel := b.Pop().StartPop(req, inProcessPeer(ctx.Done()), &memory, func(r *protocol.PopResult, err error) {
 		done <- outcome{r, err}
 	})
 	for gone := ctx.Done(); ; gone = nil {
 		select {
 		case o := <-done:
-			callers.Take(&memory)
+			callerMemory.Take(&memory)
 			return o.result, o.err
 		case <-gone:
 			cancel()
@@ -127,13 +129,13 @@ func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protoco
 	}
 }
 
-// callerHere is the Done channel of the context of a caller in this process. The type implements pop.Peer, so that
-// package pop can see when the caller has stopped waiting for a response.
-type callerHere <-chan struct{}
+// inProcessPeer implements pop.Peer for a caller in this process. It is the Done channel of the caller's context, which
+// shows when the caller has stopped waiting for a response.
+type inProcessPeer <-chan struct{}
 
-func (callerHere) String() string { return "this process" }
+func (inProcessPeer) String() string { return "this process" }
 
-func (c callerHere) Gone() bool {
+func (c inProcessPeer) Gone() bool {
 	select {
 	case <-c:
 		return true

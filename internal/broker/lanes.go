@@ -16,15 +16,15 @@ type lanes struct {
 	// send runs the sends that must wait, for example until their topic is auto-created. It also runs the requests with
 	// which consumers return failed messages for a retry.
 	send        *router.Lane
-	pull        *router.Lane // runs pulls that read from disk
+	pull        *router.Lane // runs pulls that read from disk, pops, and acknowledgements that may block
 	transaction *router.Lane // runs commits and rollbacks whose half message is not in memory
 	reply       *router.Lane
-	query       *router.Lane // runs queries by message key and by message id
+	query       *router.Lane // runs requests that look something up on disk, such as queries by key or by id
 	admin       *router.Lane
 	// stats runs the admin requests that read many queues. They have their own lane so that they do not delay the admin
 	// requests that change something.
 	stats     *router.Lane
-	heartbeat *router.Lane // runs heartbeats that create a consumer group
+	heartbeat *router.Lane // runs heartbeats that may block, such as those that create a consumer group
 	offset    *router.Lane // runs searches for offsets by time
 	backup    *router.Lane
 	mirror    *router.Lane // runs the requests of a mirror cluster that copies this broker
@@ -35,9 +35,8 @@ type lanes struct {
 // heartbeatWorkers is the number of goroutines for heartbeats that create a consumer group. Such a heartbeat waits
 // until the new group is on disk.
 //
-// The number is large because all heartbeats that wait at the same time share one fsync. RocketMQ's thread pool for
-// heartbeats (heartbeatThreadPoolNums) can have as few as 2 threads. With so few goroutines, 20,000 new groups would
-// need 10,000 fsync calls.
+// The number is large because all heartbeats that wait at the same time share one fsync. With only 2 workers, which
+// RocketMQ's heartbeatThreadPoolNums can be, 20,000 new groups would need 10,000 fsync calls.
 const heartbeatWorkers = 1024
 
 func newLanes(c *LaneConfig) *lanes {

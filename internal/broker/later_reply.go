@@ -16,8 +16,8 @@ import (
 // laterReply answers a pull, a request to end a transaction, or a consumer's request to retry a message. Its methods
 // are called when the result is ready, which may be after the request's handler has returned.
 //
-// To avoid an allocation for each request, laterReply values come from a pool. The methods Flush and Answer return the
-// value to the pool. If a request fails so early that neither is called, the handler must call laterReply.release.
+// To avoid an allocation for each request, laterReply values come from a pool. Flush and Answer return the value to the
+// pool. If the request fails before either is called, the handler must call release instead.
 type laterReply struct {
 	to      remoting.ReplyTo
 	inline  bool // true if the request is handled on the goroutine that read it
@@ -52,10 +52,10 @@ func (r *laterReply) Queue(code int32, remark string) {
 
 // Flush writes the queued response to the connection, and returns r to the pool. It implements redelivery.Reply.
 //
-// The argument "many" is true if the caller has many more responses to write. Flush then leaves the write to another
-// goroutine, to save the caller a system call.
-func (r *laterReply) Flush(many bool) {
-	flush(r.to, many)
+// If the caller has many more responses to write, it sets manyResponses. Another goroutine then does the write, which
+// saves the caller a system call.
+func (r *laterReply) Flush(manyResponses bool) {
+	flush(r.to, manyResponses)
 	r.release()
 }
 
@@ -84,13 +84,13 @@ func (r *laterReply) Answer(a *consume.Result) {
 
 // flush writes to the connection a response that was queued with ReplyTo.Queue.
 //
-// The second argument is true if the caller has many more responses to write. The write is then left to another
-// goroutine, which saves the caller one system call for each response.
-func flush(reply remoting.ReplyTo, many bool) {
+// If the caller has many more responses to write, it sets manyResponses. Another goroutine then does the write, which
+// saves the caller a system call.
+func flush(reply remoting.ReplyTo, manyResponses bool) {
 	c := reply.Conn()
 	switch {
 	case c == nil || reply.Oneway():
-	case many:
+	case manyResponses:
 		c.FlushSoon()
 	default:
 		c.Flush()

@@ -30,8 +30,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// offsetHandler serves the requests for consumer offsets and for the bounds of queues. The methods "queryInline",
-// "update" and "bounds" never block. The methods "search", "earliest" and "all" may read from disk or take long.
+// offsetHandler serves the requests for consumer offsets and for the bounds of queues.
+//
+// The methods queryInline, update and bounds never block. The other handlers may read from disk or take long.
 type offsetHandler struct {
 	cfg     *config.Live[Config]
 	topics  *topic.Table
@@ -44,19 +45,11 @@ type offsetHandler struct {
 	sides   *split.Sides
 }
 
-// query returns the offset at which a consumer group continues in a queue.
+// query returns the offset at which a consumer group continues in a queue. Usually that is the group's committed
+// offset.
 //
-// If the group has no committed offset and the queue is new, the result is 0. The group then also gets the messages
-// that were sent just before its first consumer connected. A queue counts as new if its message at offset 0 still
-// exists and was stored recently (see store.Store.Recent). This rule does not apply if SetZeroIfNotFound is false in
-// the request.
-//
-// A different rule applies to a lane, which is a consumer group that takes over some messages of another group to test
-// a new release. A lane without a committed offset starts at the commit log position that the master saved when the
-// lane was created.
-//
-// Converting that position to a queue offset may need a read from disk. If "inline" is true, query must not block, so
-// it returns router.ErrWouldBlock instead. The router then runs the request again on a worker goroutine.
+// If inline is true, query must not block. Where it may need the disk, it returns router.ErrWouldBlock, and the router
+// runs the request again on a worker goroutine.
 func (h *offsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Command, error) {
 	var req protocol.QueryOffsetHeader
 	if err := req.Decode(x.Request.Fields); err != nil {
@@ -72,6 +65,9 @@ func (h *offsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Comm
 		return nil, role.ErrFollower
 	}
 	if group := string(req.ConsumerGroup); h.sides.IsLane(group) {
+		// The group is a consumer lane: it takes some of the messages of another group, to test a new version of an
+		// application. It starts at the position in the commit log that the master saved when the lane was created.
+		// Converting that position to a queue offset may need a read from disk.
 		if inline {
 			return nil, router.ErrWouldBlock
 		}
@@ -92,6 +88,9 @@ func (h *offsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Comm
 	//  2. A message arrives.
 	//  3. The gateway asks for the end of the queue, and starts there, after the message.
 	emptyLight := end <= 0 && protocol.IsLMQ(name) && x.Request.Version < protocol.V5_0_0
+	// In a new queue, start at offset 0. The group then also gets the messages that were sent just before its first
+	// consumer connected. A queue counts as new if its message at offset 0 still exists and is near the end of the
+	// commit log.
 	if emptyLight || (first <= 0 && h.store.Recent(name, req.QueueID, 0)) {
 		return offsetAnswer(0), nil
 	}
@@ -191,22 +190,20 @@ func hasAmbiguousKey(topic string, group []byte) bool {
 	return read != topic
 }
 
-// whenCommitted returns the response to a successful offset commit, or nil if the response is sent later. A oneway
-// request gets no response. The time of the response depends on the broker:
-//   - A master that writes offset changes to the commit log responds when the change is stored and replicated.
-//   - A slave whose master was elected by controllers forwards the offset to that master. The slave responds once the
-//     master has the offset, because the next consumer of the queue asks the master where to begin.
-//   - Any other broker responds at once.
-//
-// Not every master writes offset changes to the commit log. A master begins to do so when either of these happens:
-//   - A slave asks for the master's tables, such as the consumer offsets.
-//   - Another feature, such as POP, starts to save its state in the commit log (see State.StartRecording).
+// whenCommitted returns the response to a successful offset commit. If the offset must be replicated first,
+// whenCommitted returns nil and sends the response later. A oneway request gets no response.
 func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 	if h.role.FollowsElectedMaster() && !x.ReplyTo().Oneway() {
+		// This slave forwards the offset to its master. Respond only when the master has it, because the next consumer
+		// of the queue asks the master where to begin.
 		h.state.WhenMasterHasKept(answerUnless(x, okEmpty))
 		return nil
 	}
 	if !h.state.Recording() {
+		// This broker does not write offset changes to the commit log, so there is nothing to wait for. A master begins
+		// to write them only when one of these happens:
+		//   - A slave asks for the master's tables, such as the consumer offsets.
+		//   - Another feature, such as POP, starts to save its state in the commit log (see State.StartRecording).
 		return okEmpty
 	}
 	if !x.ReplyTo().Oneway() {

@@ -43,16 +43,15 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	if !req.Resume {
-		// Refuse the pause if the cluster has not finished its upgrade to a release that supports pausing. h.check
-		// rejects group settings that the cluster does not support yet, so pass it sample settings with a paused
-		// member.
+		// Refuse the pause until the whole cluster runs a release that supports pausing. h.check rejects group settings
+		// that the cluster does not support yet, so let it check sample settings that have a paused member.
 		if err := h.check(protocol.NewSubscriptionGroupConfig(req.Group).WithPausedList(req.Member)); err != nil {
 			return nil, err
 		}
 	}
 	pause := func(before *group.Config) (*group.Config, error) {
-		// If "before" is nil, start from this broker's settings of the consumer group. One request can change several
-		// brokers, and "before" is nil for a broker that lacks the group.
+		// One request can change the group on several brokers. For a broker that lacks the group, there are no previous
+		// settings. Start from this broker's settings then.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,
@@ -78,11 +77,11 @@ func (b *Broker) groupReplaced(before, after *group.Config) {
 	}
 }
 
-// pausedMembers returns a map from the name of a consumer group to the list of its paused members. The argument "only"
-// names the group to report, or is "" for all groups. Groups without paused members are left out.
-func pausedMembers(groups *group.Table, only string) map[string][]string {
-	list := []*group.Config{groups.Get(only)}
-	if only == "" {
+// pausedMembers returns the paused members of a consumer group, in a map keyed by the group's name. An empty groupName
+// selects all groups. Groups without paused members are left out.
+func pausedMembers(groups *group.Table, groupName string) map[string][]string {
+	list := []*group.Config{groups.Get(groupName)}
+	if groupName == "" {
 		_, list = groups.All()
 	}
 	paused := map[string][]string{}

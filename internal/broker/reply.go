@@ -35,9 +35,8 @@ import (
 const pushReplyTimeout = 10 * time.Second
 
 const (
-	// requesterWait is the longest time that the broker holds back the reply of a request-reply call, while the client
-	// that waits for the reply is reconnecting (see serveAfterMove). The time is shorter than 3 s, because the sender
-	// of the reply gives up after 3 s.
+	// requesterWait is the longest time that the broker delays a reply while the requester, the client that waits for
+	// it, is reconnecting. It must be shorter than 3 s, after which the sender of the reply gives up.
 	requesterWait = 2 * time.Second
 	// requesterInterval is how often the broker checks whether a client that waits for a reply has reconnected.
 	requesterInterval = 50 * time.Millisecond
@@ -57,11 +56,10 @@ type replyHandler struct {
 }
 
 // serve checks a reply message, and pushes it to the client that waits for it. With storeReplyMessageEnable, it also
-// stores the reply, unless the broker has given up the master role. The sender of the reply gets its response when both
-// steps have ended, successfully or not. A push succeeds when the client confirms it.
+// stores the reply. The sender of the reply gets its response when both steps have ended.
 //
-// The broker does not keep the reply in memory to wait for that confirmation. So a client that never confirms replies
-// cannot fill the broker's memory.
+// A push ends when the client confirms it, or when it fails. The broker does not keep the reply in memory until then.
+// So a client that never confirms replies cannot fill the broker's memory.
 func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	var req produce.Request
 	if err := decodeSend(&req, x, false); err != nil {
@@ -69,7 +67,7 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	}
 	requester, _ := message.FindProperty(req.Properties, message.PropReplyTo)
 	if h.producers.ProducerMoves(requester) && time.Since(x.Arrived) < requesterWait {
-		return nil, h.serveAfterMove(x, slices.Clone(requester))
+		return nil, h.serveAfterReconnect(x, slices.Clone(requester))
 	}
 	// A broker that has given up the master role (resigned) cannot store the reply. It still pushes the reply to the
 	// waiting client, even during the election of the new master. Both alternatives could lose the reply:
@@ -99,13 +97,12 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	return nil, nil
 }
 
-// serveAfterMove postpones a reply while the requester, the client that waits for the reply, is reconnecting. It does
-// not block.
+// serveAfterReconnect postpones a reply while the requester, the client that waits for it, is reconnecting. It does not
+// block: a goroutine serves the reply when the client is back, or at the latest after requesterWait.
 //
-// A client can reach this broker through another Goddard server that relays its requests (see package listener). When
-// that server stops, the client reconnects through a different one. A goroutine serves the reply when the client is
-// back, or at the latest after requesterWait.
-func (h *replyHandler) serveAfterMove(x *remoting.Exchange, requester []byte) error {
+// A client reconnects like this when it has reached the broker through another Goddard server (see package listener),
+// and that server stops.
+func (h *replyHandler) serveAfterReconnect(x *remoting.Exchange, requester []byte) error {
 	memory, ok := x.ReserveCopy()
 	if !ok {
 		return router.ErrNoMemory
@@ -200,9 +197,11 @@ type reply struct {
 	unfinished atomic.Int32 // how many of the two steps, push and store, have not finished
 }
 
-// pushed records whether the reply message has reached the client that waits for it. A nil error means that it has.
-// Only this outcome decides which response code the sender of the reply gets. It does not matter whether the reply
-// could also be stored. The method does not block.
+// pushed records the outcome of pushing the reply to the client that waits for it. A nil error means success. It does
+// not block.
+//
+// This outcome alone decides the response code for the sender of the reply. A failure to store the reply does not
+// change the code.
 func (r *reply) pushed(err *protocol.Error) {
 	if err != nil {
 		r.result.Code, r.result.Remark = err.Code, err.Remark

@@ -19,8 +19,9 @@ func (b *Broker) Gate() router.Gate { return b.gate }
 // routes returns the tables that map request codes to handlers, for the main port and for the fast port (RocketMQ's VIP
 // channel).
 //
-// If a route has a Lane (a pool of worker goroutines), its Handle function runs there and may block. All other
-// handlers, including every Inline function, run on the goroutine that reads the connection, and must not block.
+// A handler may block only if it runs on a Lane, a pool of worker goroutines:
+//   - Handle runs on the route's Lane. If the route has none, it runs on the goroutine that reads the connection.
+//   - Inline always runs on the goroutine that reads the connection.
 func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 	h := b.newHandlers(d)
 	l := b.lanes

@@ -438,9 +438,10 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 // as a new topic.
 const registerWait = time.Second
 
-// registered wraps a handler that changes what the broker registers with the name servers, such as its topics. The
-// wrapper delays the response until the reachable name servers know the change, so that the client can request the
-// route of a new topic at once. The delay is at most registerWait.
+// registered wraps a handler that changes what the broker registers with the name servers, such as its topics.
+//
+// The wrapper delays the response until all reachable name servers know the change, for at most registerWait. So a
+// client that has created a topic can ask for its route at once.
 func (b *Broker) registered(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		resp, err := handle(x)

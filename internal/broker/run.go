@@ -57,8 +57,11 @@ const (
 // If enableShutdownGracefully is set, Leave then moves the clients to other brokers. It unregisters the broker from the
 // name servers, and responds with GO_AWAY to clients that support this code.
 //
-// Older clients do not support GO_AWAY, and keep using this broker until their next route refresh. So Leave waits while
-// such a client is connected and messages still arrive, but at most for shutdownWaitTimeSeconds.
+// Older clients do not support GO_AWAY, and keep using this broker until their next route refresh. Leave waits for them
+// until one of these is true:
+//   - No older client is connected.
+//   - No message has arrived for a second.
+//   - shutdownWaitTimeSeconds has passed.
 func (b *Broker) Leave() {
 	b.role.Leave()
 	c := b.cfg.Load().Stop

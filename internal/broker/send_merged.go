@@ -35,18 +35,17 @@ type mergedHandler struct {
 	gate   router.Gate
 	sender *produce.Sender
 	quotas *quota.Limiter // may be nil
-	// singles holds the metrics of ordinary send requests (SEND_MESSAGE_V2). Each message of a SEND_MESSAGES request is
-	// counted there as one send. So the metrics show the same numbers of sends and refusals, whether or not clients
-	// combine their messages.
-	singles *routeMetrics
+	// sendMetrics holds the metrics of ordinary sends (SEND_MESSAGE_V2). Each message of a SEND_MESSAGES request counts
+	// there as one send. So the numbers do not depend on whether clients combine their messages.
+	sendMetrics *routeMetrics
 }
 
 func (b *Broker) mergedRoute(d *Deps) router.Route {
 	h := &mergedHandler{
-		gate:    b.gate,
-		sender:  b.sender,
-		quotas:  d.Quotas,
-		singles: b.metrics.requests.of(protocol.SendMessageV2),
+		gate:        b.gate,
+		sender:      b.sender,
+		quotas:      d.Quotas,
+		sendMetrics: b.metrics.requests.of(protocol.SendMessageV2),
 	}
 	return router.Route{
 		Code:   protocol.SendMessages,
@@ -75,7 +74,7 @@ func (h *mergedHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	reply := mergedReplies.Get().(*mergedReply)
 	reply.to = x.ReplyTo()
 	reply.arrived = x.Arrived
-	reply.singles = h.singles
+	reply.sendMetrics = h.sendMetrics
 	reply.memory = x.Conn.Account().Reservation()
 	if !reply.memory.GrowExact(len(req.Messages) * produce.MergedBytes) {
 		reply.release()
@@ -109,13 +108,13 @@ func decodeMerged(req *produce.MergedRequest, x *remoting.Exchange) error {
 // mergedReply builds and sends the response to SEND_MESSAGES, the request that carries several independent messages. It
 // implements produce.MergedReply.
 type mergedReply struct {
-	to       remoting.ReplyTo
-	arrived  time.Time
-	memory   budget.Reservation // covers the memory that the messages need until the response is sent
-	singles  *routeMetrics
-	stored   int64 // the number of results with the code SUCCESS
-	response multisend.Response
-	command  remoting.Command
+	to          remoting.ReplyTo
+	arrived     time.Time
+	memory      budget.Reservation // covers the memory that the messages need until the response is sent
+	sendMetrics *routeMetrics
+	stored      int64 // the number of results with the code SUCCESS
+	response    multisend.Response
+	command     remoting.Command
 }
 
 var mergedReplies = sync.Pool{New: func() any { return new(mergedReply) }}
@@ -130,20 +129,20 @@ func (r *mergedReply) Add(result *produce.Result) {
 	case multisend.Declined: // not counted now, because the client will send this message again
 	default:
 		r.command = remoting.Command{Code: result.Code, Remark: result.Remark}
-		r.singles.Answered(&r.command, remoting.Answer{Took: time.Since(r.arrived)})
+		r.sendMetrics.Answered(&r.command, remoting.Answer{Took: time.Since(r.arrived)})
 	}
 }
 
 // Send sends the response with the results of all messages, and returns r to the pool. It implements
 // produce.MergedReply.
 //
-// The argument is true if the caller has many more responses to send. Another goroutine then writes to the connection,
-// which saves the caller one system call for each response.
-func (r *mergedReply) Send(many bool) {
-	r.singles.success.ObserveMany(latencyBounds, r.stored*int64(time.Since(r.arrived)), r.stored)
+// If the caller has many more responses to write, it sets manyResponses. Another goroutine then does the write, which
+// saves the caller a system call.
+func (r *mergedReply) Send(manyResponses bool) {
+	r.sendMetrics.success.ObserveMany(latencyBounds, r.stored*int64(time.Since(r.arrived)), r.stored)
 	r.command = remoting.Command{Header: &r.response.Header, Body: r.response.Body}
 	r.to.Queue(&r.command)
-	flush(r.to, many)
+	flush(r.to, manyResponses)
 	r.release()
 }
 

@@ -364,15 +364,14 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 // startRole brings the broker's tables (topics, offsets and so on) up to date, by replaying the changes that are
 // recorded in the log. It then starts the broker in its initial replication role, such as master or slave.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// When a topic is deleted and created again, its consumer groups must be reset to the new topic's first message.
-	// b.offsets.TopicCreated does that. The replay in b.state.Open can create topics before the normal hooks are set,
-	// so set a temporary hook.
+	// When a topic is deleted and created again, its consumer groups must be reset to the new topic's first message. A
+	// hook of the topic table does that. The replay in b.state.Open can create topics before the normal hooks are set,
+	// so set a temporary one.
 	//
-	// Without this hook, the reset would be delayed until the broker's next start:
+	// Without it, the groups would get messages twice:
 	//  1. The replay deletes a topic and creates it again. The offset table still lists the topic as deleted.
 	//  2. The groups read the new topic.
-	//  3. At the next start, openTables finds that the deleted topic exists again, and resets the groups.
-	//  4. The groups receive the messages a second time.
+	//  3. At the next start, openTables finds that the deleted topic exists again, and only now resets the groups.
 	b.topics.SetHooks(topic.Hooks{
 		Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) },
 	})
