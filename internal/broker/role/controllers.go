@@ -123,7 +123,7 @@ func (f *failover) register(ctx context.Context) error {
 		resp, err := f.callControllersWithin(ctx, timeout, &remoting.Command{Code: protocol.ControllerRegisterBroker, Header: header.Of(&protocol.RegisterReplicaRequest{
 			Formats:     f.formats(),
 			ClusterName: self.Cluster, BrokerName: self.Name, BrokerID: id.ID, BrokerAddr: f.addr(), InvokeTime: time.Now().UnixMilli(),
-			Instance: f.instance, PreviousInstances: f.previous, Suspect: f.suspect, Epoch: id.Epoch, LogEnd: end, Server: f.d.Server, Groups: int32(f.d.Groups), Lease: f.weak,
+			Instance: f.instance, PreviousInstances: f.previous, Suspect: f.suspect, Epoch: id.Epoch, LogEnd: end, Server: f.d.Server, Groups: int32(f.d.Groups), Lease: f.partialAcks,
 		})})
 		if err == nil {
 			admitted, refused := f.registered(resp)
@@ -172,7 +172,7 @@ func (f *failover) registered(resp *remoting.Command) (admitted bool, err error)
 	}
 	if err := id.Save(func(s *replication.Saved) {
 		s.Instances = f.instance
-		s.Boot, s.Memory = f.d.Boot.ID(), f.memory
+		s.Boot, s.Memory = f.d.Boot.ID(), f.asyncFlush
 		s.Epoch, s.Suspect = max(s.Epoch, r.Since), ""
 	}); err != nil {
 		return false, err

@@ -17,9 +17,8 @@
 //   - A broker is suspect if it may have lost messages that it had reported as stored. The controllers do not normally
 //     elect a suspect broker.
 //
-// A broker always becomes the master through member.promote, whether the settings or the controllers have chosen it. A
-// running master never turns directly into a slave. Instead, Run returns a *ReopenError, and the caller closes the
-// broker and opens it again.
+// In both modes, a broker becomes the master through member.promote. A running master never turns directly into a
+// slave. Instead, Role.Run returns a *ReopenError, and the caller closes the broker and opens it again.
 //
 // The package corresponds to RocketMQ's ReplicasManager, and to the parts of BrokerController that depend on
 // brokerRole.
@@ -32,19 +31,18 @@
 //
 // A slave copies the complete tables again whenever it may have missed a change, for example in these cases:
 //   - The master is a Java broker, which does not write the changes of its tables to the log.
-//   - The slave has failed to apply a change from the log. Its tables are then out of date, so failover.watchTables
-//     keeps it from being elected until the copy is done.
+//   - The slave has failed to apply a change from the log, so its tables are out of date. It must not be elected until
+//     it has copied them again (failover.watchTables).
 //
-// A slave does not apply a table change as soon as it has copied it. It waits until the master reports that the
-// replicas have confirmed that part of the log. So the newest changes in a slave's log may not be applied yet. Before a
-// slave becomes the master, it calls State.CatchUp to apply them.
+// A slave applies a state record only after the master has reported that the replicas have confirmed it. So the newest
+// records in a slave's log may not be applied yet. Before a slave becomes the master, it calls State.CatchUp to apply
+// them.
 //
 // A new master also finds out which delayed and timed messages the old master has already delivered, so that it does
 // not deliver them again. State.Lead and redelivery.FindDelivered implement this step.
 //
-// A master saves a delayed message as delivered only after the slaves have confirmed the delivery. To deliver the
-// message, the master appends a copy of it to the log. It saves its progress in a separate file. Saving that file
-// before the slaves have the copy could lose the message:
+// To deliver a delayed message, the master appends a copy of it to the log. The master saves its delivery progress in a
+// separate file, but only after the slaves have confirmed the copy. Saving earlier could lose the message:
 //  1. The master appends the copy, and saves progress that counts the message as delivered.
 //  2. Another broker is elected before the slaves have the copy.
 //  3. The former master truncates the unconfirmed end of its log, which removes the copy.
@@ -63,12 +61,11 @@
 // Only a master can serve some requests, such as sends. Another broker that receives such a request can forward it to
 // the master. The code is in forward.go.
 //
-// A master that has just been replaced does not forward requests that need a response, as long as it still counts as an
-// in-sync replica. It forwards only oneway requests.
-//
-// If the replaced master forwarded a request that needs a response, that request would hang. For example, the new
-// master answers a send only when all in-sync replicas have copied the message. The replaced master is one of these
-// replicas, but it copies nothing until it has been reopened as a slave.
+// The exception is a replaced master that is still in the in-sync set. It forwards only oneway requests, because a
+// request that needs a response would hang:
+//  1. The replaced master forwards a send to the new master.
+//  2. The new master waits until all in-sync replicas have copied the message.
+//  3. The replaced master is one of these replicas, but it copies nothing until it has been reopened as a slave.
 //
 // # Decisions
 //
@@ -80,22 +77,22 @@
 //   - When a broker reads a damaged record, it replaces only that record, with a copy from another broker. Reason:
 //     truncating the log there would also remove intact records, and the other broker's copies of those may be damaged.
 //
-//   - Recovery at startup is an exception to replacing single records. If it finds a damaged record while it replays
-//     the newest part of the log, the broker truncates the log there and copies the rest again from the master. Reason:
-//     recovery has built the queues and tables without the damaged message. Replacing only the record would not add the
-//     message to its queue. The code is in failover.repair and failover.unusable.
+//   - Recovery at startup does not replace single records. It replays the newest part of the log. If it finds a damaged
+//     record there, the broker truncates the log at that record, and copies the rest from the master again
+//     (failover.repair, failover.unusable). Reason: recovery has built the queues and tables without the damaged
+//     message, and replacing the record would not add the message to its queue.
 //
-//   - A broker takes the replacement for a damaged record from another broker only if both logs have the same epoch
-//     (the term of one master) at that offset (Role.LogPart). Reason: if the epochs differ, different masters have
-//     written the two logs at that offset, so the other log may hold a different message there.
+//   - The replacement for a damaged record must come from a log that has the same epoch at that offset (Role.LogPart).
+//     An epoch is the term of one master. Reason: two logs that were written by different masters may hold different
+//     messages at the same offset.
 //
 //   - When a follower receives damaged bytes, it asks the master whether the master's own log is damaged there
 //     (damaged_log.go). If so, the follower stores the bytes unchanged, because the two logs must stay identical. If
 //     not, the bytes were damaged in the network, and the follower must not store them.
 //
-//   - A broker treats a damaged part of its log as lost only after all other brokers of the replica group have answered
-//     that they have no intact copy (failover.copyRecords). Until then, neither consumers nor slaves get past the
-//     damaged part. Reason: no message may be skipped while any broker still has it.
+//   - A damaged part of the log counts as lost once every other broker of the group has answered that it has no intact
+//     copy (failover.copyRecords). Until then, consumers and slaves wait at the damaged part. Reason: a message must
+//     not be skipped while any broker still has it.
 //
 //   - A broker remembers the parts of the log that are lost on all brokers (replication.LostParts). Reason: otherwise
 //     it would have to ask all other brokers again whenever a consumer reaches such a part. If one of them were down,
@@ -108,10 +105,10 @@
 //     (failover.callControllers). Reason: a frozen controller then delays nothing. Every controller passes the request
 //     on to the controllers' leader, which accepts it only once.
 //
-//   - A slave that fails to apply a change to its tables reports itself as suspect, even if it has lost no messages
-//     (failover.watchTables). Reason: its tables are out of date, so it must not be elected. The controllers elect a
-//     suspect broker only if an operator forces it, or if the group has no other broker. Outdated tables have no flag
-//     of their own, because controllers of earlier releases would not understand a new flag.
+//   - A slave that fails to apply a change to its tables reports itself as suspect, although it has lost no messages
+//     (failover.watchTables). Reason: a broker with outdated tables must not be elected, and controllers of earlier
+//     releases would not understand a new flag for this fault. The broker can still be elected if an operator forces
+//     it, or if the group has no other broker.
 //
 //   - A slave keeps track of the pending transactions (transaction/follow.go). Reason: as a new master, it must accept
 //     commits and rollbacks at once.

@@ -30,12 +30,11 @@ import (
 //   - Follower: the broker copies from the master. It can become the master, or go back to waiting.
 //   - Master: the broker accepts messages. When it loses this role, it goes back to waiting.
 //
-// To go back to waiting, a master closes, opens again and registers again, while the process keeps running. This is
-// called reopening the broker (see ReopenError).
+// A follower becomes the master without closing its store.
 //
-// A follower becomes the master without closing its store. But a replaced master must reopen its store before it
-// becomes a follower, because its log, queues and tables may contain messages that the new master lacks. Reopening
-// recovers the store in the same way as a restart.
+// A replaced master must be reopened: it closes, opens again and registers again, while the process keeps running (see
+// ReopenError). Its log, queues and tables may contain messages that the new master lacks. Reopening recovers the store
+// in the same way as a restart.
 type failover struct {
 	*member
 	identity *replication.Identity
@@ -45,8 +44,7 @@ type failover struct {
 	vitals   vitals
 	// instance is the id of this start of the broker. The broker chooses it at random, and saves it on its disk.
 	instance string
-	// previous holds the ids of earlier starts (see instance), separated by commas. The broker reads them from its
-	// disk.
+	// previous holds the ids of the broker's earlier starts, separated by commas. The broker reads them from its disk.
 	//
 	// The controllers use this list of start ids to detect a broker that runs on an old copy of its data. For example,
 	// the controllers have seen the starts A and B, and the disk is then restored from a copy made before B. The broker
@@ -55,15 +53,15 @@ type failover struct {
 	// suspect is the reason why this broker may have lost messages that it had confirmed, or "" if there is none. A
 	// broker with such a reason is called suspect.
 	suspect string
-	// memory is true if this broker confirms messages before they are on disk (ASYNC_FLUSH).
-	memory bool
-	// weak is true if the setting allAckInSyncStateSet is false. A master may then acknowledge a message before all
-	// in-sync replicas have it. The master may do so only while it holds a lease, which is the controllers' promise to
-	// elect no other master for a short time. See replication.Replica.Leased.
-	weak bool
+	// asyncFlush is true if this broker confirms messages before they are on disk (ASYNC_FLUSH).
+	asyncFlush bool
+	// partialAcks is true if a master may acknowledge a message before all in-sync replicas have it
+	// (allAckInSyncStateSet=false). The master then needs a lease, which is the controllers' promise to elect no other
+	// master for a short time. See replication.Replica.Leased.
+	partialAcks bool
 
-	// savedLog holds the id of the commit log. All replicas of one log have the same id, and unrelated logs have
-	// different ids. The value equals identity.Log, but any goroutine may read this field.
+	// savedLog is a copy of identity.Log, the id of the commit log, that any goroutine may read. All replicas of one
+	// log have the same id, and unrelated logs have different ids.
 	savedLog atomic.Pointer[string]
 	// noRoom is true if the broker is being moved to this server, and the disk here has too little space for the
 	// group's log. roomFor sets it, and heartbeats then report the disk as full.
@@ -88,8 +86,10 @@ type failover struct {
 	// handOver receives a value when the controllers want this master to hand over to another broker.
 	handOver chan struct{}
 	// fullSince is the time at which this master found its disk full. A master with a full disk may delete messages
-	// before they expire. But it first waits for handOverWait, so that a broker with free space can take over. The
-	// field needs no lock, because only the store's cleaner uses it, through mayRemoveEarly.
+	// before they expire. If it has no health advice from the controllers, it first waits for handOverWait, so that a
+	// broker with free space can take over.
+	//
+	// Only the store's cleaner uses the field, in mayRemoveEarly, so it needs no lock.
 	fullSince time.Time
 	// registration is the number that the controllers have assigned to the broker when it registered. The broker gets a
 	// new number each time it starts or reopens. It sends the number in heartbeats and in reports to the master, so
@@ -106,34 +106,34 @@ type failover struct {
 	master string
 	// changed is true if the controllers have given this broker a new role, and the broker has not switched to it yet.
 	changed bool
-	// led is true if the broker has been the master at any time since it was opened, even if it has been replaced
-	// since.
-	led bool
+	// wasMaster is true if the broker has been the master at any time since it was opened. It stays true when the
+	// broker is replaced.
+	wasMaster bool
 	// leaving is true if the broker is about to stop. The broker then does not switch to a new role, even if the
 	// controllers decide one.
 	leaving bool
 	// failed is the error that failover.run has to return, or nil.
 	failed error
-	// settled is the offset at which the log ended when the broker took its current role. A new master serves requests
-	// such as pops and send-backs only once its log is readable up to this offset. See failover.settling.
+	// logEndAtRoleStart is the offset at which the log ended when the broker took its current role. A new master delays
+	// requests such as pops and send-backs until its log is readable up to this offset (see failover.settling).
 	//
 	// The last messages of the log become readable only when the other replicas confirm them. A consumer may already
 	// have received such a message from the old master, and may send it back for a retry. The new master cannot create
 	// that retry until it can read the message.
-	settled int64
-	// numbers is a map from the id of each broker in the group to its newest registration number. Such a number
-	// identifies one start of a broker. The master gets these numbers from the controllers.
+	logEndAtRoleStart int64
+	// registrations maps the id of each broker in the group to its newest registration number, as reported by the
+	// controllers. A broker gets a new number at each start.
 	//
-	// The master adds a follower to the in-sync set only if the follower's reports carry the number in this map. For
-	// example, the map has 5, and a report has 4. That report is from before the follower's restart, when the follower
-	// may have had other data. The controllers would not accept the number 4 either.
-	numbers map[int64]int64
+	// To join the in-sync set, a follower must send this number in its reports. For example, if the map has 5, a report
+	// with 4 is from before the follower's restart, when it may have had other data. The controllers would refuse the
+	// number 4 too.
+	registrations map[int64]int64
 
 	// stops is true once the broker has begun a planned stop. The broker's heartbeats pass this flag to the
 	// controllers.
 	stops atomic.Bool
-	// stopsSent counts the heartbeats that have announced the broker's planned stop, whether they were answered or have
-	// failed. The broker waits briefly until the count reaches the number of controllers. Controllers that miss the
+	// stopsSent counts the finished heartbeats, answered or failed, that have announced the planned stop. Before it
+	// stops, the broker waits briefly until it has sent one to each controller. A controller that misses the
 	// announcement could mistake the stop for a failure.
 	stopsSent atomic.Int32
 }
@@ -144,16 +144,16 @@ const epochFileName = "epochFileCheckpoint"
 
 func newFailover(m *member) *failover {
 	return &failover{
-		member:   m,
-		instance: rand.Text(),
-		memory:   m.d.Files.Flush == store.AsyncFlush,
-		weak:     !m.d.Config().AllAck,
-		numbers:  map[int64]int64{},
-		ready:    make(chan struct{}),
-		wake:     make(chan struct{}, 1),
-		ask:      make(chan struct{}, 1),
-		lost:     make(chan struct{}, 1),
-		handOver: make(chan struct{}, 1),
+		member:        m,
+		instance:      rand.Text(),
+		asyncFlush:    m.d.Files.Flush == store.AsyncFlush,
+		partialAcks:   !m.d.Config().AllAck,
+		registrations: map[int64]int64{},
+		ready:         make(chan struct{}),
+		wake:          make(chan struct{}, 1),
+		ask:           make(chan struct{}, 1),
+		lost:          make(chan struct{}, 1),
+		handOver:      make(chan struct{}, 1),
 	}
 }
 
@@ -169,8 +169,8 @@ func (f *failover) open(
 		return err
 	}
 	f.savedLog.Store(new(f.identity.Log))
-	// If the broker is reopening, d.Reopened may say that the log must be truncated, or that confirmed messages may be
-	// lost. Save that to disk before acting on it, so that the broker still knows it after a crash.
+	// When the broker is reopened, d.Reopened may say that the log must be truncated, or that confirmed messages may be
+	// lost. Save these facts before acting on them, so that they survive a crash.
 	if e := d.Reopened; e != nil && (e.truncate || e.suspect != "") {
 		if err := f.saveReopening(e); err != nil {
 			return err
@@ -204,7 +204,7 @@ func (f *failover) open(
 	if _, err := f.epochs.Repair(); err != nil {
 		f.log.Warn("cannot write the epochs of the log and their backup again", "err", err)
 	}
-	if f.weak {
+	if f.partialAcks {
 		f.log.Warn("allAckInSyncStateSet=false: the last acknowledged messages are lost if inSyncReplicas brokers "+
 			"fail at the same time",
 			"inSyncReplicas", d.Config().Replicas)
@@ -213,9 +213,8 @@ func (f *failover) open(
 	st.SameBoot = f.identity.Boot == d.Boot.ID()
 	st.End = max(f.identity.End, 0)
 	st.Group = storeGroup{f}
-	// Hide each message from consumers until the replicas have confirmed it, so that no consumer reads a message that
-	// then disappears in a failover. The option Wait turns this on. The option Keep leaves the message hidden even
-	// after its send has timed out.
+	// Hide each message from consumers until the replicas have confirmed it (Wait), even if its send has timed out
+	// (Keep). A consumer must not read a message that later disappears in a failover.
 	f.replicas.release = store.Release{Wait: true, Keep: true}
 	master.Group = f
 	master.Timing = groupTiming
@@ -237,18 +236,18 @@ func (f *failover) saveReopening(e *ReopenError) error {
 		s.Suspect = cmp.Or(e.suspect, s.Suspect)
 		if e.truncate {
 			s.End = e.end
-			s.Old = e.old
+			s.Old = e.tooFarBehind
 		}
 	}
 	err := f.identity.Save(change)
-	if !vfs.Exhausted(err) || !e.truncate || e.end >= 0 || !e.old {
+	if !vfs.Exhausted(err) || !e.truncate || e.end >= 0 || !e.tooFarBehind {
 		return err
 	}
 	// The disk is too full to write config/replica.json. Delete this broker's log to free space, and try again. With an
 	// empty suffix, SetAside deletes the files instead of renaming them.
 	//
-	// The broker would delete this log anyway when it reopens. The log is too far behind to be continued (e.old): the
-	// master has already removed the messages that come next.
+	// The broker would delete this log anyway when it reopens, because the log is too far behind: the master has
+	// already removed the messages that come next.
 	if err := store.SetAside(f.d.FS, &f.d.Files, ""); err != nil {
 		return err
 	}
@@ -280,11 +279,10 @@ func (f *failover) logOpened() error {
 		return err
 	}
 	newest := f.identity.Epoch
-	// If a Java broker has run on this store, assume that messages may be lost, because a Java broker records no losses
-	// in config/replica.json.
+	// Check whether a Java broker has run on this store. Goddard writes each new epoch to config/replica.json first,
+	// and then to the epoch file. A Java broker writes only the epoch file, so it can leave a newer epoch there.
 	//
-	// The sign of such a run is that the epoch file (f.epochs) has a newer epoch than config/replica.json. Goddard
-	// writes each new epoch to config/replica.json first, whereas a Java broker writes only the epoch file.
+	// After such a run, assume that messages may be lost, because a Java broker does not record its losses.
 	if e := f.epochs.All(); len(e) > 0 && e[len(e)-1].Number > newest {
 		newest = e[len(e)-1].Number
 		f.suspect = cmp.Or(f.suspect, "its newest epoch is not known to it")
@@ -359,7 +357,7 @@ func (f *failover) learn(d replication.Decision, masterAddr string) {
 	}
 	changed := f.replica.Learn(d)
 	f.changed = f.changed || changed
-	deposed := changed && f.led
+	deposed := changed && f.wasMaster
 	f.mu.Unlock()
 	if deposed {
 		f.close()
@@ -381,19 +379,18 @@ func (f *failover) masterAddr() string {
 	return f.master
 }
 
-// delaysMaster reports whether this broker is a replaced master that is still in the in-sync set, and is not about to
-// stop. Such a broker delays all sends: the new master waits for every in-sync replica, and this broker copies nothing
-// until it has been reopened as a follower.
+// delaysMaster reports whether this broker is a replaced master that holds up the sends of the new master. It does so
+// while it is still in the in-sync set, because it copies nothing until it has been reopened as a follower. The result
+// is false if the broker is about to stop.
 //
-// While delaysMaster is true, this broker should not forward sends to the new master. The client would never get the
-// response:
-//  1. The new master waits for this broker, the old master, to copy the message.
-//  2. The old master can copy only as a follower. To become a follower, it must shut down and open again.
-//  3. Shutting down closes the client's connection.
+// While the result is true, this broker should not forward sends. The client would never get the response:
+//  1. The new master waits for this broker to copy the message.
+//  2. To start copying, this broker must close and open again.
+//  3. Closing the broker also closes the client's connection.
 func (f *failover) delaysMaster() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.led && !f.leaving && slices.Contains(f.replica.Decision().InSync, f.identity.ID)
+	return f.wasMaster && !f.leaving && slices.Contains(f.replica.Decision().InSync, f.identity.ID)
 }
 
 // addr returns the address of the broker's main port.
@@ -442,10 +439,10 @@ func (f *failover) followDecisions(ctx context.Context) error {
 		}
 		f.mu.Lock()
 		changed := f.changed && !f.leaving
-		led := f.led
+		wasMaster := f.wasMaster
 		failed := f.failed
 		f.mu.Unlock()
-		if failed == nil && changed && led {
+		if failed == nil && changed && wasMaster {
 			failed = f.unusable()
 			if failed == nil {
 				failed = &ReopenError{Reason: "it is no longer the master of its group"}
@@ -507,8 +504,8 @@ func (f *failover) begin() ([]background.Task, error) {
 		f.replica.Begin(f.now(), end)
 		role := f.replica.Role()
 		f.changed = false
-		f.led = role == replication.RoleMaster
-		f.settled = end
+		f.wasMaster = role == replication.RoleMaster
+		f.logEndAtRoleStart = end
 		f.mu.Unlock()
 		f.log.Info("role in the group", "role", role, "epoch", d.Epoch, "master", masterAddr, "in_sync", d.InSync,
 			"log_end", end)
@@ -534,11 +531,9 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	// Refuse to become the master if this broker has failed to apply a change to its tables (topics, offsets and so
 	// on). The other brokers copy the master's tables, so the whole group would lose that change.
 	//
-	// Become the master anyway if the controllers knew that this broker may lack data. They elect such a broker only if
-	// an operator demands it, or if the group has no other broker. They knew if both of these are true:
-	//   - The broker warned them when it registered (f.suspect is set).
-	//   - The broker has not copied all tables from a master since then (WasComplete is false). A full copy repairs the
-	//     tables, so a change that is missing after it is a new loss.
+	// The exception is a loss that the controllers knew of when they elected this broker, for example at an operator's
+	// demand. They knew of it if the broker registered as suspect. But a full copy of the tables (WasComplete) repairs
+	// that old loss, so a change that is missing after the copy is a new loss.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}
@@ -597,8 +592,8 @@ func (f *failover) unready() string {
 	return ""
 }
 
-// refusalOfGroup returns the reason why this broker can neither accept a message now nor forward it to the master. It
-// returns nil if the broker can do either, or is a mirror. It implements store.Group.Refusal.
+// refusalOfGroup returns nil if this broker can accept a message now, or can forward it to the master. Otherwise it
+// returns the reason for the refusal. It implements store.Group.Refusal.
 func (f *failover) refusalOfGroup() error {
 	if f.mirroring.Load() {
 		// This broker is a mirror: it copies a broker of another cluster, and refuses all sends from clients. That is

@@ -30,7 +30,7 @@ func (f *failover) membership() *replication.Membership {
 		Truncate: f.truncate,
 		Replace: func(old bool) error {
 			reason := "it has to copy the whole log of the master"
-			err := &ReopenError{Reason: reason, truncate: true, end: -1, old: old, suspect: reason}
+			err := &ReopenError{Reason: reason, truncate: true, end: -1, tooFarBehind: old, suspect: reason}
 			f.fail(err)
 			return err
 		},
@@ -99,7 +99,7 @@ func (f *failover) unusable() error {
 		return nil
 	}
 	suspect := ""
-	if f.memory {
+	if f.asyncFlush {
 		suspect = protocol.SuspectMemory
 	}
 	return f.copyAgain(f.store.Info().Flushed, "its log could not be written: "+err.Error(), suspect)

@@ -77,7 +77,7 @@ func (f *failover) watch(ctx context.Context) error {
 			f.d.Isolated()
 			f.store.FailWaiting(ErrIsolated)
 		}
-		// With allAckInSyncStateSet=false (f.weak), followers may lack acknowledged messages. Even an urgent switch
+		// With allAckInSyncStateSet=false, followers may lack acknowledged messages. Even an urgent switch
 		// then has to wait until they have caught up.
 		urgent := handOver && advice.Urgent
 		switch fault := f.logFault(ahead && (urgent || !advice.Judged)); {
@@ -88,7 +88,7 @@ func (f *failover) watch(ctx context.Context) error {
 				"the disk of this broker does not work, another one has to become the master", "err", fault,
 				events.Health.Attr())
 			asking.Go(func() { f.resign(0, false) })
-		case urgent && !f.weak:
+		case urgent && !f.partialAcks:
 			resignedAt = time.Now()
 			f.log.Info("a healthier broker becomes the master")
 			asking.Go(func() { f.resign(resignWait, false) })
@@ -132,7 +132,7 @@ func (f *failover) update() {
 			r := store.Release{Wait: true, Keep: true}
 			// The waiting messages of a replaced master must fail, because the broker cannot be opened again while its
 			// tasks wait for them.
-			if f.led {
+			if f.wasMaster {
 				r.Failed = ErrDeposed
 			}
 			return r
@@ -149,7 +149,7 @@ func (f *failover) update() {
 	if confirmed > 0 {
 		f.store.Confirm(confirmed)
 	}
-	if f.weak {
+	if f.partialAcks {
 		f.store.ConfirmWith(f.copiedTo)
 	}
 }
@@ -157,7 +157,7 @@ func (f *failover) update() {
 // leastCopies returns the number of brokers that must have a message before the master answers with success.
 func (f *failover) leastCopies() int {
 	cfg := f.d.Config()
-	if f.weak {
+	if f.partialAcks {
 		return int(max(cfg.MinInSync, cfg.Replicas))
 	}
 	return int(cfg.MinInSync)
@@ -190,7 +190,7 @@ func (f *failover) renew(epoch int32, sent time.Duration) {
 func (f *failover) settling() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.led && f.store.Readable() < f.settled
+	return f.wasMaster && f.store.Readable() < f.logEndAtRoleStart
 }
 
 // Epochs implements replication.Group.
@@ -205,7 +205,7 @@ func (f *failover) Reported(id, registration, offset int64) {
 	defer f.mu.Unlock()
 	// The controllers would refuse a follower with another registration number as a member, so messages must not wait
 	// for that follower. Controllers of older releases send no numbers.
-	if len(f.numbers) > 0 && f.numbers[id] != registration {
+	if len(f.registrations) > 0 && f.registrations[id] != registration {
 		registration = 0
 	}
 	f.replica.Report(id, registration, offset, f.now())
@@ -217,7 +217,7 @@ func (f *failover) learnRegistrations(known map[int64]int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for id, n := range known {
-		f.numbers[id] = max(f.numbers[id], n)
+		f.registrations[id] = max(f.registrations[id], n)
 	}
 }
 

@@ -18,10 +18,9 @@ import (
 // source cluster. Only then does the broker register with the mirror's own controllers. From then on, the broker takes
 // part in elections like any other broker. The file failover.go describes these elections.
 //
-// An epoch is the part of a log that one elected master has written. After an election, brokers compare the epochs of
-// their logs to find the part that the logs have in common. So the messages that a mirror has copied from its source
-// need an epoch, too. At the promotion, all of these messages are put into a single epoch, with the number
-// protocol.MirrorEpoch.
+// Every message in a log must belong to an epoch, the term of one master. After an election, brokers compare their
+// epochs to find the part that their logs have in common. So the promotion puts all messages that the mirror has copied
+// into a single epoch, with the number protocol.MirrorEpoch.
 
 // attachMirror prepares a broker of a mirror cluster to copy messages from the source cluster. It gives the broker's
 // store, which must be open, to the component that does the copying. On other brokers, attachMirror does nothing.
@@ -61,9 +60,9 @@ func (f *failover) endsInMirror() bool {
 	return f.d.Mirror != nil && len(all) == 1 && all[0].Number == protocol.MirrorEpoch
 }
 
-// describeMirror sets the broker id that a broker of a mirror reports to the name servers. A mirror is a cluster that
-// copies another cluster. It has no real master, because all its brokers only copy. But admin tools send their requests
-// only to masters. So one broker in each group of the mirror reports the id of a master.
+// describeMirror sets the broker id that a broker of a mirror cluster reports to the name servers. A mirror has no
+// master, because all its brokers only copy another cluster. But admin tools send their requests only to masters, so
+// one broker in each group reports the id of a master.
 func (f *failover) describeMirror(b *registration.Broker) {
 	b.ID = f.d.Mirror.Standing().BrokerID
 	if b.ID == protocol.MasterID {
@@ -99,8 +98,8 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// Clear the remark, so that router.Signer signs the request with the mirror's credentials for the source
-		// cluster. It does not sign requests with the remark ForwardedMark.
+		// Have the request signed with the mirror's credentials for the source cluster. For that, the remark must be
+		// cleared, because router.Signer skips requests that are marked as forwarded.
 		//
 		// Only a caller with the cluster key may use these credentials. Such a caller is one of the mirror's own
 		// servers, such as the gRPC endpoint, and has already checked its client's rights.

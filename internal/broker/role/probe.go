@@ -57,7 +57,7 @@ func (p Probe) HandOver(wait time.Duration) { p.f.resign(wait, true) }
 func (p Probe) SettleAt(offset int64) {
 	p.f.mu.Lock()
 	defer p.f.mu.Unlock()
-	p.f.settled = offset
+	p.f.logEndAtRoleStart = offset
 }
 
 // Reported is called for the report of a follower.
@@ -67,5 +67,5 @@ func (p Probe) Reported(id, registration, offset int64) { p.f.Reported(id, regis
 func (p Probe) Inspect(use func(r *replication.Replica, now time.Duration, registrations map[int64]int64)) {
 	p.f.mu.Lock()
 	defer p.f.mu.Unlock()
-	use(p.f.replica, p.f.now(), p.f.numbers)
+	use(p.f.replica, p.f.now(), p.f.registrations)
 }

@@ -11,5 +11,5 @@ func (r *Role) Replaced() bool {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.led && f.changed && !f.leaving
+	return f.wasMaster && f.changed && !f.leaving
 }

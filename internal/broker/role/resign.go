@@ -93,7 +93,7 @@ func (f *failover) resign(wait time.Duration, planned bool) bool {
 	}
 	f.close()
 	accepted := f.store.Accepted()
-	if f.weak && wait > 0 {
+	if f.partialAcks && wait > 0 {
 		wait = weakResignWait
 	}
 	for end := time.Now().Add(wait); time.Now().Before(end) && !f.copied(accepted); {

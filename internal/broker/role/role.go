@@ -55,12 +55,12 @@ type Deps struct {
 	// Server is the id of the server process in which this broker runs. A server can run brokers of several broker
 	// groups, and all of them report this id to the controllers.
 	Server string
-	// Groups is the number of broker groups for which this server is configured to run a broker. The broker reports it
-	// to the controllers, which raise the cluster's number of groups per server to at least this value.
+	// Groups is the number of broker groups that this server is configured to run. The broker reports it to the
+	// controllers. If the cluster has fewer groups per server, they raise its number to this value.
 	Groups int
-	// Copying is a function that reports whether a replica of the broker group is being moved to this server. Such a
-	// replica must first copy the master's log. The second result limits the speed of that copy, in bytes per second,
-	// and 0 means no limit. The function may be nil.
+	// Copying reports whether this broker is a replica that is being moved to this server, and so must first copy the
+	// master's log. The rate limits the speed of that copy, in bytes per second, and 0 means no limit. The function may
+	// be nil.
 	Copying func() (moving bool, rate int64)
 	// ClockOffset returns how far the clock of this machine is ahead of the clocks of most other servers. The function
 	// may be nil.
@@ -122,8 +122,8 @@ type member struct {
 	// handedOver is true after this broker, which is about to stop, has passed the master role to another broker in
 	// Role.HandOver.
 	handedOver atomic.Bool
-	// mastering is canceled when Role.HandOver has passed the master role to another broker. The background tasks that
-	// write to the log then stop.
+	// mastering is the context of the master's background tasks that write to the log. It is canceled when
+	// Role.HandOver has passed the master role to another broker.
 	mastering     context.Context
 	stopMastering context.CancelFunc
 	// forwarded is the number of client requests that this broker is forwarding to its master at the moment.
@@ -279,12 +279,11 @@ func (r *Role) Run(ctx context.Context) error {
 // Clients stay connected during the promotion. The slave may still hold client requests that it could not forward to
 // the old master. It serves these requests itself as soon as it is the master.
 //
-// When the broker's tables (topics, offsets and so on) are complete, promote calls "ready" to ask whether the broker
-// can accept sends:
-//   - If the first result is not nil, the broker becomes the master, but refuses sends with that error. For example,
-//     too few replicas are in sync. A background task checks regularly whether the refusal can end.
-//   - If the second result is not nil, the promotion fails.
-func (m *member) promote(kind Kind, ready func() (*protocol.Error, error)) error {
+// When the broker's tables (topics, offsets and so on) are complete, promote calls checkReady, which has two results:
+//   - A refusal, for example because too few replicas are in sync. The broker still becomes the master, but refuses
+//     sends with that error. A background task checks regularly whether the refusal can end.
+//   - An error, which makes the promotion fail.
+func (m *member) promote(kind Kind, checkReady func() (*protocol.Error, error)) error {
 	m.advance(following, promoting, ErrFollower)
 	if err := m.d.Assign(Identity{kind, protocol.MasterID}); err != nil {
 		return err
@@ -292,7 +291,7 @@ func (m *member) promote(kind Kind, ready func() (*protocol.Error, error)) error
 	if err := m.state.Lead(); err != nil {
 		return err
 	}
-	refusal, err := ready()
+	refusal, err := checkReady()
 	if err != nil {
 		return err
 	}
@@ -301,8 +300,8 @@ func (m *member) promote(kind Kind, ready func() (*protocol.Error, error)) error
 	return nil
 }
 
-// settlePause is how often a new master checks whether the messages of the old master have become readable. They become
-// readable when the other replicas have confirmed that they have them, too.
+// settlePause is how often a new master checks whether the other replicas have confirmed the messages of the old
+// master, which makes these messages readable.
 const settlePause = 10 * time.Millisecond
 
 // masterTasks returns the background tasks of a master.
@@ -346,13 +345,14 @@ func reopenForQueueType(err error) error {
 func (r *Role) Settling() bool { return r.mode.settling() }
 
 // LacksTables reports whether the broker is a slave that has not copied the master's tables (topics, offsets and so on)
-// since it was opened. It is always false in a group without controllers. It is also false in a mirror (a standby
-// cluster) that has completed its first copy of the tables.
-//
-// The tables of such a slave may be wrong, so it must refuse requests that need them, with ErrFollower. Otherwise:
+// since it was opened. Its own tables may then be wrong, so it must refuse requests that need them, with ErrFollower.
+// Answering them could make a consumer skip messages:
 //  1. A master loses its disk, and restarts as a slave with empty tables.
 //  2. A consumer with an old route asks this broker for its offset, and gets the answer "not found".
 //  3. The consumer acts as if its group were new. It may start at the end of the queue, and skip unread messages.
+//
+// The result is always false in a group without controllers. In a mirror (a standby cluster), it is false from the
+// first complete copy of the tables on.
 func (r *Role) LacksTables() bool {
 	if r.mirroring.Load() && r.d.Mirror.HasTables() {
 		return false
@@ -417,26 +417,26 @@ func (r *Role) Leave() { r.mode.leave() }
 // log.
 type ReopenError struct {
 	Reason string
-	// UseEdits tells the reopened broker to load state files that an operator has edited. A broker alone cannot tell an
+	// UseEdits tells the reopened broker to load state files that an operator has edited. One broker cannot tell an
 	// edit from damage, so it first asks the other brokers of its group:
 	//  1. An operator stops the brokers of a group, and edits a state file on each of them.
-	//  2. Each broker keeps a second copy of the file. It starts with that copy, which is unchanged.
-	//  3. The broker asks the other brokers whether their file has changed too. The changes need not be the same.
-	//  4. If one of them reports an unchanged file, the broker rejects the edit.
-	//  5. Otherwise the broker reopens with UseEdits once a majority of the group, counting itself, has answered.
+	//  2. Each broker starts with its second, unchanged copy of that file.
+	//  3. The broker asks the others whether their file has changed too. The changes need not be the same.
+	//  4. If any of them reports an unchanged file, the broker rejects the edit.
+	//  5. If a majority of the group, including this broker, has a changed file, the broker reopens with UseEdits.
 	//
 	// See inventory.Options.UseEdits.
 	UseEdits bool
-	// truncate is true if the commit log has to be truncated. The field "end" says at which offset.
+	// truncate is true if the commit log has to be truncated.
 	truncate bool
 	// end is the physical offset at which the log must be truncated. The value -1 means that the whole log is unusable.
 	end int64
-	// old is true if this broker must replace its log only because the log is too far behind. The master has already
-	// removed the messages that this broker would have to copy next. The two logs do not conflict.
-	old bool
-	// suspect is a text that says why the broker may have lost confirmed messages, such as "the commit log is damaged".
-	// Confirmed messages are those that the broker has acknowledged to its master or to producers. The text is "" if no
-	// such loss is suspected. The broker sends the text to the controllers when it registers again.
+	// tooFarBehind is true if the log must be replaced because the master has already removed the messages that this
+	// broker would have to copy next. The two logs do not conflict.
+	tooFarBehind bool
+	// suspect is the reason why the broker may have lost messages that it has acknowledged to its master or to
+	// producers, such as "the commit log is damaged". It is "" if there is none. The broker sends the reason to the
+	// controllers when it registers again.
 	suspect string
 }
 

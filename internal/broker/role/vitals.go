@@ -24,10 +24,9 @@ const (
 	// adviceLifetime is how long a broker follows the latest advice from the controllers' leader. The advice says, for
 	// example, which slow brokers to keep out of the in-sync set.
 	//
-	// The lifetime must be longer than an election of that leader, because no advice arrives during the election.
-	//
-	// Advice expires because a new leader may run an older release, which never sends advice. Without an expiry, the
-	// broker would follow the previous leader's advice forever.
+	// Advice must expire, because a new leader may run an older release that sends none. The broker would then follow
+	// the previous leader's advice forever. But the advice must outlast an election of the leader, during which no
+	// advice arrives.
 	adviceLifetime = 5 * time.Second
 	// clockTolerance is how far a clock may differ from those of the other servers before it counts as wrong.
 	clockTolerance = 2 * time.Second
@@ -64,7 +63,7 @@ func (f *failover) measure(ctx context.Context) error {
 			Syncs:       disk.Syncs,
 			WriteTime:   disk.WriteTime,
 			SyncTime:    disk.SyncTime,
-			AsyncFlush:  f.memory,
+			AsyncFlush:  f.asyncFlush,
 			FailedReads: disk.FailedReads,
 			LogEnd:      f.store.LogEnd(),
 			Confirmed:   f.store.Readable(),
@@ -115,9 +114,9 @@ func (f *failover) healthReport() health.Report {
 
 // noteRoundTrip stores how long a heartbeat to a controller took.
 //
-// The argument failedEarly is true if the heartbeat failed before its timeout, for example because the connection was
-// refused. Such a heartbeat does not measure the speed of the network, so its duration is not stored. The previous
-// duration is deleted, too. Otherwise every health sample would reuse that old value while the controller is down.
+// A heartbeat that failed before its timeout (failedEarly), such as a refused connection, says nothing about the speed
+// of the network. In that case noteRoundTrip only deletes the previous duration, so that health samples do not keep
+// reusing it while the controller is down.
 func (v *vitals) noteRoundTrip(controller string, took time.Duration, failedEarly bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
