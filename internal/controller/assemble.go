@@ -12,9 +12,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
-// assemble creates the parts of a controller and connects them. Each part depends only on parts that are created before
-// it. The exception is c.consensus, the loop that runs raft. It calls three parts that are created later, so assemble
-// attaches them at the end:
+// assemble creates the parts of a controller and connects them. Each part is created after the parts that it uses. The
+// exception is c.consensus, the loop that runs raft. It is created early, and gets these three parts at the end:
 //   - the state machine
 //   - the outbox, which sends raft messages to the other controllers
 //   - the driver, which runs the other parts after each step of raft

@@ -69,22 +69,22 @@
 //
 //   - The controllers detect a broker that runs on an old copy of its data (State.register). At each start, a broker
 //     adds a random string to a list that it saves with its data. It sends the list when it registers. If the list
-//     lacks the string of the previous registration, the data is an old copy. Reason for not simply counting the
-//     starts: a broker that was restored from a backup could reach the expected count just by starting again.
+//     lacks the string of the previous registration, the data is an old copy. Reason for random strings: a counter of
+//     starts would not do, because a restored broker could reach the expected count just by starting again.
 //   - A broker sends its cluster's id with its requests, and forwarder.ofThisCluster refuses the id of another cluster.
 //     Reason: otherwise a controller that was started with another cluster's data directory could tell the broker to
 //     follow the wrong master.
 //
 // These decisions concern changes of the in-sync set:
 //
-//   - Once State.alter has refused a request as outdated, it also refuses every duplicate. It checks requests against
-//     counters that only grow, such as the version of the set. Reason: otherwise a delayed duplicate of the request
-//     could succeed, and change the set without the master's knowledge.
+//   - A request that was refused as outdated can never succeed later, because State.alter compares it with counters
+//     that only grow, such as the version of the set. Reason: a delayed duplicate of the request must not change the
+//     set without the master's knowledge.
 //   - If a master asks to remove all its followers, those that still run stay in the set (registry.proposeSet). The
 //     response tells the master which brokers are in the set. Reason: new messages should get a second copy.
-//   - If a master asks to remove all its followers and the controller keeps them all, the request still counts as a
-//     success. Reason: only a success increases the set's version, which makes duplicates of the request invalid. After
-//     a refusal, a delayed duplicate could remove the followers without the master's knowledge.
+//   - A request to remove all followers succeeds even if they all stay in the set. Reason: a success increases the
+//     set's version, which makes duplicates of the request invalid. After a refusal, a delayed duplicate could still
+//     remove the followers without the master's knowledge.
 //
 // These decisions concern the election of masters:
 //
@@ -104,18 +104,16 @@
 //     server B, one group's master role moves from A to B. So 3 and 1 masters become 2 and 2, but 2 and 1 stay as they
 //     are. Reason: each move makes the difference smaller, so masters never move back and forth.
 //   - If each broker group is on only some of the servers (State.Placement is set), each group has a preferred master
-//     (placement/masters.go). Reason: balancing two servers at a time does not work here. A server with too many
-//     masters may share no broker group with a server that has too few, so it could not hand over any master to that
-//     server.
+//     (placement/masters.go). Reason: balancing two servers at a time does not work here. A server can hand a master
+//     role only to a server that runs the same group, and the two servers may have no group in common.
 //   - The flag --replicas applies only when a cluster is created (newPlacement). Reason: a changed flag or an upgraded
 //     Helm chart must not delete replicas, and servers with different flags must not work against each other.
 //
 // These decisions concern the raft cluster that the controllers form:
 //
-//   - Each message between controllers carries the sender's id and address. So a controller learns when another server
-//     has a new address, and uses that address before raft has stored it (addresses.go). Reason: only a leader can
-//     store addresses. If all servers get new addresses at once, they must find each other before they can elect a
-//     leader.
+//   - Each message between controllers carries the sender's id and address. A controller uses a new address at once,
+//     before raft has stored it (addresses.go). Reason: if all servers get new addresses together, they must find each
+//     other before they can elect a leader, and only a leader can store addresses.
 //   - In a cluster of two servers, only one controller is a voter. Reason: a majority of two voters needs both, so the
 //     failure of either server would stop raft. In a cluster of three, all three vote (see the function "voters").
 //   - If the leader's port refuses connections, the other controllers assume that the leader's process has ended. They

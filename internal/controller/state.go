@@ -24,9 +24,10 @@ type State struct {
 	// DefaultGroup is the name of the broker group with which the cluster begins, usually "broker-a". All servers use
 	// this name as the default of the setting brokerName.
 	DefaultGroup string `json:"defaultGroup"`
-	// GroupCount is the number of broker groups in a cluster where every server runs every group (Placement is nil).
-	// With the value 2, each server runs one broker of broker-a and one of broker-b (see ServerGroups). In a new
-	// cluster, the value is 0 until a server with a broker has reported the number.
+	// GroupCount is the number of broker groups that each server runs. For example, with the value 2, each server runs
+	// one broker of broker-a and one of broker-b (see ServerGroups). It applies only while Placement is nil.
+	//
+	// In a new cluster, the value is 0 until a server with a broker has reported the number.
 	GroupCount int `json:"groupCount"`
 	// Groups lists the broker groups, sorted by name.
 	Groups []*Group `json:"groups"`
@@ -45,19 +46,19 @@ type State struct {
 	// Each entry is the Replica.Instance of a broker, and the newest entry is last.
 	Released []string `json:"released,omitempty"`
 
-	// Mirror holds the state of a mirror, which is a cluster that copies another cluster. It is nil unless this cluster
-	// was created as a mirror.
+	// Mirror is set if this cluster was created as a mirror, a cluster that copies another one. It holds the state of
+	// that mirror.
 	Mirror *Mirror `json:"mirror,omitempty"`
 
 	// Metadata holds topics, consumer groups, settings and users. It stays nil as long as any controller runs an older
 	// version of Goddard that does not have this field.
 	Metadata *Metadata `json:"metadata,omitempty"`
-	// RefuseOlder causes a JSON decoding error in versions of Goddard that lack the field Metadata, so that they cannot
-	// load this state. An old controller would otherwise silently drop Metadata, and its state would differ from that
-	// of the other controllers. RefuseOlder is set whenever Metadata is set.
+	// RefuseOlder keeps versions of Goddard that lack the field Metadata from loading this state. They would silently
+	// drop Metadata, and their state would differ from that of the other controllers. The field is set whenever
+	// Metadata is set.
 	//
-	// To cause the decoding error, RefuseOlder has the JSON key "GroupCount". Go's JSON decoder ignores case, so an old
-	// version takes this key for its own key "groupCount". It then expects an int, finds a string, and fails.
+	// It works through its JSON key. Go's JSON decoder ignores case, so an old version takes "GroupCount" for its own
+	// key "groupCount". It expects an int, finds a string, and fails.
 	RefuseOlder string `json:"GroupCount,omitempty"`
 
 	// Format is the highest version of the data format that the servers of the cluster may write. It is set when an
@@ -66,11 +67,11 @@ type State struct {
 	// If Format is 0, the limit is version 4 (dataformat.LastAutomatic). Up to that version, a server begins to write a
 	// newer format as soon as a feature needs it, without waiting for an operator.
 	Format int `json:"dataFormat,omitempty"`
-	// RefuseFormat4 causes a JSON decoding error in versions of Goddard that lack the field Format, so that they cannot
-	// load this state. RefuseFormat4 is set whenever Format is set.
+	// RefuseFormat4 keeps versions of Goddard that lack the field Format from loading this state. It is set whenever
+	// Format is set.
 	//
-	// To make old versions fail, RefuseFormat4 has the JSON key "DefaultGroup". Go's JSON decoder ignores case, so an
-	// old version takes this key for its own key "defaultGroup". It then expects a string, finds a number, and fails.
+	// It works through its JSON key. Go's JSON decoder ignores case, so an old version takes "DefaultGroup" for its own
+	// key "defaultGroup". It expects a string, finds a number, and fails.
 	RefuseFormat4 int `json:"DefaultGroup,omitempty"`
 }
 
@@ -94,11 +95,11 @@ type Group struct {
 	NextID int64 `json:"nextId"`
 	// Replicas lists the brokers of the group, sorted by id.
 	Replicas []*Replica `json:"replicas"`
-	// Origin is the id of the server that created the cluster, if that server already had messages of this group. It is
-	// "" if the server had no messages or was removed. The id has the same form as Replica.Server.
+	// Origin names the server that created the cluster, if that server brought messages of this group with it. The
+	// group's first election waits for the broker of that server, so that these messages are not lost. The value is a
+	// server id as in Replica.Server. It is "" if the server had no messages, or was removed.
 	//
-	// The group's first election waits for the broker of this server, so that its messages are not lost. Holders does
-	// the same for several servers, but earlier releases read only Origin.
+	// Holders does the same for several servers, but earlier releases read only Origin.
 	Origin string `json:"origin,omitempty"`
 	// Holders lists the ids of the servers that brought messages of this group into the new cluster. For example, a
 	// server may have run alone before the cluster was created. The first election waits until the brokers of these
@@ -129,15 +130,15 @@ type Replica struct {
 	// Lease is true if the broker, as master, needs a lease: a permission from the controllers to acknowledge messages
 	// for a limited time. Brokers that run with allAckInSyncStateSet=false need a lease.
 	Lease bool `json:"lease"`
-	// Since is the epoch from which this broker may be a follower. It may be the master only in a later epoch. For
-	// example, with the value 5, it may be the master from epoch 6 on.
+	// Since is the last epoch in which this broker must not be the master. For example, with the value 5, it may be a
+	// follower in epoch 5, and the master from epoch 6 on.
 	//
-	// The broker may have been the master of epoch 5 before, and have lost messages that it wrote then. If it continued
-	// as master in epoch 5, it would write different messages with the same epoch and offsets.
+	// The reason is that the broker may have been the master of epoch 5 before, and have lost messages that it wrote
+	// then. If it continued as master in epoch 5, it would write different messages with the same epoch and offsets.
 	//
 	// Since is set to the group's present epoch in two cases:
 	//   - The broker is added to the group. It could be a former member that has lost its disk.
-	//   - clearSuspects clears the broker's field Suspect. The broker may still lack the lost messages.
+	//   - The broker stops being suspect (clearSuspects). It may still lack the lost messages.
 	Since int32 `json:"since"`
 }
 
@@ -187,9 +188,9 @@ func (s *State) removeNode(id uint64) {
 	s.Removed = s.Removed[max(len(s.Removed)-maxRemoved, 0):]
 }
 
-// ServerOf returns the server on which the broker r runs. Normally it finds the server by the id that the broker has
-// reported. But that id may match no server, for example if the broker runs in a process without a controller. ServerOf
-// then compares the broker's host with the hosts of the servers, and returns nil unless exactly one matches.
+// ServerOf returns the server on which the broker r runs, or nil if that is unclear. It first looks for the server id
+// that the broker has reported. That id may match no server, for example if the broker runs in a process without a
+// controller. ServerOf then returns the server on the broker's host, if there is exactly one.
 func (s *State) ServerOf(r *Replica) *Node {
 	var onHost []*Node
 	for i := range s.Nodes {
@@ -359,9 +360,8 @@ type Register struct {
 	// Instance is a random string that the broker's process generated at its start. It is "" for a Java broker. A Java
 	// broker's Replica.Instance comes from its earlier request for an id, and not from this event.
 	Instance string
-	// Previous is a list of Instance strings that the broker keeps in its store. It begins with the string of the last
-	// completed registration. If the broker has started since then without completing a registration, the strings of
-	// those starts follow. The string of the present start is not included.
+	// Previous lists the Instance strings of the broker's earlier starts, which the broker keeps in its store. The
+	// first is from the last start that completed its registration. The others are from later starts that did not.
 	//
 	// The controllers use the list to detect a broker that was restored from an old backup:
 	//  1. A broker registers with the Instance "A". An operator makes a backup of its store.
@@ -400,9 +400,8 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	}
 	g := s.addGroup(e.Cluster, e.Group)
 	r := g.Replica(e.ID)
-	// An unknown e.ID usually means that the broker must be added to the group. But the request may be a retry whose
-	// first attempt has already added the broker. To avoid adding it twice, also look it up by e.Instance, the random
-	// string that identifies its process.
+	// A new broker has no id yet. But its request may be a retry, and the first attempt may already have added it. So
+	// also look it up by e.Instance, the random string that identifies its process.
 	if r == nil {
 		r = g.withInstance(e.Instance)
 	}
@@ -427,11 +426,10 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	case r.Instance == e.Instance: // This process is already registered, and has only repeated its request.
 		return g, r, nil
 	case r.Registration > 0 && !slices.Contains(e.Previous, r.Instance):
-		// The request is outdated: e.Previous lacks r.Instance, which identifies the broker's last registered start.
-		// Refuse the registration and change nothing. There are two possible causes:
-		//   - The broker runs on a copy or an old backup of its store, and has read e.Previous from there. The response
-		//     tells the broker the missing string. The broker adds it to Previous, sets Suspect ("may have lost
-		//     messages"), and registers again.
+		// The sender does not know of the broker's last registered start (r.Instance). Refuse the request and change
+		// nothing. There are two possible causes:
+		//   - The broker runs on a copy or an old backup of its store. The response tells it the missing string. The
+		//     broker then registers again with that string, and reports that it may have lost messages.
 		//   - An earlier process of the broker sent the request, and the network delayed it. Accepting the request
 		//     would overwrite the registration of the process that runs now.
 		return g, r, protocol.Errorf(protocol.ControllerBrokerIDInvalid, "broker %d has an old copy of its data", r.ID)
@@ -538,11 +536,11 @@ type Alter struct {
 	InSync []int64
 	// SetEpoch is the version of the in-sync set that the master wants to replace.
 	SetEpoch int32
-	// Registrations maps the id of each broker that joins the in-sync set to that broker's start count
-	// (Replica.Registration), as the master knows it.
+	// Registrations holds, by broker id, the registration number (Replica.Registration) of each broker that joins the
+	// in-sync set, as the master knows it.
 	//
-	// The controllers refuse the request if their count differs. A different count means that the joining broker has
-	// restarted since it caught up with the master. It may have lost messages in that restart.
+	// The controllers refuse the request if they have a different number. The joining broker has then restarted since
+	// it caught up with the master, and may have lost messages in that restart.
 	Registrations map[int64]int64
 }
 
@@ -588,10 +586,10 @@ func (s *State) alter(e *Alter) (*Group, error) {
 	return g, nil
 }
 
-// clearSuspects clears the field Suspect ("may have lost messages") of each broker that is outside the in-sync set.
+// clearSuspects clears Replica.Suspect ("may have lost messages") for each broker outside the in-sync set.
 //
-// The purpose of the field is to prevent the broker's election. A broker outside the in-sync set is not elected anyway.
-// Before it joins the set again, it must copy all missing messages from the master.
+// These brokers no longer need the mark, which only serves to prevent their election. They cannot be elected until they
+// rejoin the set, and for that they must copy all missing messages from the master.
 func (g *Group) clearSuspects() {
 	for _, r := range g.Replicas {
 		if r.Suspect != "" && !g.IsInSync(r.ID) {
@@ -610,8 +608,10 @@ type Elect struct {
 	Master int64
 	// InSync is the new in-sync set. The new master is added to it.
 	InSync []int64
-	// Lossy is true if the elected broker may lack acknowledged messages. If it is false, no member of the new in-sync
-	// set may be suspect. Each must also come from the old in-sync set, except in the group's first election.
+	// Lossy allows the election of a broker that may lack acknowledged messages. Without it, each member of the new
+	// in-sync set must meet two conditions:
+	//   - It is not suspect.
+	//   - It was in the old in-sync set. This does not apply to the group's first election.
 	Lossy bool
 }
 

@@ -5,12 +5,13 @@ package controller
 
 // This file keeps messages on at least two brokers for as long as possible.
 //
-// A master that has lost contact with all its followers asks the controllers whether it may continue without them. But
-// the fault may be at the master, for example in its network link, and messages that only this master stores would then
-// be at risk. So the controllers agree only if they too find that the followers are gone. Until then, producers wait.
+// A master that has lost contact with all its followers asks the controllers whether it may continue without them. The
+// controllers agree once they too find that the followers are gone. Until then, producers wait. The reason is that the
+// fault may be at the master, for example in its network link. Messages that only this master stores would then be at
+// risk.
 //
-// To limit that wait, the followers count as gone once none of them has copied anything for 10 s (unreachableAfter),
-// even if they still send heartbeats.
+// To limit the producers' wait, the followers count as gone once none of them has copied anything for 10 s
+// (unreachableAfter), even if they still send heartbeats.
 //
 // This file implements rule R10 of the formal model in test/model: a master continues alone only if its followers are
 // gone. The model leaves the definition of "gone" to this file.
@@ -47,34 +48,34 @@ const (
 // loneMaster holds what the controller knows about a broker group whose master has lost contact with its followers.
 // Such a master asks repeatedly to remove all followers from the in-sync set.
 type loneMaster struct {
-	// asked is when a master of the group last asked to continue without followers.
-	asked time.Time
+	// lastRequest is when a master of the group last asked to continue without followers.
+	lastRequest time.Time
 	// epoch is the epoch of the master that last asked to continue without followers.
 	epoch int32
 	// logEnds maps each broker id to the end offset of that broker's log. It is updated at each request of the master.
 	// A higher offset at the next request shows that a follower is still copying.
 	logEnds map[int64]int64
-	// progress is the time until which the followers are assumed to be copying. Liveness.stalled measures a stall from
-	// this time.
+	// copyingUntil is the time until which the followers are assumed to be copying. Any time after it counts as a
+	// stall.
 	//
-	// It moves forward when a follower's log grows, or an in-sync follower reports a hung disk operation. The new value
-	// is the current time plus twice that follower's average time for a disk sync. This margin lets a follower with a
-	// slow disk finish its next write.
-	progress time.Time
-	// relieved is the epoch of the master that the controller has decided to replace, or 0 before that decision. The
-	// controller replaces the master only once per outage. If the followers receive nothing from the next master
-	// either, a second replacement would not help.
-	relieved int32
+	// It moves forward when a follower's log grows, or when an in-sync follower reports a hung disk operation. The new
+	// value includes a margin of twice that follower's disk sync time, so that a slow disk can finish its next write.
+	// For example, if a sync takes 300 ms, the value becomes now + 600 ms.
+	copyingUntil time.Time
+	// replacedEpoch is the epoch of the master that the controller has decided to replace, or 0 before that decision.
+	// The controller replaces only one master per outage. If the followers receive nothing from the next master either,
+	// the cause is elsewhere.
+	replacedEpoch int32
 }
 
 // Keep checks a request e in which a master asks to remove all its followers from the in-sync set. It returns the ids
 // of the followers that must stay in the set, because they may still be running. For any other request, Keep returns
 // nil.
 //
-// The argument "trust" says whether heartbeat timeouts can be trusted. If it is true, a follower whose heartbeat has
-// timed out counts as failed, and may leave the set. The caller passes false if this controller may itself be cut off
-// from the network, because a missing heartbeat then proves nothing.
-func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trust bool) (kept []int64) {
+// If trustTimeouts is true, a follower whose heartbeat has timed out counts as failed, and may leave the set. The
+// caller passes false if this controller may itself be cut off from the network, because a missing heartbeat then
+// proves nothing.
+func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trustTimeouts bool) (kept []int64) {
 	master := g.Replica(g.Master)
 	if master == nil || e.Epoch != g.Epoch || e.SetEpoch != g.SetEpoch || !slices.Equal(e.InSync, []int64{g.Master}) {
 		return nil
@@ -86,7 +87,7 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trust bool) (kept []i
 		return nil
 	}
 	for _, r := range g.Replicas {
-		if r != master && g.IsInSync(r.ID) && r.Suspect == "" && (l.Alive(now, g, r) || !trust) &&
+		if r != master && g.IsInSync(r.ID) && r.Suspect == "" && (l.Alive(now, g, r) || !trustTimeouts) &&
 			l.handicapOf(now, g, r) != disabled {
 			kept = append(kept, r.ID)
 		}
@@ -96,7 +97,7 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trust bool) (kept []i
 		return nil
 	}
 	l.noteLoneRequest(now, g)
-	if trust && l.stalled(now, g) >= unreachableAfter {
+	if trustTimeouts && l.stalled(now, g) >= unreachableAfter {
 		return nil
 	}
 	return kept
@@ -106,18 +107,18 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trust bool) (kept []i
 // any follower has copied more of the log since the previous such request.
 func (l *Liveness) noteLoneRequest(now time.Time, g *Group) {
 	m := l.lone[g.Name]
-	if m == nil || now.Sub(m.asked) > loneRequestGap {
-		m = &loneMaster{logEnds: map[int64]int64{}, progress: now}
+	if m == nil || now.Sub(m.lastRequest) > loneRequestGap {
+		m = &loneMaster{logEnds: map[int64]int64{}, copyingUntil: now}
 		l.lone[g.Name] = m
 	}
-	m.asked = now
+	m.lastRequest = now
 	m.epoch = g.Epoch
 	for _, r := range g.Replicas {
 		c := l.contactOf(now, g, r)
 		next := now.Add(2 * time.Duration(c.Health.SyncMillis) * time.Millisecond)
 		copies := c.LogEnd > m.logEnds[r.ID] || (c.Health.HungMillis > 0 && g.IsInSync(r.ID))
-		if r.ID != g.Master && copies && next.After(m.progress) && l.Alive(now, g, r) {
-			m.progress = next
+		if r.ID != g.Master && copies && next.After(m.copyingUntil) && l.Alive(now, g, r) {
+			m.copyingUntil = next
 		}
 		m.logEnds[r.ID] = c.LogEnd
 	}
@@ -127,10 +128,10 @@ func (l *Liveness) noteLoneRequest(now time.Time, g *Group) {
 // while the master is asking to remove all followers from the in-sync set. At other times, stalled returns 0.
 func (l *Liveness) stalled(now time.Time, g *Group) time.Duration {
 	m := l.lone[g.Name]
-	if m == nil || m.epoch != g.Epoch || now.Sub(m.asked) > loneRequestWait {
+	if m == nil || m.epoch != g.Epoch || now.Sub(m.lastRequest) > loneRequestWait {
 		return 0
 	}
-	return max(m.asked.Sub(m.progress), 0)
+	return max(m.lastRequest.Sub(m.copyingUntil), 0)
 }
 
 // stranded reports whether the master of a group should be replaced because its followers receive nothing from it.
@@ -143,25 +144,16 @@ func (l *Liveness) stranded(now time.Time, g *Group) bool {
 		return false
 	}
 	m := l.lone[g.Name]
-	if m.relieved == 0 {
-		m.relieved = g.Epoch
+	if m.replacedEpoch == 0 {
+		m.replacedEpoch = g.Epoch
 	}
-	return m.relieved == g.Epoch
+	return m.replacedEpoch == g.Epoch
 }
 
 // proposeSet handles a master's request e to change the in-sync set: it proposes the change to raft, and passes the
-// result to the callback. The parameter "requested" is the time at which the request arrived.
-//
-// A master may ask to remove all its followers although they still run. That would leave only one copy of each new
-// message. So proposeSet adds these followers back to the proposed in-sync set, and the request succeeds without
-// removing them. This is safe, because a master uses the in-sync set in the response, and not the set that it asked
-// for.
-//
-// Letting the request succeed also makes a delayed duplicate of it harmless. Each request names the current version of
-// the in-sync set (SetEpoch), and a success increases that version even if all followers stay. So the duplicate is
-// outdated. After a refusal, the duplicate would still be valid. If it arrived after the followers' heartbeats had
-// timed out, it would remove them without the master's knowledge.
-func (reg *registry) proposeSet(e *Alter, requested time.Time, done func(Result)) {
+// result to the callback. If the master asks to remove all its followers, Liveness.Keep decides which of them stay, so
+// that new messages still get a second copy.
+func (reg *registry) proposeSet(e *Alter, arrived time.Time, done func(Result)) {
 	now := time.Now()
 	var kept, before []int64
 	if g := reg.view.state.Group(e.Group); g != nil {
@@ -170,18 +162,21 @@ func (reg *registry) proposeSet(e *Alter, requested time.Time, done func(Result)
 		kept = reg.view.live.Keep(now, g, e, !reg.view.live.MissesMajority(now, reg.view.state))
 		reg.view.mu.Unlock()
 	}
-	if len(kept) > 0 && now.Sub(requested) < loneRequestWait {
-		// The master wants to remove followers from the in-sync set, but the controller would keep them, because they
-		// still seem to run. They may have crashed a moment ago, before the controller could notice. So delay the
-		// answer and check again.
+	if len(kept) > 0 && now.Sub(arrived) < loneRequestWait {
+		// The followers that the master wants to remove still seem to run. But they may have crashed a moment ago,
+		// before the controller could notice. So delay the answer and check again.
 		//
-		// The first pause is only 1 ms, because producers are waiting. If a follower has crashed, the controller
-		// notices that within milliseconds. The next check then lets the master remove the follower. Later pauses grow
-		// up to one raft tick (50 ms).
-		pause := min(max(now.Sub(requested), time.Millisecond), tick)
-		time.AfterFunc(pause, func() { reg.consensus.call(func() { reg.proposeSet(e, requested, done) }) })
+		// The first pause is only 1 ms, because producers are waiting, and the controller notices a crash within
+		// milliseconds. Later pauses grow up to one raft tick (50 ms).
+		pause := min(max(now.Sub(arrived), time.Millisecond), tick)
+		time.AfterFunc(pause, func() { reg.consensus.call(func() { reg.proposeSet(e, arrived, done) }) })
 		return
 	}
+	// Keep the running followers in the set, and let the request succeed. This is safe, because a master uses the
+	// in-sync set in the response, and not the set that it asked for.
+	//
+	// A success increases the version of the set (SetEpoch), which makes duplicates of the request invalid. After a
+	// refusal, a delayed duplicate could still remove the followers without the master's knowledge.
 	e.InSync = append(e.InSync, kept...)
 	reg.proposer.propose(Event{Alter: e}, func(r Result) {
 		if r.Err == nil {

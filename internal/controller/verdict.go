@@ -25,8 +25,8 @@ const (
 	reportLifetime = 3 * time.Second
 	// verdictLifetime is how long the result of a health check stays valid. An older result is not sent to brokers.
 	//
-	// Liveness.Judge normally runs several times a second. So an older result means that this controller was blocked,
-	// probably by its disk. The other controllers may have elected a new leader in that time, and the old result could
+	// The check normally runs several times a second, so an older result means that this controller was blocked,
+	// probably by its disk. The other controllers may have elected a new leader meanwhile. The old result could
 	// contradict what that leader tells the brokers.
 	verdictLifetime = time.Second
 )
@@ -55,8 +55,8 @@ func (l *Liveness) Judge(now time.Time, s *State) bool {
 			}
 			b := health.Broker{ID: r.ID, Server: serverOf(r), Master: r.ID == g.Master, Report: new(c.Health)}
 			if b.Master {
-				// A master measures lag as the time that a new message takes to reach a follower. Without new messages,
-				// this would not show that the followers are cut off. So count the duration of such an outage as lag.
+				// Count the time for which the followers have been cut off as lag. The master's own measurement can
+				// miss this outage: it times new messages on their way to a follower, and there may be none.
 				stalled := l.stalled(now, g).Milliseconds()
 				b.LagMillis = max(b.LagMillis, stalled)
 				b.LagFloorMillis = max(b.LagFloorMillis, stalled)
@@ -94,29 +94,27 @@ func (l *Liveness) handicapOf(now time.Time, g *Group, r *Replica) handicap {
 	return healthy
 }
 
-// healthier reports whether the broker "to" is healthier than the broker "from". This is true in two cases:
-//   - "to" has the better rating. From best to worst, the ratings are healthy, impaired and disabled.
-//   - Both are healthy, or both are impaired. The disk usage of "from" is above its limit, and the disk usage of "to"
-//     is well below its limit.
+// healthier reports whether broker a is healthier than broker b. This is true in two cases:
+//   - Broker a has the better rating. From best to worst, the ratings are healthy, impaired and disabled.
+//   - Both are healthy, or both are impaired, but only a has free disk space. The disk usage of a must be well below
+//     its limit, and that of b above its limit.
 //
-// The controllers replace a master if another broker is healthier.
-//
-// Code that changes the master for another reason, such as balancing, must also use this check. If the present master
-// is healthier than the new one, skip the change, because the controllers would undo it at once.
-func (l *Liveness) healthier(now time.Time, g *Group, to, from *Replica) bool {
-	next, old := l.handicapOf(now, g, to), l.handicapOf(now, g, from)
-	if next != old || next == disabled {
-		return next < old
+// The controllers replace a master if another broker is healthier. So code that changes the master for another reason,
+// such as balancing, must not choose a less healthy broker. The controllers would undo that change at once.
+func (l *Liveness) healthier(now time.Time, g *Group, a, b *Replica) bool {
+	ratingA, ratingB := l.handicapOf(now, g, a), l.handicapOf(now, g, b)
+	if ratingA != ratingB || ratingA == disabled {
+		return ratingA < ratingB
 	}
 	// Both brokers have the same rating, so compare their disk usage. The rating alone can hide a nearly full disk,
 	// because health.Judge can rate only a minority of the servers as impaired. For example, if two of three servers
 	// lack space, at most one is rated impaired.
-	return health.LacksRoom(&l.contactOf(now, g, from).Health) && health.HasRoom(&l.contactOf(now, g, to).Health)
+	return health.LacksRoom(&l.contactOf(now, g, b).Health) && health.HasRoom(&l.contactOf(now, g, a).Health)
 }
 
-// preferable reports whether broker "a" would be a better master than broker "b". The healthier broker is better. If
-// both are equally healthy, a broker with complete data is better than one that reports missing data. A broker can lack
-// a table of offsets, for example, or the oldest messages of a queue (see protocol.Lack).
+// preferable reports whether broker a would be a better master than broker b. The healthier broker is better. If both
+// are equally healthy, a broker with complete data is better than one that reports missing data, such as a table of
+// offsets (see protocol.Lack).
 func (l *Liveness) preferable(now time.Time, g *Group, a, b *Replica) bool {
 	onlyBLacks := l.contactOf(now, g, b).Health.Incomplete && !l.contactOf(now, g, a).Health.Incomplete
 	return l.healthier(now, g, a, b) || (onlyBLacks && !l.healthier(now, g, b, a))
@@ -167,14 +165,14 @@ func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 	return t.relief
 }
 
-// startingSet returns the in-sync set with which a new master begins. The set consists of the brokers in the argument
-// "live", except those that would slow the new master down:
+// startingSet returns the in-sync set with which a new master begins. It takes the given live brokers, and leaves out
+// those that would slow the new master down:
 //   - A broker whose server is slow.
 //   - The old master, if it is unhealthy. A replaced master must reopen its store before it can copy messages. The new
 //     master should not have to wait while an unhealthy server does that.
 //
-// The set needs at least two members, and at least as many as the new master requires (MinCopies). If leaving brokers
-// out would make the set too small, startingSet returns all brokers in "live".
+// The set needs at least two members, or more if the new master requires more copies (MinCopies). If too few brokers
+// would remain, startingSet leaves none out.
 func (l *Liveness) startingSet(now time.Time, g *Group, master *Replica, live []*Replica) []int64 {
 	prompt := slices.DeleteFunc(slices.Clone(live), func(r *Replica) bool {
 		if r == master {
@@ -237,9 +235,9 @@ func (l *Liveness) compareCandidates(now time.Time, g *Group, a, b *Replica) int
 	} else if l.preferable(now, g, b, a) {
 		byHealth = 1
 	}
-	// Normally, health counts more than the length of the log. The order is reversed if any broker of the group has
-	// allAckInSyncStateSet=false, which r.Lease records. With that setting, a master may acknowledge a message before
-	// all in-sync replicas have it. So the candidate with the shorter log may lack acknowledged messages.
+	// Normally, health counts more than the length of the log. But with allAckInSyncStateSet=false (r.Lease), a master
+	// may acknowledge a message before all in-sync replicas have it. The shorter log may then lack acknowledged
+	// messages, so the length counts more if any broker of the group has that setting.
 	if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Lease }) {
 		return cmp.Or(byLog, byHealth)
 	}
