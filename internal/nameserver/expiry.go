@@ -14,8 +14,9 @@ import (
 )
 
 // unregisterQueue holds the brokers that wait to be removed from the route table. Server.Run removes them in the
-// background. So the code that handles a request or a closed connection does not have to wait for the table's lock, and
-// brokers that leave at the same time are removed in one step.
+// background, which has two advantages:
+//   - The handler of a request or of a closed connection does not wait for the table's lock.
+//   - Brokers that leave at the same time are removed in one step.
 type unregisterQueue struct {
 	// wake is the channel that tells Server.Run about new unregistrations. It buffers one signal, so adding an
 	// unregistration never blocks.

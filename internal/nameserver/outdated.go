@@ -60,9 +60,9 @@ var errNoLeader = errors.New("its controller has no contact with a leader")
 // have elected.
 type masterCheck struct {
 	table *routeTable
-	// set is a channel that SetMasters closes when it has connected the name server to a controller. watchRoutes waits
-	// on this channel, because it has nothing to check without a controller.
-	set chan struct{}
+	// mastersSet is closed by SetMasters, which connects the name server to a controller. watchRoutes waits for that,
+	// because it has nothing to check without a controller.
+	mastersSet chan struct{}
 	// stopping is true when the name server shuts down. A query that would have to wait for a master to register then
 	// gets an error instead.
 	stopping atomic.Bool
@@ -73,8 +73,8 @@ type masterCheck struct {
 	// controller.
 	masters Masters
 	last    comparison
-	// since is when the route table began to disagree with the controllers about the elected masters, or when this
-	// server's controller lost contact with the raft leader. It is zero while neither is the case.
+	// since is when the routes became doubtful, or zero if they are not. They are doubtful while they disagree with the
+	// elected masters, or while this server's controller has no contact with the raft leader.
 	since time.Time
 	// waitUntil is the time until which route queries may wait for brokers that have not registered yet.
 	waitUntil time.Time
@@ -84,10 +84,10 @@ type masterCheck struct {
 
 func newMasterCheck(table *routeTable, started time.Time) *masterCheck {
 	return &masterCheck{
-		table:     table,
-		set:       make(chan struct{}),
-		waitUntil: started.Add(queryWait),
-		clients:   map[uint64]struct{}{},
+		table:      table,
+		mastersSet: make(chan struct{}),
+		waitUntil:  started.Add(queryWait),
+		clients:    map[uint64]struct{}{},
 	}
 }
 
@@ -100,14 +100,12 @@ func (s *Server) SetMasters(masters Masters) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.masters = masters
-	close(m.set)
+	close(m.mastersSet)
 }
 
-// compare compares the route table with the masters that the controllers have elected. It returns two separate results:
-//   - "wait" is true if the caller should delay route queries, because a missing broker is expected to register soon.
-//   - "outdated" is an error that says why the routes count as outdated, or nil if they do not.
-//
-// If the route table is up to date, the results are false and nil.
+// compare compares the route table with the masters that the controllers have elected. Its two results are independent:
+//   - wait is true if the caller should delay route queries, because a missing broker is expected to register soon.
+//   - outdated says why the routes count as outdated. It is nil if they do not.
 func (m *masterCheck) compare() (wait bool, outdated error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -153,23 +151,22 @@ type comparison struct {
 	// noLeader is true if this process's controller has no contact with the raft leader of the controllers. The
 	// controller may then have missed the election of a new master.
 	noLeader bool
-	// noMaster is the name of a broker group that is in the route table, but has no usable master there. Either no
-	// master is elected, or the elected broker has not yet registered as master with all its topics. The field is "" if
-	// no group has this problem.
+	// noMaster names a broker group whose routes lack a usable master, or is "" if there is no such group. Either the
+	// group has no elected master, or that master has not yet registered all its topics here. Only groups that are in
+	// the route table count.
 	noMaster string
-	// absent counts the broker groups that have no broker registered at this name server. An absent group might never
-	// register here, because it may use other name servers, or may no longer exist. So queries wait for an absent group
-	// only briefly, and its absence does not make the routes outdated.
+	// absent counts the broker groups that are not in the route table at all. Such a group may never register here,
+	// because it may use other name servers, or may no longer exist. So queries wait for it only briefly, and its
+	// absence does not make the routes outdated.
 	absent int
 }
 
-// ownTopics is the number of topics in a new master's first registration: one named after the cluster, and one named
-// after the broker group. A master with no more topics than this has not finished registering, because a full
-// registration also includes the system topics.
-const ownTopics = 2
+// initialTopics is the number of topics in a new master's first registration: one named after the cluster, and one
+// named after the broker group. A master that has finished registering has more, because it adds the system topics.
+const initialTopics = 2
 
-// compare returns the difference between the route table and the elected masters. The argument "masters" maps the name
-// of each broker group to the address of its elected master.
+// compare returns the difference between the route table and the elected masters. The given map holds the address of
+// each broker group's elected master, by group name.
 func (t *routeTable) compare(masters map[string]string) (c comparison) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -177,7 +174,7 @@ func (t *routeTable) compare(masters map[string]string) (c comparison) {
 		switch g := t.brokers[name]; {
 		case g == nil:
 			c.absent++
-		case g.data.Master() != addr, t.live[brokerKey{g.data.Cluster, addr}] == nil, len(g.topics) <= ownTopics:
+		case g.data.Master() != addr, t.live[brokerKey{g.data.Cluster, addr}] == nil, len(g.topics) <= initialTopics:
 			c.noMaster = name
 		}
 	}
@@ -260,14 +257,14 @@ func (m *masterCheck) isClient(c *remoting.Conn) bool {
 // ask another name server.
 func (s *Server) watchRoutes(ctx context.Context) {
 	select {
-	case <-s.masterCheck.set:
+	case <-s.masterCheck.mastersSet:
 	case <-ctx.Done():
 		return
 	}
 	ticker := time.NewTicker(checkEvery)
 	defer ticker.Stop()
 	var fault faultlog.Fault
-	var seen map[uint64]time.Time
+	var firstSeen map[uint64]time.Time
 	for {
 		select {
 		case <-ticker.C:
@@ -282,10 +279,10 @@ func (s *Server) watchRoutes(ctx context.Context) {
 		if _, outdated := s.masterCheck.compare(); outdated != nil {
 			fault.Failed(s.log, slog.LevelWarn,
 				"routes of this name server may be outdated: clients are made to ask another one", "reason", outdated)
-			seen = s.closeClients(seen, errors.Is(outdated, errNoLeader))
+			firstSeen = s.closeClients(firstSeen, errors.Is(outdated, errNoLeader))
 		} else {
 			fault.Resolved(s.log, "routes of this name server are up to date")
-			seen = nil
+			firstSeen = nil
 		}
 	}
 }
@@ -293,25 +290,23 @@ func (s *Server) watchRoutes(ctx context.Context) {
 // closeClients closes the connections of clients, so that they send their next route query to another name server. It
 // skips registered brokers. It also skips Go clients, which switch to another name server by themselves.
 //
-// Call closeClients repeatedly while the routes are outdated. It closes a connection no sooner than 500 ms (clientTime)
-// after it first sees it, and only when all requests on the connection are answered.
+// Call closeClients repeatedly while the routes are outdated. It closes a connection once it has seen it for 500 ms
+// (clientTime), and all requests on it are answered. To measure that time, it returns when it first saw each
+// connection, by connection id. Pass this map to the next call as firstSeen.
 //
-// The argument "seen" maps the id of each connection to the time at which closeClients first saw it. closeClients
-// returns the updated map, which the caller passes to the next call.
-//
-// If the argument "unused" is true, closeClients also closes connections on which nothing was ever sent. Otherwise a
-// Java client of version 5 could come back and get the outdated routes again. Such a client reconnects to lost name
-// servers every 3 s, even without a query to send, and may use that connection for its next query.
-func (s *Server) closeClients(seen map[uint64]time.Time, unused bool) map[uint64]time.Time {
+// If closeUnused is true, it also closes connections on which nothing was ever sent. A Java client of version 5 opens
+// such a connection every 3 s to each name server that it has lost. It could use that connection for its next query,
+// and get the outdated routes again.
+func (s *Server) closeClients(firstSeen map[uint64]time.Time, closeUnused bool) map[uint64]time.Time {
 	now := time.Now()
 	open := map[uint64]time.Time{}
 	s.server.Each(func(c *remoting.Conn) {
 		language, _ := c.Peer()
 		client := s.masterCheck.isClient(c) && language != remoting.LanguageGo && !s.conns.has(c.ID())
-		if !client && (!unused || c.Received() > 0) {
+		if !client && (!closeUnused || c.Received() > 0) {
 			return
 		}
-		since := cmp.Or(seen[c.ID()], now)
+		since := cmp.Or(firstSeen[c.ID()], now)
 		if now.Sub(since) >= clientTime && c.Unanswered() <= 0 {
 			_ = c.Close()
 			return

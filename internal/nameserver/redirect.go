@@ -103,8 +103,8 @@ func (r *redirector) use(to protocol.Redirect) {
 	}
 }
 
-// set is the method that saves and applies a new redirect. A redirect names the mirror cluster to which this name
-// server forwards clients' queries. The method returns an error instead in these cases:
+// set saves and applies a new redirect, which names the mirror cluster to which this name server forwards clients'
+// queries. It refuses the redirect in these cases:
 //   - Clients are already redirected to a different mirror.
 //   - The new redirect is outdated: a later run of 'goddard mirror promote' has already set the current one.
 func (r *redirector) set(to protocol.Redirect) error {
@@ -170,7 +170,7 @@ func (r *redirector) addTo(routes []router.Route, disk *router.Lane) []router.Ro
 		switch q := &routes[i]; q.Code {
 		case protocol.GetRouteInfoByTopic, protocol.GetBrokerClusterInfo, protocol.GetAllTopicListFromNameServer,
 			protocol.GetTopicsByCluster:
-			q.Inline = r.before(q.Inline)
+			q.Inline = r.wrapQuery(q.Inline)
 		}
 	}
 	return append(routes,
@@ -190,13 +190,12 @@ func (r *redirector) addTo(routes []router.Route, disk *router.Lane) []router.Ro
 	)
 }
 
-// before wraps the handler of a name server query. The returned handler forwards some queries to the
-// mirror's name servers, and passes the rest to the original handler. What it forwards depends on how far the move of
-// the clients to the mirror has progressed:
+// wrapQuery wraps the handler of a name server query. The returned handler forwards some queries to the mirror's name
+// servers, and passes the rest to the original handler. It forwards more as the move to the mirror progresses:
 //  1. While no redirect is set, the handler forwards nothing.
 //  2. Once a redirect is set, it forwards route queries.
 //  3. Once the mirror is promoted (Redirect.Complete), it also forwards queries for the lists of brokers and topics.
-func (r *redirector) before(handle router.HandlerFunc) router.HandlerFunc {
+func (r *redirector) wrapQuery(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		to := r.now.Load()
 		req := &x.Request

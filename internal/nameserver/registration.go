@@ -201,12 +201,12 @@ func (t *routeTable) continueLocked(r *registration, before, next *liveBroker) {
 	if r.id != protocol.MasterID {
 		return
 	}
-	next.lacking = before.lacking
+	next.deletedRoutes = before.deletedRoutes
 	for name := range r.body.Topics.TopicConfigTable {
-		delete(next.lacking, name)
+		delete(next.deletedRoutes, name)
 	}
 	for _, name := range r.body.Deleted {
-		delete(next.lacking, name)
+		delete(next.deletedRoutes, name)
 		t.removeQueuesLocked(name, r.name)
 		t.pauseLocked()
 	}
@@ -321,7 +321,7 @@ func (t *routeTable) putLiveLocked(key brokerKey, g *brokerGroup, r *registratio
 	l := &liveBroker{
 		name: r.name, id: r.id, lastUpdate: now, timeout: min(r.timeout, maxTimeout),
 		version: r.body.Topics.DataVersion, conn: r.conn, haAddr: r.haAddr, seq: t.seq,
-		filterServers: r.body.FilterServerList, lacking: map[string]bool{}, namespaces: r.namespaces,
+		filterServers: r.body.FilterServerList, deletedRoutes: map[string]bool{}, namespaces: r.namespaces,
 	}
 	if l.timeout <= 0 {
 		l.timeout = defaultTimeout
@@ -380,7 +380,7 @@ func (t *routeTable) dataVersion(cluster, addr string, now time.Time) (protocol.
 	}
 	l.lastUpdate = now
 	g := t.brokers[l.name]
-	return l.version, len(l.lacking) == 0 && g != nil && g.data.BrokerAddrs[l.id] == addr
+	return l.version, len(l.deletedRoutes) == 0 && g != nil && g.data.BrokerAddrs[l.id] == addr
 }
 
 // minID returns the smallest broker id. addrs must not be empty.

@@ -16,20 +16,21 @@ import (
 // routeTable holds the live brokers, and records which brokers have the queues of each topic. It opens no sockets and
 // reads no clock.
 //
-// The table has two mutexes, so that a long change does not hold up route queries. One change, such as the registration
-// of a broker, can affect a hundred thousand topics. A change holds the mutex "writing" from start to end, which keeps
-// other changes out. It releases the mutex "mu" after every few hundred topics, which lets queries run. So a query may
-// see a change that is only partly applied.
+// One change, such as the registration of a broker, can affect a hundred thousand topics. So that it does not hold up
+// route queries, the table has two mutexes:
+//   - changeMu is held from the start of a change to its end, which keeps other changes out.
+//   - mu is released after every few hundred topics, which lets queries run. So a query may see a change that is only
+//     partly applied.
 //
-// These invariants hold whenever routeTable.writing is not locked:
+// These invariants hold between changes:
 //   - Each topic has queues on at least one broker.
 //   - A broker that has queues of a topic is in routeTable.brokers, and its brokerGroup.topics contains the topic.
 //   - Each broker address in routeTable.brokers is also in routeTable.live.
 type routeTable struct {
-	// writing is the mutex that lets only one change of the table run at a time. It is locked before mu.
-	writing vsync.Mutex
+	// changeMu lets only one change of the table run at a time. It is locked before mu.
+	changeMu vsync.Mutex
 	// steps counts the topics that changes have handled, so that pauseLocked can let queries run after every 256
-	// topics. The mutex "writing" guards this field.
+	// topics. It is guarded by changeMu.
 	steps int
 
 	// mu guards all following fields.
@@ -50,9 +51,9 @@ type routeTable struct {
 	// waits in a queue before it is applied, and the broker may register again during that wait. The broker's higher
 	// sequence number then shows that the unregistration is outdated and must be skipped.
 	seq uint64
-	// changes is a version number that is used to detect outdated routes in the cache. It rises whenever any broker
-	// group changes in a way that affects routes. For example, a route that was cached at version 7 is outdated if one
-	// of its groups last changed at version 8 (brokerGroup.changed).
+	// changes is a version number for detecting outdated routes in the cache. It rises whenever a broker group changes
+	// in a way that affects routes. For example, a route that was cached at version 7 is outdated if one of its groups
+	// last changed at version 8 (brokerGroup.changed).
 	changes uint64
 	// lost remembers the queues of ordered topics in broker groups whose brokers are all down. lost[brokerName][topic]
 	// is the number of queues that the group had.
@@ -127,12 +128,12 @@ type liveBroker struct {
 	//  2. The broker registers again, and gets a higher number.
 	//  3. The task runs. The higher number shows that the broker is back, so the task does not remove it.
 	seq uint64
-	// lacking holds the topics whose route was deleted, but which this broker may still have. Clients cannot reach such
-	// a topic until its route is restored, which happens as follows:
+	// deletedRoutes holds the topics whose route was deleted, but which this broker may still have. Clients cannot
+	// reach such a topic until its route is restored, which happens as follows:
 	//  1. deleteTopic removes a topic's route, and adds the topic to this set.
 	//  2. While the set has entries, the name server tells the broker that its registration is outdated.
 	//  3. The broker registers its topics again. Each topic that it still has gets its route back.
-	lacking map[string]bool
+	deletedRoutes map[string]bool
 }
 
 func newRouteTable() *routeTable {
@@ -158,8 +159,8 @@ func (t *routeTable) sizes() (topics, brokers int) {
 const pauseEvery = 256
 
 // pauseLocked releases mu for a moment at every 256th call (pauseEvery). Route queries can then run during a long
-// change of the route table. Call it after each topic in a loop over many topics. The caller holds both
-// routeTable.writing and routeTable.mu.
+// change of the route table. Call it after each topic in a loop over many topics. The caller holds both mutexes of the
+// table.
 func (t *routeTable) pauseLocked() {
 	t.steps++
 	if t.steps%pauseEvery == 0 {
@@ -169,15 +170,15 @@ func (t *routeTable) pauseLocked() {
 }
 
 // lock locks both mutexes of the route table for a change. A long change releases mu from time to time, so that queries
-// can run (pauseLocked). The mutex "writing" stays locked, so that no other change can begin during these pauses.
+// can run (pauseLocked). It keeps changeMu locked, so that no other change can begin during these pauses.
 func (t *routeTable) lock() {
-	t.writing.Lock()
+	t.changeMu.Lock()
 	t.mu.Lock()
 }
 
 func (t *routeTable) unlock() {
 	t.mu.Unlock()
-	t.writing.Unlock()
+	t.changeMu.Unlock()
 }
 
 // find returns the index of a broker name in p.queues, and whether it is there. If it is not, the index is the place at
@@ -278,10 +279,10 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 // deleteTopic removes a topic's queues in the given cluster from the route table. The cluster name "" means all
 // clusters. If a broker still has the topic, the broker's next registration adds it again.
 //
-// The argument "abandoned" is true if the sender of the delete request no longer waits for the response. Such a request
-// may be old, for example because this process was paused, and the topic may have been created again since.
+// A request is abandoned if its sender no longer waits for the response. It may then be old, for example because this
+// process was paused, and the topic may have been created again since.
 //
-// So for an abandoned request, deleteTopic skips the broker groups that list all their topics in each registration
+// So an abandoned request does not affect the broker groups that list all their topics in each registration
 // (brokerGroup.complete). If the topic is really gone, the next registration of such a group removes its queues.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
@@ -302,7 +303,7 @@ func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 		}
 		t.removeQueuesLocked(name, q.BrokerName)
 		if master := t.live[brokerKey{g.data.Cluster, g.data.Master()}]; master != nil {
-			master.lacking[name] = true
+			master.deletedRoutes[name] = true
 		}
 	}
 }
