@@ -23,8 +23,8 @@
 //     continues from its offsets.
 //   - Otherwise the broker creates a member for the new client.
 //
-// A member cannot be adopted if its old client has asked for messages after the new client's first request. The two
-// clients then ran at the same time, so the new one is not a restart of the old one.
+// Two clients that ran at the same time are different consumers. So a member cannot be adopted if its old client asked
+// for messages after the new client's first request.
 //
 // If the client's machine crashes and restarts, the adoption happens late:
 //  1. The broker still sees the old client's connection as open, so the old member is still present.
@@ -32,9 +32,9 @@
 //  3. The broker notices that the old connection is dead. The old member now counts as departed.
 //  4. The client adopts the old member. The broker removes the second member.
 //
-// An adoption may repeat messages, but it never skips any, even if the broker has mistaken another process on the same
-// host for a restart. To ensure this, the broker moves the member's offsets back to the time of the new client's first
-// request. For example:
+// At an adoption, the broker moves the member's offsets back to the time of the new client's first request. So the new
+// client may get some messages twice, but it misses none. This holds even if the broker has mistaken another process on
+// the same host for a restart. For example:
 //  1. The old client asks for messages just before 10:00:00. Its request waits at the broker.
 //  2. The new client first asks for messages at 10:00:00.
 //  3. A message is stored at 10:00:05. The old client receives it, and then stops.
@@ -56,16 +56,17 @@
 // For each topic, progress.go sets the group's offsets to those of the slowest member that reads the topic. Departed
 // members are left out, so that they cannot keep the group's offsets from advancing.
 //
-// If a group has unread messages in a topic when an operator sets deliver.to=all, only the first member that reads the
-// topic gets them. The group's offsets do not move until that member arrives, and the member starts at them. So the
-// broker needs no extra state to remember these messages.
+// A group may have unread messages in a topic when an operator sets deliver.to=all. Only the first member that reads
+// the topic gets these messages: it starts at the group's offsets, which do not move until then. So the broker needs no
+// extra state to remember the messages.
 //
 // # Failover
 //
-// The master replicates three values for each member:
+// The master replicates these values for each member:
 //   - the random number that identifies the member in its group,
 //   - the id of its client,
-//   - the time of that client's first request.
+//   - the time of that client's first request,
+//   - whether the client may still adopt an older member (stored.AdoptsBefore).
 //
 // A new master does not know which members were present, so it treats all of them as present for a while. A present
 // member cannot be adopted. So each client has time to reconnect and keep its member.

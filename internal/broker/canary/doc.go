@@ -12,9 +12,9 @@
 //   - A definition is the configuration of a lane that the user has asked for. It is stored in the attributes of the
 //     lane's consumer group (see protocol.LaneDefinition).
 //   - A rule says which messages a lane takes. A period is a range of the log in which one rule applies.
-//   - A cut-over is the point in the log at which a lane's rule starts to apply, is replaced, or stops applying. It is
-//     a physical offset, so one value serves all queues. The manual calls it a switch point. It has nothing to do with
-//     the cut-over to a mirror.
+//   - A cut-over is the point in the log at which a lane's rule begins, changes or ends. It is a physical offset, so
+//     one value serves all queues. The manual calls it a switch point. It has nothing to do with the cut-over to a
+//     mirror.
 //   - A message of a lane is unfinished if the lane has not read it yet, or has not acknowledged it yet.
 //
 // Rolling back, returning and falling back are three different things:
@@ -42,9 +42,9 @@
 // state with what the user has configured, and moves each lane to its next state. All progress is stored in that table
 // and in the consumer offsets, so a new master continues where the previous master has stopped.
 //
-// The base must keep skipping the messages that a lane took, even after the lane is deleted. So the rules of a deleted
-// lane stay stored. Service.RemoveGroup drops them when the base itself is deleted together with its offsets. It does
-// not drop the rules of lanes that still exist.
+// The rules of a deleted lane stay stored, because the base must keep skipping the messages that the lane took.
+// Service.RemoveGroup drops these rules when the base itself is deleted together with its offsets. The rules of lanes
+// that still exist are kept even then.
 //
 // A single background goroutine changes the state of the lanes. The only exception is RemoveGroup, which runs on the
 // goroutine of the request.
@@ -55,15 +55,16 @@
 //  2. The master fails. The new master has the message, but not the new rule.
 //  3. The message belongs to the base again, but the base has already moved past it.
 //
-// The master cannot return a lane's unread messages if any group of the family consumes in order, because the base's
-// retry topic would deliver them out of order. It also cannot return them if the base's consumers read no retry topic,
-// as with lite pull or broadcasting. The messages then wait until a consumer of the lane reads them, or an operator
-// skips them. Until then, the lane can neither fall back nor be retired.
+// In two cases, the master cannot return a lane's unread messages to the retry topic of the base:
+//   - The base or one of its lanes consumes in order. The retry topic would deliver the messages out of order.
+//   - The base's consumers read no retry topic, as with lite pull or broadcasting.
 //
-// When a lane is added, or its filter or percentage changes, the later messages of a key may go to a different group
-// than the earlier ones. Groups that consume in order must still process the earlier messages first. So for such
-// groups, order.go holds back the later messages in each queue until the base group and all its lanes have finished the
-// messages from before the change.
+// The messages then wait until a consumer of the lane reads them, or an operator skips them. Until then, the lane can
+// neither fall back nor be retired.
+//
+// Groups that consume in order need one more step when a lane is added or its rule changes. The later messages of a key
+// may then go to a different group than the earlier ones, and could overtake them. So in each queue, order.go holds
+// back the later messages until the base and all its lanes have finished the earlier ones.
 //
 // Package canary manages the rules that say which messages a lane takes. Package split applies them when consumers
 // read. RocketMQ has no counterpart of either package.

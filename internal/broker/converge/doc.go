@@ -31,9 +31,9 @@
 //
 // # Deleted topics
 //
-// A master may learn late that a topic was deleted and created again, for example after a network failure. The messages
-// that the master stored meanwhile may be meant for the new topic. The master protects them as follows (see
-// freshness.go):
+// A master may learn late that a topic was deleted and created again, for example after a network failure. It must then
+// remove the messages of the old topic, but keep those that may be meant for the new one. It finds the boundary as
+// follows (see freshness.go):
 //  1. The master regularly notes where its log ends, for example at position 500.
 //  2. The master then asks the controllers whether its copy of the metadata has all their changes.
 //  3. If so, the master knows of every deletion that happened before step 1. It saves 500 as a marker.
@@ -42,17 +42,17 @@
 //     belong to the new topic.
 //
 // The master must tell apart two topics with the same name, such as a deleted topic in its table and the re-created
-// topic in the metadata. So it saves three values in the topic's agreement, and later compares them with the current
-// values:
+// topic in the metadata. For this purpose, the topic's agreement holds three values, which the master compares with the
+// current ones:
 //   - The cluster's id ("source" in the code). If the id has changed, the metadata is from another cluster.
 //   - The time of the topic's last deletion, taken from the metadata. If this time has increased, the topic was deleted
 //     again.
 //   - The log position at which the topic began, taken from the broker's table. If this position has increased, the
 //     broker has created the topic again.
 //
-// A topic that is merely missing from the cluster's metadata stays in the master's table. The comparison deletes a
-// topic only if the metadata explicitly records the deletion. If a topic was deleted and then created again, the
-// recorded deletion of the old topic does not delete the new topic. The same rules apply to consumer groups.
+// The master deletes a topic only if the metadata explicitly records the deletion. A topic that is merely missing from
+// the metadata stays. A recorded deletion applies only to the old topic, and not to one that was created again under
+// the same name. The same rules apply to consumer groups.
 //
 // RocketMQ has no counterpart of this package.
 package converge

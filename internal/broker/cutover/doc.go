@@ -13,8 +13,8 @@
 //     removes the fence that the mirror has copied from the old site.
 //   - The tail consists of the last messages of the old site that the mirror never got. A tail exists only if an
 //     operator forced the promotion before the mirror had copied everything.
-//   - A stale request still uses the offset of a message in the tail. The mirror reuses those queue offsets and
-//     physical offsets for its own new messages, so the request may refer to the wrong message. See stale.go.
+//   - A stale request is one that names the offset of a message in the tail. The mirror reuses those queue offsets and
+//     physical offsets for its own new messages, so the request could reach the wrong message. See stale.go.
 //
 // RocketMQ has no equivalent of this package.
 package cutover

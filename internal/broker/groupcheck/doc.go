@@ -8,6 +8,10 @@
 //   - A member has stopped committing offsets.
 //   - A group consumes more slowly than messages arrive (see package lagtrend).
 //   - An ordered POP consumer does not get past one message, so the later messages cannot be delivered.
+//   - A committed offset is beyond the end of its queue.
+//   - Unread messages are in queues that the topic no longer offers for reading.
+//   - POP or gRPC consumers receive the messages of a FIFO topic out of order.
+//   - All members of a group are paused.
 //
 // A Checker periodically checks all consumer groups that have members. When it finds a fault, such as a stuck consumer,
 // it logs the fault once, and logs again when the fault is resolved. In between, the fault is counted in a metric and

@@ -11,9 +11,8 @@
 // Admin requests and metrics get their information on a consumer group's topics and progress only from this package.
 //
 // Lite topics are lightweight topics inside an ordinary topic, their parent topic. A lite group is a consumer group
-// that is bound to one parent topic. This package reports a lite group as consuming every lite topic of its parent,
-// even one to which no client currently subscribes. It does not report the group as consuming the parent topic's own
-// queues.
+// that is bound to one parent topic. For this package, a lite group consumes all lite topics of its parent, including
+// those without a subscriber. The parent topic's own queues do not count.
 //
 // This package stores nothing. It computes its answers from the consumer offsets, the stored messages, and package
 // pop's record of the messages in flight.

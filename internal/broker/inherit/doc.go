@@ -11,7 +11,7 @@
 // # Terms
 //
 //   - An own setting is one that an operator has set on this broker, for example with a flag or in a file. The broker
-//     keeps this value even if the master has another value (except for enableLmq and enableMultiDispatch, see below).
+//     keeps this value even if the master has another one. See "Exceptions" below.
 //   - An inherited setting is one that no operator has set on this broker. The broker uses the value that it last
 //     copied from a master. If it has copied none, it uses the default.
 //   - A removed setting was an own setting at an earlier start of this broker, but the operator no longer sets it.
@@ -29,9 +29,6 @@
 //
 // A master without controllers skips steps 2 and 3. If it restarts without the flag, it uses the default at once.
 //
-// A master can override only two of a replica's own settings: enableLmq and enableMultiDispatch. If one of them is on
-// at the master, the replica switches it on too. The replica needs it to build its queues from the copied log.
-//
 // A replica reads its master's settings with the request GET_BROKER_CONFIG, which Java brokers and earlier releases
 // answer too. The replica sends this request:
 //   - before it starts to copy the log,
@@ -39,4 +36,13 @@
 //   - when a record in the log announces a changed setting.
 //
 // RocketMQ does not copy settings between brokers. Each of its brokers uses only its own configuration file.
+//
+// # Exceptions
+//
+// If enableLmq or enableMultiDispatch is on at the master, the replica switches it on too, even against its own
+// setting. The replica needs it to build its queues from the copied log.
+//
+// A master cannot push a replica's storage limits, such as the retention time, below their defaults
+// (config.StorageLimits). An operator who shortens the retention of one broker has not agreed to delete messages on the
+// others. A mirror does inherit such a limit.
 package inherit

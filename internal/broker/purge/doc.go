@@ -13,10 +13,10 @@
 //   - A purge request identifies the last message to remove. It never says "all messages", so repeating it removes
 //     nothing more. The master refuses the request if its log has lost that message, for example in a crash, because
 //     newer messages may now be stored in its place.
-//   - A purge position that lies beyond the end of the log is lowered to that end (see table.go). For example, a topic
-//     is purged up to position 1000, and after a power cut the log ends at 900. New messages between 900 and 1000 would
-//     be hidden, so the position becomes 900. The same can happen on a slave whose log lags behind. The master may
-//     still have position 1000, so the slave then copies the master's table of purges again.
+//   - A purge position never stays beyond the end of the log (see table.go). For example, a topic is purged up to
+//     position 1000, and after a power cut the log ends at 900. The position becomes 900, so that new messages between
+//     900 and 1000 are not hidden. A slave whose log lags behind lowers the position in the same way. It then copies
+//     the master's table of purges again, because the master may still have 1000.
 //   - If a purged topic is deleted and created again, the new topic's messages are stored above the position of the old
 //     purge. So that purge does not hide them.
 //

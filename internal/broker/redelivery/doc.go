@@ -34,10 +34,9 @@
 // If a consumer asks twice for the retry of the same message, only one copy is stored. The type Requests detects such
 // duplicates. The consumer gets its response only after the store has reported whether the copy was stored.
 //
-// The copy that redelivers a message has more properties than the original, for example the name of the original topic.
-// So the copy can exceed the size limit for properties (message.MaxProperties), although the original did not. To keep
-// every accepted message deliverable, the function Fit then shrinks the properties, for example by removing some that
-// the broker has added.
+// A copy has more properties than the original, for example the name of the original topic. These can push it over the
+// size limit for properties (message.MaxProperties). The function Fit then shrinks the properties, for example by
+// removing some that the broker has added. So every message that the broker has accepted can be delivered.
 //
 // The corresponding code of RocketMQ is ScheduleMessageService and AbstractSendMessageProcessor.consumerSendMsgBack.
 package redelivery

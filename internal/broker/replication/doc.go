@@ -25,10 +25,9 @@
 //
 // # Decisions
 //
-//   - The master acknowledges a message only when every broker that could be elected has it (Replica.Needed). So it
-//     waits for the members of the in-sync set, and for followers that are about to join it. While its request to
-//     change the set is unanswered, it waits for both the old and the new set, because the controller may be using
-//     either.
+//   - The master acknowledges a message only when every broker that could be elected has it (Replica.Needed). These are
+//     the members of the in-sync set, and the followers that are about to join it. While a request to change the set is
+//     unanswered, the members of both the old and the new set count, because the controller may be using either.
 //
 //   - A follower that has almost caught up joins the in-sync set in two steps (Replica.Tick). First, new sends begin to
 //     wait for this follower too, which can delay them briefly. Second, the follower joins when it has all messages
@@ -43,8 +42,9 @@
 //     replica's lag shrinks, not how many bytes it receives. For example, with a limit of 10 MB/s and producers that
 //     send 20 MB/s, the replica receives 30 MB/s. Reason: at 10 MB/s in total, it would never catch up.
 //
-//   - A master considers itself cut off from the cluster (Replica.Isolated) if it has no valid lease (its time-limited
-//     right to act as master), a follower does not respond, and the request to remove that follower from the in-sync
-//     set gets no answer. That request is a good test because only the controllers' leader can answer it. A heartbeat
-//     would prove nothing: every controller answers heartbeats, even one that cannot reach the others.
+//   - To find out whether it is cut off from the cluster, a master does not rely on heartbeats (Replica.Isolated).
+//     Reason: every controller answers heartbeats, even one that cannot reach the others. The master uses its request
+//     to remove a silent follower from the in-sync set, which only the controllers' leader can answer. If that request
+//     gets no answer, and the master's lease (its time-limited right to act as master) has expired, the master is cut
+//     off.
 package replication

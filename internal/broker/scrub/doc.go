@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package scrub reads all data of a broker at intervals, to find and repair damage. Otherwise, a damaged record that no
-// consumer reads could go unnoticed until no other broker has an intact copy to repair it from. RocketMQ has no
+// Package scrub reads all data of a broker at intervals, to find and repair damage early. Damage in a record that no
+// consumer reads could otherwise go unnoticed until the copies on the other brokers are gone too. RocketMQ has no
 // counterpart.
 //
 // One run over the data is called a pass. A pass checks the commit log, and then the broker's other data, such as the

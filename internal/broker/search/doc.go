@@ -5,9 +5,10 @@
 // RocketMQ has no such request.
 //
 // A search consists of a series of requests, called steps. The broker limits how long a step runs, how many bytes it
-// reads and how many bytes it returns. The response names the queue offset for the next step. The broker keeps no state
-// between steps, so a client cancels a search by sending no further step, and can continue at another replica after a
-// failover.
+// reads and how many bytes it returns. The response names the queue offset for the next step.
+//
+// The broker keeps no state between steps. So a client cancels a search by sending no further step. After a failover,
+// it can continue at another replica.
 //
 // A gap is a range of offsets that cannot be searched, for example because their messages are damaged or have been
 // removed. A step stops at the first gap and reports it, so that the client knows exactly which offsets were searched.

@@ -47,18 +47,17 @@
 //     replica group learns late that the cluster has deleted the topic. The messages that the group has accepted since
 //     the deletion must stay. See State.RemoveBefore.
 //
-// The order of the calls of State.Add matters. State handles the tables in that order when it copies them, when the
-// broker becomes the master, and when it closes them. In these three operations, a table may assume that all tables
-// added before it have already been handled.
+// Add a table after the tables that it depends on. State handles the tables in the order of the calls of State.Add when
+// it copies them, when the broker becomes the master, and when it closes them.
 //
 // Each table that is registered with State.Add needs a test case in test/contract.
 //
 // Two rules hold for all tables.
 //
-// First, if a table's file is missing or outdated, the broker cannot become the master until it has copied the tables
-// from another broker. Treating a missing file as an empty table would silently lose data. If no other broker can
-// supply the tables, the broker either rebuilds the affected table, or tells the operator which file is affected and
-// what to do. See lost_files.go.
+// First, a missing file is never treated as an empty table, because that would silently lose data. A broker whose file
+// is missing or outdated must copy the tables from another broker before it can become the master. If no other broker
+// can supply them, it either rebuilds the table, or tells the operator which file is affected and what to do. See
+// lost_files.go.
 //
 // Second, the deletion of a topic or a consumer group is recorded before it is carried out. If a crash or a failover
 // interrupts the deletion, the restarted broker or the next master can then finish it. See deletion.go.

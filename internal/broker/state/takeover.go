@@ -30,9 +30,9 @@ func (s *State) Lacks() []protocol.Lack {
 	return lacks
 }
 
-// Compare returns the reasons why this broker cannot replace its master without losing data. It finds them by comparing
-// each part of this broker's state (a [Table]) with the master's, if the part supports that. Compare blocks while it
-// sends requests. [State.Lacks] returns the reasons that can be found without asking the master.
+// Compare asks the master for its state, and returns the reasons why this broker cannot replace it without losing data.
+// It checks each [Table] that has a Compare function, and blocks while it sends requests. [State.Lacks] returns the
+// reasons that can be found without asking the master.
 func (s *State) Compare(ctx context.Context, m Master) (lacks []protocol.Lack) {
 	if !m.Copying() || !s.Copied() {
 		err := errors.New("the messages and topics of the master are not being copied, or are far behind")

@@ -4,9 +4,11 @@
 // Package stats counts the messages that a broker stores and delivers, by topic and by consumer group. It computes sums
 // and rates for the last minute, hour and day.
 //
-// The counters only increase, so a rate is computed from the difference between samples, and needs at least two of
-// them. The counters are sampled every ten seconds for the rate of the last minute, every ten minutes for that of the
-// last hour, and every hour for that of the last day.
+// The counters only increase. A rate is computed from the difference between samples of a counter, so it needs at least
+// two samples. The counters are sampled:
+//   - every ten seconds for the rate of the last minute,
+//   - every ten minutes for the rate of the last hour,
+//   - every hour for the rate of the last day.
 //
 // The corresponding classes of RocketMQ are BrokerStatsManager, StatsItem, BrokerStats (for the totals at midnight) and
 // StoreStatsService (for the rates).

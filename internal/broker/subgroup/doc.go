@@ -26,8 +26,8 @@
 // To create or replace subgroups, call Table.Put on the master:
 //   - The call blocks until the change is on disk and the replicas have it. It writes to the log and to the table's
 //     file. So call it when a consumer joins or leaves, and not for each request.
-//   - The call fails while the broker can still be rolled back to a release that cannot read subgroups. The error tells
-//     the operator what to do.
+//   - The call fails until the upgrade from a release without subgroups is finished, because that release could not
+//     read them after a rollback. The error tells the operator what to do.
 //   - Subgroup.Start is the commit log offset at which the subgroup's messages begin. The subgroup skips earlier
 //     messages in every queue. To skip all existing messages, set Start to Table.LogEnd. Table.StartOffset converts
 //     Start to a queue offset.
@@ -41,8 +41,8 @@
 //     counts that time from zero again.
 //   - Deleting a consumer group also removes its broadcast members.
 //
-// Do not assume that every subgroup has an entry in the table of consumer groups. A broadcast member has no settings of
-// its own. For a broadcast member, use the settings of the group that Subgroup.Base names.
+// A broadcast member has no settings of its own, and no entry in the table of consumer groups. Use the settings of the
+// group that Subgroup.Base names.
 //
 // RocketMQ has nothing like this package.
 package subgroup

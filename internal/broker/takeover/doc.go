@@ -5,8 +5,8 @@
 // planned switch makes the replica or mirror the new master. A mirror is a broker that copies a master in another
 // cluster.
 //
-// Before the switch, the broker calls the Compare function of every registered state.Table. To have the check run at
-// that point, Queues.Table wraps it in a state.Table that holds no data and has Compare as its only callback.
+// Before the switch, the broker calls the Compare function of every registered state.Table. So the check is registered
+// as a table too (Queues.Table). That table holds no data, and has no callback other than Compare.
 //
 // The master may be a Java broker or run an earlier release of Goddard. The check sends only requests that these
 // brokers also serve.

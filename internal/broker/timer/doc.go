@@ -17,10 +17,10 @@
 //	           ^                                     │
 //	           └──────── rolled: due much later ─────┘
 //
-// A message with a long delay would keep retention from removing its log file. So a message that is due in more than
-// two days (the setting timerRollWindowSlot) is "rolled", which means copied to the end of the log. The Index puts it
-// into a slot at most two days ahead. When that slot begins, the Scheduler appends the message to rmq_sys_wheel_timer
-// again. This repeats until the due time is less than two days away.
+// A message with a long delay would keep retention from removing its log file. So it is "rolled", which means copied to
+// the end of the log, every two days (the setting timerRollWindowSlot). For example, a message is due in five days. The
+// Index puts it into a slot two days ahead. When that slot begins, the Scheduler appends the message to
+// rmq_sys_wheel_timer again. It does so again after four days, and delivers the message after five.
 //
 // The corresponding classes of RocketMQ are TimerMessageStore, TimerLog, TimerWheel and TimerCheckpoint.
 //
@@ -38,13 +38,13 @@
 //   - Reading or storing a due message can fail. The message is then added to a later slot, to be tried again.
 //
 // A slave that becomes the master must know which messages are delivered. Scheduler.Progress therefore returns a time
-// and a position in the commit log. A message is sure to have been delivered if it was both due before that
-// time and stored before that position.
+// and a position in the commit log. Together they mean: every message that was due before this time, and was stored
+// before this position, has been delivered.
 //
 // The time alone would not be enough. Suppose that the Scheduler has reached 10:00:05. A message that was due at
 // 10:00:00 may still be undelivered, because it reaches the Index only now, or because its delivery has failed. Such a
-// message is called late. The Index tracks late messages, and the returned position stays before the first of them.
-// Otherwise a new master could skip that message.
+// message is called late. The returned position stays before the first late message, so that a new master does not skip
+// it.
 //
 // Retention must not remove a log file that holds an undelivered message. Scheduler.FirstUndelivered returns the
 // position of the first such message in the commit log.

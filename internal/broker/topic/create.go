@@ -21,18 +21,21 @@ type FirstSend struct {
 }
 
 // AutoCreate returns the topic to which a message is sent, and creates it if it is missing. The new topic gets its
-// settings from the template topic (usually TBW102), unless Options.Known returns the settings that the topic has on
-// other brokers. AutoCreate returns nil instead of creating the topic if the template is missing or lacks the inherit
-// permission.
+// settings from the template topic, usually TBW102. If the topic already exists on other brokers (Options.Known), it
+// gets their settings instead.
 //
 // AutoCreate blocks until the topic is on disk, even if another goroutine is creating it. After an error, the topic is
 // not on disk.
 //
-// AutoCreate returns a *protocol.Error if the number of topics has reached autoCreateTopicLimit, or if the callback
-// Options.Known reports that the topic must not have queues on this broker.
+// It creates nothing and returns nil, nil in these cases:
+//   - The template is missing, or lacks the inherit permission.
+//   - The template is TBW102, and autoCreateTopicEnable is off. A change of this setting needs no restart. (RocketMQ
+//     implements the setting by removing the inherit permission from TBW102.)
 //
-// While autoCreateTopicEnable is off, AutoCreate treats the template TBW102 as missing. It reads the setting at each
-// call, so a change needs no restart. RocketMQ instead removes the inherit permission from TBW102.
+// It creates nothing and returns a *protocol.Error in these cases:
+//   - The name begins with rmq_sys_, and is not one of the broker's system topics.
+//   - The number of topics has reached autoCreateTopicLimit.
+//   - Options.Known reports that the topic must not have queues on this broker.
 func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 	var known *protocol.TopicConfig
 	var refusal error
@@ -116,9 +119,9 @@ func (t *Table) EnsureRetry(group string, queues int32, order bool, sysFlag int3
 	return t.EnsureRetryIf(func(string) bool { return true }, group, queues, order, sysFlag)
 }
 
-// EnsureRetryIf is like EnsureRetry, but does not create a retry topic for a consumer group that no longer exists.
-// Before it creates the topic, it calls exists(group) with the lock of the topic table held. If that call returns
-// false, EnsureRetryIf returns nil.
+// EnsureRetryIf is like EnsureRetry, but first checks that the consumer group still exists. Before it creates the
+// topic, it calls exists(group) with the lock of the topic table held. If the group is gone, it creates nothing and
+// returns nil.
 //
 // EnsureRetry and EnsureRetryIf both return nil for a group whose name contains "/", because the name of a retry topic
 // must not contain that character.

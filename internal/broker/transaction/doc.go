@@ -27,7 +27,8 @@
 //
 // A crash can interrupt a commit, so that the log has the first of these two messages, but not the op message. The
 // transaction would then look pending, and could be committed twice. So at the next start, Manager.Load checks whether
-// the log ends with such an incomplete commit. If so, it writes the missing op message.
+// the log ends with an incomplete commit, and treats that transaction as ended. Manager.Run then writes the missing op
+// message.
 //
 // Manager.CheckNow runs periodically and checks the transactions that have been pending for long. For each of them, the
 // broker asks a producer of the same producer group whether to commit or to roll back.

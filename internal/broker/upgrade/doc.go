@@ -11,20 +11,21 @@
 //
 //   - A broker group or cluster that has run the previous version finishes its upgrade when an operator sends the
 //     request FINISH_UPGRADE. It also does so automatically when all servers have run the new version for Config.Delay.
+//     A delay of 0 turns the automatic finish off.
 //
 //   - A new cluster has no previous version to return to, so its upgrade is finished from the beginning. See package
 //     controller.
 //
-//   - The upgrade of a new broker group without controllers is also finished from the beginning. Such a group is new if
-//     its master starts on an unused data directory. Even so, the master switches to a newer data format only when it
-//     writes a record that needs it. Until then, Java slaves can copy its log.
+//   - A new broker group without controllers also begins with a finished upgrade. It is new if its master starts on an
+//     unused data directory. The master still keeps the old data format until a record needs a newer one, so that Java
+//     slaves can copy its log for as long as possible.
 //
 //   - Copied data keeps its upgrade status (finished or unfinished). A slave gets the status from its master. A mirror
 //     gets it from the source cluster. A restored store gets it from the backup.
 //
-//   - A cluster that was made by adding controllers to an existing broker group does not count as new. It skips
-//     Config.Delay if that first group has already finished its upgrade. Groups that join later never shorten the
-//     delay.
+//   - A cluster that was made by adding controllers to an existing broker group does not count as new. If that group
+//     has already finished its upgrade, the cluster finishes without waiting for Config.Delay. Groups that join later
+//     never shorten the delay.
 //
 // In a cluster with controllers, the controllers finish the upgrade for all broker groups at once. Each master then
 // allows its group to write the data format of the new version.

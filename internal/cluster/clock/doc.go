@@ -20,10 +20,11 @@
 // A server corrects its time only if the clocks of a majority of the machines disagree with it. So wrong clocks on a
 // minority of the machines have no effect. A server that is cut off from the others makes no corrections.
 //
-// A starting server copies the agreed time from a server where it is already settled. If there is no such server, the
-// starting server compares the clocks of the machines. If it cannot tell which of two times is right, it uses the
-// earlier one. That does less harm: with a clock that is ahead, delayed messages would be delivered too early, and old
-// messages would be deleted too early.
+// A starting server copies the agreed time from a server where it is already settled. If there is no such server, it
+// compares the clocks of the machines.
+//
+// When a server cannot tell which of two times is right, it uses the earlier one, which does less harm. With a clock
+// that is ahead, delayed messages would be delivered too early, and old messages would be deleted too early.
 //
 // Servers of older releases do not report their time, so the other servers ignore them when they compare clocks. A
 // server that runs alone follows the clock of its own machine, and logs a warning when that clock jumps.

@@ -27,14 +27,14 @@
 //   - Each broker measures durations, such as those of disk syncs and network round trips. The function symptomOf
 //     compares them only with the durations of the other brokers in its broker group. Reason: these brokers write the
 //     same log. High load slows all of them alike, so it makes none of them look faulty.
-//   - The floor of a broker's durations (the shortest recent one) is compared with the mean durations of the other
-//     brokers. Reason: an overloaded machine is slow only at times, but a faulty machine is always slow. So only a
-//     faulty machine looks slow even in its best measurement.
+//   - A broker's shortest recent duration (its floor) is compared with the mean durations of the other brokers. Reason:
+//     an overloaded machine is slow only at times, but a faulty machine is slow even in its best measurement.
 //   - The Meter times the real writes to the log, and makes no test writes. Reason: a server with traffic has real
 //     writes to measure. On a server without traffic, a slow disk delays no client, and test writes would only keep the
 //     disk from being idle.
 //   - If the followers of a master lag, Judge may rate the master's server as impaired. The usual cause is a slow
-//     network link at that server. But if masters on two servers have this symptom within a minute, Judge blames
-//     neither server for it. Reason: lag at two servers is probably caused by high load, and replacing the masters
-//     would not help. If one of the two servers is already on probation, it stays impaired until the probation ends.
+//     network link at that server.
+//   - If the followers of masters on two servers lag within the same minute, Judge blames neither server. Reason: the
+//     cause is probably high load, and replacing the masters would not help. A server that is already on probation
+//     still stays impaired until the probation ends.
 package health

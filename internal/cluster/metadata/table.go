@@ -97,10 +97,10 @@ func (t *Table) decide(c *Change) ([]Entry, error) {
 	return changed, nil
 }
 
-// accepts reports whether t should store the imported entry e. It returns true in two cases:
-//   - t has no entry with the same kind and key.
-//   - t has an older version of e: the stored entry has the same non-empty Origin.Source, and a lower Origin.Revision.
-//     Revisions from different sources cannot be compared.
+// accepts reports whether the table should store the imported entry e. It should in two cases:
+//   - The table has no entry with the same kind and key.
+//   - The table has an older version of the entry. Versions are compared by Origin.Revision, which is possible only if
+//     both come from the same known cluster (Origin.Source).
 func (t *Table) accepts(e *Entry) bool {
 	old := t.entries[e.name()]
 	if old == nil {
@@ -110,17 +110,17 @@ func (t *Table) accepts(e *Entry) bool {
 	return sameSource && old.Origin.Revision < e.Origin.Revision
 }
 
-// SetOrigin marks the entries as coming from the cluster whose id is source. It sets each entry's Origin to that id and
-// the entry's present revision. If keep is true, entries that already have an Origin stay unchanged.
+// SetOrigin records in each entry's Origin where the entry comes from: the given cluster id, and the entry's present
+// revision. If keep is true, entries that already have an Origin stay unchanged.
 //
 // The Origin is needed when a lost cluster is rebuilt. For example:
 //  1. The cluster is rebuilt from server A's copy of the table. A topic in that copy gets the Origin.Revision 7.
 //  2. Server B joins later with a newer copy. B offers the same topic for import, with the Origin.Revision 9.
 //  3. Both numbers are revisions of the lost cluster, so they can be compared. B's version replaces A's.
 //
-// An Origin makes an entry larger. Once the table's size exceeds MaxTable, SetOrigin skips the remaining topics and
-// consumer groups. Other entries, such as users and settings, are handled first and are never skipped for lack of
-// space.
+// An Origin makes an entry larger, so some entries may get none. SetOrigin handles topics and consumer groups last, and
+// skips the rest of them once the table's size exceeds MaxTable. All other entries, such as users and settings, always
+// get an Origin.
 //
 // An import never replaces an entry that has no Origin, because the table cannot tell which version is newer.
 func (t *Table) SetOrigin(source string, keep bool) {
@@ -211,9 +211,10 @@ type Update struct {
 // Since returns the update that a copy of the table needs if the copy is at the given revision. The caller must set
 // Update.Source.
 //
-// The update normally holds only the entries that have changed after that revision. It holds the whole table if the
-// revision is 0. It also holds the whole table if the copy is too old: the table has already removed the record of a
-// deletion (a tombstone) that the copy has not seen.
+// The update normally holds only the entries that have changed after that revision. It holds the whole table in two
+// cases:
+//   - The revision is 0.
+//   - The copy is so old that it may have missed a deletion that the table no longer remembers.
 func (t *Table) Since(revision int64) Update {
 	u := Update{Revision: t.revision, Forgotten: t.forgotten, Whole: revision == 0 || revision < t.forgotten}
 	if u.Whole {

@@ -15,9 +15,10 @@
 //     an obstacle that makes some of the ways impossible.
 //   - A [Plan] holds the chosen way and the commands for one broker group.
 //
-// Check applies all migration rules to a Java broker. The commands 'migrate check', 'broker promote', 'mirror promote'
-// and 'doctor' call it, and so does a broker when it opens a store. To add a rule, add a row in rules.go and a row in
-// docs/start/migration.md.
+// Check applies the rules to a running Java broker, for the commands 'migrate check', 'broker promote' and 'mirror
+// promote'. CheckStore applies them to a data directory, for the command 'doctor' and for a broker that opens a store.
+//
+// To add a rule, add a row in rules.go and a row in docs/start/migration.md.
 //
 // RocketMQ has nothing like this package.
 package migration

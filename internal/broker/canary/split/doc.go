@@ -9,9 +9,10 @@
 // and its documentation defines the other terms used in the code, such as "base", "family" and "period".
 //
 // The consumer group that gets a message is called the message's owner. Each rule, such as "the lane gets 5 percent",
-// applies to a range of physical offsets (positions in the commit log). So the owner depends only on the rules, the
-// message and its physical offset, and all sides agree on it without knowing each other's progress. All topics share
-// the commit log, so this works even for a topic that is created after the rule.
+// applies to a range of physical offsets (positions in the commit log). This has two advantages:
+//   - The owner depends only on the rules, the message and its physical offset. So all sides agree on the owner without
+//     knowing each other's progress.
+//   - A rule also covers topics that are created later, because all topics share the commit log.
 //
 // In this example, the consumer group "billing-canary" is a lane of the group "billing":
 //

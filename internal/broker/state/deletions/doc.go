@@ -13,9 +13,8 @@
 // these messages. It holds the offset at which the log ended when the queue was deleted, and the rebuild skips the
 // queue's messages before that offset. The tombstone is kept until retention has removed that part of the log.
 //
-// An ordinary topic needs no tombstone to keep its deleted messages from coming back. Its settings contain the log
-// offset at which it was created, and the rebuild skips the messages before that offset. An LMQ has no settings that
-// could hold such an offset.
+// An ordinary topic needs no tombstone. Its settings contain the log offset at which it was created, and the rebuild
+// skips the messages before that offset. An LMQ has no settings that could hold such an offset.
 //
 // RocketMQ has nothing like this package, and a Java broker ignores the files that this package writes.
 package deletions

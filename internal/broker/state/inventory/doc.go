@@ -13,8 +13,8 @@
 // keep RocketMQ's format.
 //
 // The type Inventory wraps the file system, and the broker writes its state files through it. When the broker replaces
-// topics.json, for example, Inventory also updates that file's duplicate and checksum. This takes three steps. If the
-// broker crashes after a step, the right column shows what it accepts as an intact topics.json when it restarts:
+// topics.json, for example, Inventory also updates that file's duplicate and checksum. This takes three steps. The
+// right column shows which content of topics.json counts as intact if the broker crashes after the step:
 //
 //	step                                                       accepted after a crash
 //	replace the checksum in "inventory" with "changing", sync  any content
@@ -25,8 +25,8 @@
 // file is accepted with any content. So damage to the inventory cannot make an intact state file unusable.
 //
 // The state files are compared with their checksums at four times:
-//   - When the broker starts. The code in start.go and verdict.go then also finds out whether a changed file is
-//     damaged, was edited, or was written by another program.
+//   - When the broker starts. If a file has changed, start.go and verdict.go find out whether it is damaged, was
+//     edited, or was written by another program.
 //   - Before a running broker reads a file, for example for a backup. That check is in scrub.go.
 //   - When package scrub makes its periodic check of all data.
 //   - When the broker stops, so that the next start does not mistake earlier damage for an edit.

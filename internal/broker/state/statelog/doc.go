@@ -15,8 +15,8 @@
 // changed item, usually in JSON. For example, the record for a changed topic contains all settings of the topic. So it
 // is safe to apply a record twice.
 //
-// A master starts to log the changes of its tables as state records only when the first slave asks for a copy of these
-// tables. So a broker without slaves writes no state records.
+// A master starts to write state records when the first slave asks for a copy of its tables. So a broker without slaves
+// writes none.
 //
 // # Decisions
 //
@@ -28,7 +28,7 @@
 //   - A state record contains the complete new state of an item, so applying it twice does no harm. A slave therefore
 //     needs no version numbers to track what it has applied. It only keeps a log position from which to continue.
 //
-//   - The queues of a deleted topic are removed only after the deletion is stored on enough replicas (see
+//   - A slave removes the queues of a deleted topic only after the deletion is stored on enough replicas (see
 //     State.removeQueues in package state). Until then, a failover can undo the deletion, and the topic would need its
 //     queues again.
 package statelog
@@ -44,7 +44,7 @@ const (
 	Lock    = "lock"    // the queue locks of a client
 	Delay   = "delay"   // the delivery progress of delayed messages
 	Timer   = "timer"   // the delivery progress of timed messages
-	// Mark is the kind of record that a slave may skip if it does not understand the content. It has two uses.
+	// Mark is a kind of record whose content a slave may skip if it does not understand it. It has two uses.
 	//
 	// First, Mark lets a release add a table without breaking older slaves, which would fail on an unknown kind of
 	// record. The master wraps each record of the new kind in a Mark record:
@@ -52,8 +52,8 @@ const (
 	//   - An older slave skips the record, and misses the change. So use Mark in this way only if a broker can work
 	//     without the added table.
 	//
-	// Second, an empty Mark record lets the master find out when everything now in its log is committed, including
-	// messages. Recorder.Barrier appends such a record, and runs a callback once the record is committed.
+	// Second, the master appends an empty Mark record to wait for replication (Recorder.Barrier). Once that record is
+	// committed, so is everything before it in the log, including messages.
 	Mark = "mark"
 	// Reload is the kind of record that makes slaves fetch a new copy of the master's tables. The master uses it after
 	// it has failed to write a state record, because the slaves have then missed a change.
