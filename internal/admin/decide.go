@@ -31,8 +31,8 @@ type Decision struct {
 	Executed map[string]*remoting.Command
 }
 
-// Covers reports whether the broker group is in d.Groups. Such a group learns of the recorded change, such as a new
-// topic, from the controllers, and applies it without a request from the caller.
+// Covers reports whether the broker group gets the recorded change from the controllers, and so applies it without a
+// request from the caller.
 func (d *Decision) Covers(group string) bool { return slices.Contains(d.Groups, group) }
 
 // withScope returns a copy of an admin request with extra header fields, which protocol.Scope defines. A tool uses
@@ -64,24 +64,21 @@ func (d *Decision) Request(req *remoting.Command) *remoting.Command {
 }
 
 // Decide asks the controllers to record a change, such as a new topic, in the cluster's shared metadata. req is the
-// admin request for the change, which applies to the groups of the given brokers. If the argument "all" is true, the
-// change also applies to broker groups that the name servers do not list at the moment.
+// admin request for the change. The change applies to the groups of the given brokers. With includeAbsent, it also
+// applies to broker groups that the name servers do not list at the moment.
 //
 // The request reaches the controllers through a broker. Decide tries one broker after another, until one reports that
-// the change is recorded.
+// the change is recorded. If a broker refuses the change, Decide returns that error.
 //
-// The argument "required" is true if the change may be made only through the controllers. If the controllers do not
-// answer, there are two cases:
-//   - If "required" is true, Decide returns an error.
-//   - Otherwise Decide succeeds, but leaves Decision.Position empty to show that nothing was recorded. The caller must
-//     then send the change to each broker itself.
+// If the controllers do not answer, the result depends on mustRecord:
+//   - If it is true, Decide returns an error.
+//   - If it is false, Decide succeeds with an empty Decision.Position. The caller must then send the change to each
+//     broker itself.
 //
-// If a broker refuses the change, Decide returns that error, whatever the value of "required".
-//
-// Before calling Decide, fetch the list of brokers through this Conn. That is how the Conn learns whether the cluster
-// has shared metadata. Decide does nothing while Conn.Shared is false.
+// Decide does nothing in a cluster without shared metadata (see Conn.Shared). The Conn learns whether the cluster has
+// any when it fetches the list of brokers, so fetch that list first.
 func (a *Conn) Decide(
-	ctx context.Context, brokers []Broker, all, required bool, req *remoting.Command,
+	ctx context.Context, brokers []Broker, includeAbsent, mustRecord bool, req *remoting.Command,
 ) (*Decision, error) {
 	d := &Decision{Executed: map[string]*remoting.Command{}}
 	if !a.shared.Load() {
@@ -94,16 +91,15 @@ func (a *Conn) Decide(
 	slices.Sort(names)
 	scoped := withScope(req, &protocol.Scope{
 		Groups:   strings.Join(slices.Compact(names), ","),
-		All:      all,
-		Required: required,
+		All:      includeAbsent,
+		Required: mustRecord,
 		Request:  rand.Int64(),
 	})
 	hasMaster := slices.ContainsFunc(brokers, func(b Broker) bool { return b.Addr != "" })
 	if req.Code == protocol.UpdateAndCreateTopic && len(brokers) > 0 && !hasMaster {
-		// The request creates a topic, but none of the broker groups that should get the topic has a master now.
-		// Requests reach the controllers only through a master, so send this one to the master of some other broker
-		// group. That master only forwards the request, and does not get the topic. If the cluster has no master at
-		// all, the controllers cannot record the topic.
+		// Only a master can pass a request on to the controllers, and none of the groups that should get the topic has
+		// a master now. So use the master of another broker group. That master only forwards the request, and does not
+		// get the topic.
 		masters, _ := a.Masters(ctx, AllClusters)
 		if _, other := a.topicDefinition(ctx, masters, scoped.Fields.Text("topic")); other != nil {
 			brokers = []Broker{*other}
@@ -113,11 +109,11 @@ func (a *Conn) Decide(
 	for i, b := range brokers {
 		resp, err := a.Ask(ctx, b.Addr, scoped)
 		if err != nil && (NeedsOtherMaster(err) || a.isNoLongerMaster(ctx, b, req)) && ctx.Err() == nil {
-			if !required || answered || i < len(brokers)-1 {
+			if !mustRecord || answered || i < len(brokers)-1 {
 				continue
 			}
-			// A master must forward this request to the controllers. All brokers have been tried, and none has answered
-			// as a master. So wait until b's group has a master, and send the request there.
+			// The change must be recorded, but no broker has answered as a master, and b was the last one to try. Wait
+			// until b's group has a master, and send the request there.
 			resp, err = a.ChangeMaster(ctx, &b, scoped)
 		}
 		answered = true
@@ -147,8 +143,7 @@ func (a *Conn) Decide(
 // isNoLongerMaster reports whether the name servers have stopped listing b as the master of its broker group. Decide
 // calls it after req has failed at b, to see whether another broker is worth trying.
 //
-// The result is false if req changes broker settings. Such a request does not need a master, because slaves accept it
-// too.
+// For a request that changes broker settings, the result is always false, because slaves accept that request too.
 func (a *Conn) isNoLongerMaster(ctx context.Context, b Broker, req *remoting.Command) bool {
 	return req.Code != protocol.UpdateBrokerConfig && a.masterOf(ctx, &b) != b.Addr
 }
@@ -173,18 +168,18 @@ const applyGap = 10 * time.Millisecond
 // An entry of masters with an empty Addr stands for a broker group that has no master now. ChangeAll still succeeds if
 // the controllers have recorded the change. The group's next master will apply it.
 //
-// If the argument "all" is true, the recorded change also applies to broker groups that the name servers do not list at
-// the moment.
+// With includeAbsent, the recorded change also applies to broker groups that the name servers do not list at the
+// moment.
 func (a *Conn) ChangeAll(
-	ctx context.Context, op string, masters []Broker, all bool, req *remoting.Command,
+	ctx context.Context, op string, masters []Broker, includeAbsent bool, req *remoting.Command,
 ) ([]Broker, *Decision, error) {
-	// A broker group without a master cannot receive a deletion now, and would keep the deleted topic or consumer
-	// group. So if any broker group lacks a master, a deletion succeeds only if the controllers record it. The group's
-	// next master then applies it.
+	// If a broker group has no master, a deletion must go through the controllers, so that the group's next master
+	// applies it. If the deletion were only sent to the other masters, that group would keep the topic or consumer
+	// group.
 	deletes := req.Code == protocol.DeleteTopicInBroker || req.Code == protocol.DeleteSubscriptionGroup
 	incomplete := slices.ContainsFunc(masters, func(b Broker) bool { return b.Addr == "" }) ||
-		(all && len(a.Absent(AllClusters)) > 0)
-	d, err := a.Decide(ctx, masters, all, deletes && incomplete, req)
+		(includeAbsent && len(a.Absent(AllClusters)) > 0)
+	d, err := a.Decide(ctx, masters, includeAbsent, deletes && incomplete, req)
 	if err != nil {
 		done, err := changeMasters(op, masters, func(b *Broker) error {
 			if d.Executed[b.Addr] != nil {
@@ -203,8 +198,8 @@ func (a *Conn) ChangeAll(
 
 // Confirm waits until the masters have applied a change, and returns those that have applied it.
 //
-// The callback "send" must send the admin request to one master. Confirm calls it for each master, and repeats the call
-// while that master is still applying the change. Confirm skips the masters in d.Executed, because they have already
+// The function send must send the admin request to one master. Confirm calls it for each master, and repeats the call
+// while that master is still applying the change. The masters in d.Executed get no call, because they have already
 // executed the request during Conn.Decide.
 func (a *Conn) Confirm(
 	ctx context.Context, op string, masters []Broker, d *Decision, send func(*Broker) error,
@@ -229,8 +224,8 @@ func (a *Conn) Confirm(
 		}
 		if err != nil && ctx.Err() == nil && d.Covers(b.Name) && NeedsOtherMaster(err) {
 			later <- b.Name
-			// The broker group has not applied the change yet, so b must not be in the result. changeMasters leaves out
-			// every broker whose name is empty.
+			// Leave b out of the result, because its group has not applied the change yet. changeMasters drops every
+			// broker whose name is empty.
 			b.Name = ""
 			return nil
 		}
@@ -245,8 +240,9 @@ func (a *Conn) Confirm(
 // isApplying reports whether the error err means that the master b is still applying a change that the controllers have
 // recorded. The caller should then wait and ask again.
 //
-// isApplying returns true in two cases. The first is that the master has answered SYSTEM_BUSY. The second is that the
-// request has timed out but the master still answers other requests, so its disk may just be slow.
+// isApplying returns true in two cases:
+//   - The master has answered SYSTEM_BUSY.
+//   - The request has timed out, but the master still answers other requests. Its disk may just be slow.
 //
 // The caller must wait for a slow master, because reporting success too early could lose messages. Suppose that an
 // admin tool reported a topic as deleted, and clients then sent messages to a new topic of that name. The slow master

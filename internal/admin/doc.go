@@ -10,8 +10,8 @@
 //
 //	topicadmin, groupadmin, messageadmin, userrequest, safety, clusteradmin, accessadmin
 //
-// The Go SDK imports the first four. So these four must not import server code, which would otherwise become part of
-// every application that uses the SDK.
+// The Go SDK imports topicadmin, groupadmin, messageadmin and userrequest. These four must not import server code,
+// because it would become part of every application that uses the SDK.
 //
 // A change is sent to every master that it concerns. If some masters fail, the error lists which masters have applied
 // the change and which have not.

@@ -43,18 +43,19 @@ type CutoverOptions struct {
 	Mirror *MirrorSite
 	// Source is the connection to the source cluster, which is the cluster that the mirror copies.
 	Source *admin.Conn
-	// ClientNameServers lists the name servers that clients use. If it is nil, the cut-over builds the list:
-	//  1. It takes the name servers of the connection in the field Source. These may be only some of them.
-	//  2. It adds every name server with which a master of the source cluster registers.
+	// ClientNameServers lists the name servers that clients use. If it is empty, the cut-over uses the name servers
+	// that Source is connected to, and all others with which the source's masters register.
 	ClientNameServers []string
 	// Settle is how long the command waits after it has changed the routes at the name servers. It must be long enough
 	// for all clients to refresh their routes.
 	Settle time.Duration
-	// Stopped lists the addresses of servers that the cut-over may treat as stopped without proof.
+	// Stopped lists the addresses of servers that the operator declares to be stopped. The cut-over does not check
+	// them.
 	//
-	// If the source is a Java cluster, the operator must stop the servers that could elect a new master there: the Java
-	// controllers, or all members of a DLedger group except the master. The cut-over waits until each of them refuses
-	// connections. A machine that is switched off does not answer at all, so the operator must list it here.
+	// The list matters if the source is a Java cluster. The operator must then stop the servers that could elect a new
+	// master there: the Java controllers, or all members of a DLedger group except the master. Normally the cut-over
+	// detects that a server has stopped, because its machine refuses connections. A machine that is switched off does
+	// not answer at all, so it must be listed here.
 	Stopped []string
 	// Accepted holds the values of --accept-loss. Each value names a difference between mirror and source that would
 	// normally stop the cut-over. Only two differences can be accepted (protocol.AcceptableLacks):
@@ -62,8 +63,8 @@ type CutoverOptions struct {
 	//   - "settings": a setting that affects messages has another value at the mirror. For example, another value of
 	//     orderMessageEnable can move the keys of ordered messages to other queues.
 	Accepted []string
-	// Allow is called only if the source is a Java cluster. It receives the data and features that the move to the
-	// mirror would lose. If Allow returns an error, the cut-over stops.
+	// Allow decides whether the cut-over may lose the data and features that its argument lists. If it returns an
+	// error, the cut-over stops. Allow is called only if the source is a Java cluster.
 	Allow func(migration.Findings) error
 	// Report receives the messages for the operator: steps, warnings and instructions. It is not called
 	// concurrently.
@@ -124,8 +125,8 @@ func (c *Cutover) Run(ctx context.Context) error {
 	}
 	var steps []func(context.Context) error
 	if !c.redirect.Settled {
-		// Fail now, before the mirror accepts clients, if this command lacks the permission to redirect them. To test
-		// the permission, send the name servers a redirect request that keeps the clients where they are.
+		// Test the permission to redirect clients now, before the mirror starts to accept them. The test is a redirect
+		// request that changes nothing.
 		if err := c.save(ctx, func(*protocol.Redirect) {}); admin.IsCode(err, protocol.NoPermission) {
 			return fmt.Errorf("%w (--source-context gives the keys of the source)", err)
 		} else if err != nil {
@@ -147,9 +148,9 @@ func (c *Cutover) Run(ctx context.Context) error {
 	groups := c.Mirror.Groups
 	failures := make([]error, len(groups))
 	var running sync.WaitGroup
-	// A group may have to wait until the operator has stopped its Java controllers or DLedger members. While those
-	// servers run, they can elect a new master at the source, which would accept writes again. The groups wait in
-	// parallel, so that the operator can stop the servers in any order.
+	// Promote the groups in parallel. A group with a Java source may have to wait until the operator has stopped its
+	// controllers or DLedger members, because they could elect a new master that accepts writes again. While all groups
+	// wait at once, the operator can stop these servers in any order.
 	for i, g := range groups {
 		running.Go(func() {
 			if err := c.promote(ctx, g); err != nil {
@@ -167,8 +168,8 @@ func (c *Cutover) Run(ctx context.Context) error {
 // checkNotUndone returns an error if an operator has run 'goddard mirror promote --undo' since this cut-over began. The
 // cut-over must then stop changing the source.
 //
-// If the mirror does not respond, checkNotUndone returns nil. So the cut-over may continue although it was undone. But
-// it cannot promote the mirror, because the mirror's controllers know of the undo and refuse.
+// If the mirror does not respond, checkNotUndone returns nil and the cut-over continues. That is safe, because after an
+// undo the mirror's controllers refuse the promotion.
 func (c *Cutover) checkNotUndone(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -178,8 +179,8 @@ func (c *Cutover) checkNotUndone(ctx context.Context) error {
 	return nil
 }
 
-// checkSource examines the Java brokers of the source. It looks for data and features that would be lost in the move to
-// the mirror. It passes the findings to the function c.Allow, and returns an error if c.Allow does not accept the loss.
+// checkSource looks at the source's Java brokers for data and features that the move to the mirror would lose. It
+// returns an error if c.Allow does not accept the loss.
 func (c *Cutover) checkSource(ctx context.Context) error {
 	for _, g := range c.Mirror.Unpromoted() {
 		master, settings, err := c.sourceMaster(ctx, g.Name)
@@ -260,8 +261,10 @@ func (c *Cutover) moveClients(ctx context.Context) error {
 	return c.save(ctx, func(r *protocol.Redirect) { r.Settled = true })
 }
 
-// setPhase tells the mirror either to forward requests to the source (MirrorForwarding) or only to copy from it
-// (MirrorFollowing). It waits until all servers of the mirror do so. It skips broker groups that are already promoted.
+// setPhase switches the mirror to the given phase, and waits until all its servers have switched. It skips broker
+// groups that are already promoted. The phase is one of these:
+//   - MirrorFollowing: the mirror only copies from the source.
+//   - MirrorForwarding: the mirror also accepts the requests of clients, and forwards them to the source.
 func (c *Cutover) setPhase(ctx context.Context, phase string) error {
 	for _, g := range c.Mirror.Unpromoted() {
 		request := protocol.LeadMirrorHeader{Group: g.Name, Phase: phase, Undo: c.undoID}
@@ -286,23 +289,23 @@ func (c *Cutover) promote(ctx context.Context, g protocol.MirrorGroup) error {
 	err := c.checkNotUndone(ctx)
 	// Ignore a cancellation of ctx while fencing the source and promoting the mirror. If the command stopped between
 	// the two, neither cluster would store messages, and all sends would fail until the command is run again.
-	lasting := context.WithoutCancel(ctx)
+	uncancelable := context.WithoutCancel(ctx)
 	switch {
 	case err != nil, g.State == protocol.MirrorPromoted:
 	case !c.isJava(ctx, g):
 		site := protocol.Site{NameServers: c.Mirror.Site.NameServers, Token: c.token}
-		err = fenceGoddard(lasting, c.Source, g.Name, site)
+		err = fenceGoddard(uncancelable, c.Source, g.Name, site)
 	default:
 		var master admin.Node
 		if master, err = c.endElections(ctx, g.Name); err == nil {
-			err = fenceJava(lasting, c.Source, master)
+			err = fenceJava(uncancelable, c.Source, master)
 		}
 	}
 	if err != nil {
 		return err
 	}
 	request := protocol.LeadMirrorHeader{Group: g.Name, Phase: protocol.MirrorPromoted, Undo: c.undoID}
-	if err := c.Mirror.change(lasting, request); err != nil {
+	if err := c.Mirror.change(uncancelable, request); err != nil {
 		if admin.IsCode(err, protocol.IllegalOperation) {
 			return fmt.Errorf("%w. If sends fail, the source is still fenced: repeat the undo", err)
 		}
@@ -330,12 +333,11 @@ func (c *Cutover) Undo(ctx context.Context) error {
 		return fmt.Errorf("the mirror leads %s already, and may have messages that the source lacks: "+
 			"finish the cut-over", c.Mirror.Groups[i].Name)
 	}
-	// Record the undo at the mirror's controllers before changing the source. The controllers then refuse to promote
-	// the mirror, except for a cut-over command that starts after the undo has finished. Without this record, a command
-	// that is still running could promote the mirror during the undo. Both clusters would then store messages.
+	// First record the undo at the mirror's controllers. From then on, they refuse any cut-over command that is still
+	// running. Without this record, that command could promote the mirror during the undo, and both clusters would
+	// store messages.
 	//
-	// If a cut-over command has already promoted the mirror when this request arrives, the mirror's controllers refuse
-	// the undo.
+	// If the promotion comes first, the controllers refuse the undo instead.
 	c.undoID = rand.Text()
 	request := protocol.LeadMirrorHeader{Group: c.Mirror.Groups[0].Name, Phase: protocol.MirrorUndoing, Undo: c.undoID}
 	if err := c.Mirror.change(ctx, request); err != nil {
@@ -350,22 +352,22 @@ func (c *Cutover) Undo(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	// Call unfence even if the block above has already done so. 'goddard mirror promote' may still be running in
-	// another process. During the wait above, it may have fenced the source or redirected the clients again.
+	// Always call unfence here, even if it was called before the wait. A 'goddard mirror promote' that still runs in
+	// another process may have fenced the source or redirected the clients again in the meantime.
 	if err := c.unfence(ctx); err != nil {
 		return err
 	}
-	// Restore the setting transactionCheckMax at the source's Java brokers. A broker gives up an open transaction after
-	// that many unanswered checks. The cut-over has raised the limit, because producers that are connected to the
-	// mirror cannot answer the source's checks.
+	// Restore transactionCheckMax at the source's Java brokers. This setting is the number of unanswered checks after
+	// which a broker gives up an open transaction. The cut-over had raised it, because producers that are connected to
+	// the mirror cannot answer the source's checks.
 	if err := changeCheckLimits(ctx, c.Source, migration.ChecksBeforeMove); err != nil {
 		return err
 	}
 	return c.setPhase(ctx, protocol.MirrorFollowing)
 }
 
-// unfence is a step in undoing a cut-over to a mirror. The cut-over has fenced the source cluster, so that it stores no
-// messages. unfence removes that fence, and stops redirecting the source's clients to the mirror.
+// unfence lets the source cluster store messages again, and stops redirecting its clients to the mirror. It is a step
+// in undoing a cut-over, which has made the source read-only (fenced it).
 //
 // If 'goddard mirror promote --undo' was started several times, only the run that started last may remove the fence. In
 // the other runs, unfence returns an error. For example:

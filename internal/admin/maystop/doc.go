@@ -9,11 +9,13 @@
 // The answer "may stop" is valid only while the other servers keep running. If one of them stops, the caller must ask
 // again.
 //
-// Two callers may ask at the same time, one about server A and one about server B. Both could be told "may stop",
-// although only one of the two servers may. To prevent that, each caller first marks its server as about to stop. This
-// mark is called a reservation. Only then does the caller check the other servers, and it counts every reserved server
-// as stopped. So at least one of the two callers sees the other's reservation.
+// Two callers may ask at the same time, one about server A and one about server B. If only one of the two servers may
+// stop, they must not both get the answer "may stop". So each caller takes two steps:
+//  1. It marks its own server as about to stop. This mark is called a reservation.
+//  2. It checks the other servers, and counts every server with a reservation as stopped.
 //
-// A server keeps its reservation, the mark that it is about to stop, in its own memory. The controllers do not store
-// it. So a reservation needs no raft entry, and survives a change of the raft leader.
+// Because of this order, at least one of the two callers sees the other's reservation.
+//
+// A server keeps its reservation in its own memory, and the controllers do not store it. So a reservation needs no raft
+// entry, and survives a change of the raft leader.
 package maystop
