@@ -36,16 +36,16 @@ type names struct {
 	ToTopic bool `json:"toTopic"`
 
 	// everyTopic is the name that stands for "all topics" in an access check. Normally it is "". For a user who is
-	// confined to a namespace, it can be the prefix of that namespace; call.everyTopic decides.
+	// confined to the namespace "test", it can be "test%", which stands for all topics of that namespace.
 	everyTopic string
 	confinedTo string // the namespace to which the user is confined, or ""
 }
 
-// require adds the ACL rights that the operation needs to the access check k. The argument n names the operation's
+// require adds the ACL rights that the operation needs to the access check k. n holds the names of the operation's
 // topic and consumer group.
 //
-// Some operations are not limited to a named topic. For example, a lookup by offset message id finds the message
-// whatever its topic is, so it needs the right to read all topics. Below, an empty topic name stands for all topics.
+// An empty topic name stands for all topics. For example, a lookup by offset message id can find a message of any
+// topic, so it needs the right to read all topics.
 func (o *operation) require(k *auth.Check, n names) {
 	topic := func(actions auth.Actions, name string) {
 		isTrace := name == protocol.TopicTrace || name == namespace.Full(n.confinedTo, protocol.TopicTrace)
@@ -129,11 +129,12 @@ func (o *operation) require(k *auth.Check, n names) {
 	}
 }
 
-// caller returns what is needed to check the user's ACL entries:
-//   - guard makes the check.
-//   - caller holds the user's name and address.
-//   - restricted is true if the check is needed: the user has authenticated with a secret key, or access control is on
-//     and the user has a "deny" entry. Otherwise the user's console role alone decides.
+// caller returns the guard that checks the user's ACL entries, and the user's name and address for that check.
+//
+// Normally the user's console role alone decides what the user may do, and restricted is false. restricted is true, and
+// the ACL entries must be checked too, in two cases:
+//   - The user has authenticated with a secret key.
+//   - Access control is on, and the user has a "deny" entry.
 func (c *call) caller() (guard *auth.Guard, caller auth.Caller, restricted bool) {
 	stored, _ := c.users.directory.Find(c.user.Name)
 	guard = c.users.directory.Guard()
@@ -142,15 +143,14 @@ func (c *call) caller() (guard *auth.Guard, caller auth.Caller, restricted bool)
 	return guard, auth.Caller{Addr: c.remote, User: c.user.Name}, restricted
 }
 
-// checkRights returns an error if the user's ACL entries do not allow the operation o. The argument "in" holds the
-// parameters of the operation.
-func (c *call) checkRights(o *operation, in any) error {
+// checkRights returns an error if the user's ACL entries do not allow the operation o with the given parameters.
+func (c *call) checkRights(o *operation, params any) error {
 	guard, caller, restricted := c.caller()
 	if !restricted {
 		return nil
 	}
 	var n names
-	data, err := json.Marshal(in)
+	data, err := json.Marshal(params)
 	if err == nil {
 		err = json.Unmarshal(data, &n)
 	}
@@ -163,9 +163,9 @@ func (c *call) checkRights(o *operation, in any) error {
 	o.require(k, n)
 	holdsCopies := protocol.IsRetryTopic(n.Topic) || protocol.IsDeadLetterTopic(n.Topic)
 	if c.user.byKey && strings.HasSuffix(o.path, "/messages") && holdsCopies {
-		// To send to a retry or dead-letter topic, a user who has authenticated with a secret key needs Pub on all
-		// topics. Consumers treat a message there as a message of its original topic, which a property names. The
-		// sender could set that property to any topic.
+		// Sending to a retry or dead-letter topic needs the right Pub on all topics. A message there has a property
+		// that names its original topic, and consumers treat it as a message of that topic. The sender could set the
+		// property to any topic.
 		k.Need(auth.Pub, auth.Topic, nil)
 	}
 	if e, ok := errors.AsType[*protocol.Error](k.End()); ok {

@@ -45,9 +45,8 @@ func newSignOn(c *Console) (*signOn, error) {
 	return s, err
 }
 
-// checkLogoutFormat checks that the cluster can store the time of a user's logout, which all servers need to reject the
-// user's earlier sessions. Storing it requires data format V6, so the check fails if a master reports that it has not
-// finished the upgrade to V6.
+// checkLogoutFormat returns an error if a master has not finished the upgrade to data format V6. Only that format can
+// store the time of a user's logout, which the servers need in order to reject the user's earlier sessions.
 func checkLogoutFormat(snaps []*snapshot) error {
 	for _, snap := range snaps {
 		for _, n := range snap.Nodes {
@@ -126,9 +125,9 @@ func signOnRefusal(err error) error {
 
 // addRoutes registers the HTTP handlers for single sign-on, and makes the login page offer single sign-on.
 func (s *signOn) addRoutes(mux *http.ServeMux, pages *pages) {
-	// Use an absolute link, so that the login begins at the host name of the callback URL. The user may have opened the
-	// console under another name. The first step of the login sets a cookie that the callback needs, and the browser
-	// sends that cookie only to the same host name.
+	// Use an absolute link, so that the login begins and ends under the same host name, that of the callback URL. The
+	// beginning sets a cookie that the callback needs, and the browser sends a cookie only to the host that has set it.
+	// A relative link would fail if the user has opened the console under another host name.
 	pages.signOnURL = s.URL(sso.BeginPath)
 	fail := func(w http.ResponseWriter, r *http.Request, next string, err error) {
 		err = signOnRefusal(err)

@@ -194,8 +194,8 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 	}
 }
 
-// canJoin reports whether a process with these roles can join a cluster with --join. To join, the process must be able
-// to run a controller. That is true for the command "controller", and for every process with a name server.
+// canJoin reports whether a process with these roles can join a cluster with --join. To join, it must be able to run a
+// controller. The command "controller" can do that, and so can every process with a name server.
 func (r roles) canJoin() bool { return r.nameServer || r.controller }
 
 // hasData reports whether a process with these roles needs a data directory. Every process needs a data directory,
@@ -214,11 +214,10 @@ func (r roles) nameServerDefault() string {
 // fromEnvironment sets flags from environment variables. A flag that is not on the command line takes the value of
 // the variable GODDARD_<FLAG>, if that variable exists.
 //
-// The result lists all variables that can set flags, such as GODDARD_DATA for --data. The caller reads every other
-// GODDARD_ variable as a setting, such as GODDARD_BROKER_NAME for brokerName. Without the list, the caller would warn
-// that GODDARD_DATA is an unknown setting.
+// The result lists all variables that can set flags, such as GODDARD_DATA for --data. The caller needs the list to tell
+// them from the variables that hold settings, such as GODDARD_BROKER_NAME for brokerName.
 func (f *serverFlags) fromEnvironment(flags *pflag.FlagSet, environ []string) (names []string, err error) {
-	if f.byEnv != nil { // The settings are being reloaded. The flags were set when the process started.
+	if f.byEnv != nil { // An earlier call has already set the flags.
 		return f.envNames, nil
 	}
 	f.byEnv = map[string]bool{}
@@ -241,13 +240,12 @@ func (f *serverFlags) fromEnvironment(flags *pflag.FlagSet, environ []string) (n
 	return names, err
 }
 
-// named converts flags into the settings that they stand for, such as --advertise into brokerIP1. It leaves --listen to
-// listenLayer, and --set to ParseSetFlags.
+// flagLayer converts flags into the settings that they stand for, such as --advertise into brokerIP1. The flags
+// --listen and --set are converted elsewhere, by listenLayer and ParseSetFlags.
 //
-// A flag can be set on the command line or by an environment variable, and one call handles only one of these two
-// sources. If byEnv is true, the result covers the flags that environment variables have set. If it is false, the
-// result covers the flags on the command line.
-func (f *serverFlags) named(flags *pflag.FlagSet, r roles, byEnv bool) (config.Layer, error) {
+// If byEnv is true, flagLayer converts only the flags that environment variables have set. If it is false, flagLayer
+// converts only the flags on the command line.
+func (f *serverFlags) flagLayer(flags *pflag.FlagSet, r roles, byEnv bool) (config.Layer, error) {
 	layer := config.Layer{Source: config.FromFlag}
 	if byEnv {
 		layer.Source = config.FromEnvironment
@@ -355,16 +353,16 @@ func (f *serverFlags) defaultHost() string {
 }
 
 // listenSettings splits addr, a HOST:PORT, into the settings bindAddress and listenPort, and adds them to the layer. An
-// empty host adds no bindAddress. The argument "where" names the flag or variable that addr came from.
-func listenSettings(layer *config.Layer, where, addr string) error {
-	host, port, err := splitListen(where, addr)
+// empty host adds no bindAddress. origin is the name of the flag or environment variable that addr came from.
+func listenSettings(layer *config.Layer, origin, addr string) error {
+	host, port, err := splitListen(origin, addr)
 	if err != nil {
 		return err
 	}
 	if host != "" {
-		layer.Add(where, "bindAddress", host)
+		layer.Add(origin, "bindAddress", host)
 	}
-	layer.Add(where, "listenPort", port)
+	layer.Add(origin, "listenPort", port)
 	return nil
 }
 

@@ -39,12 +39,13 @@ type settings struct {
 	warnings []string
 	data     string // data is the absolute path of the data directory.
 
-	// firstKey is true if the server must create an administrator with a secret key, unless an administrator exists.
+	// firstKey is true if the server must create the first administrator, with a secret key. The server skips this if
+	// it already has an administrator.
 	firstKey bool
 	// accessFault is the reason why access control cannot be enforced, or nil.
 	//
-	// If this error is set, a server refuses to start. But a server that already runs must still be able to reload its
-	// settings. So serverFlags.load stores the error here instead of returning it.
+	// This error prevents a start, but it must not prevent a running server from reloading its settings. So
+	// serverFlags.load stores it here instead of returning it.
 	accessFault error
 
 	// bootLines is true if the startup banner must end with the "boot success" lines that RocketMQ's servers print.
@@ -57,10 +58,11 @@ type settings struct {
 // load merges the settings from these sources, where a later source overrides an earlier one: the defaults, the
 // configuration file, the changes made at run time, the environment and the flags.
 //
-// A server may run several brokers, one for each broker group. For the first broker, the argument "own" is empty. For
-// each further broker, it holds the settings in which the broker differs from the first. These settings override all
-// other sources.
-func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own ...config.KV) (s *settings, err error) {
+// A server may run several brokers, one for each broker group. To load the settings of an additional broker, pass those
+// that differ from the first broker's, such as the port, as overrides. They override all other sources.
+func (f *serverFlags) load(
+	flags *pflag.FlagSet, r roles, environ []string, overrides ...config.KV,
+) (s *settings, err error) {
 	f.loading.Lock()
 	defer f.loading.Unlock()
 	flagNames, err := f.fromEnvironment(flags, environ)
@@ -73,8 +75,8 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 	}
 	s = &settings{node: node.Defaults(r.nameServer, r.broker), proxyFile: proxyFile}
 	s.node.Env = f.env
-	s.node.LoadFurther = func(own []config.KV) (node.Config, error) {
-		further, err := f.load(flags, r, environ, own...)
+	s.node.LoadFurther = func(overrides []config.KV) (node.Config, error) {
+		further, err := f.load(flags, r, environ, overrides...)
 		if err != nil {
 			return node.Config{}, err
 		}
@@ -108,7 +110,7 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 		s.node.MetadataDir = filepath.Join(s.data, "console", "metadata")
 		return s, f.loadConsole(s, flags, environ)
 	}
-	if err := f.loadServer(s, flags, r, environ, flagNames, own); err != nil {
+	if err := f.loadServer(s, flags, r, environ, flagNames, overrides); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -116,13 +118,13 @@ func (f *serverFlags) load(flags *pflag.FlagSet, r roles, environ []string, own 
 
 // loadServer fills s with the settings of a process that runs a name server, a broker or a controller.
 func (f *serverFlags) loadServer(
-	s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, own []config.KV,
+	s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, overrides []config.KV,
 ) error {
 	if err := f.checkJoin(r); err != nil {
 		return err
 	}
 	f.setRoleDefaults(s, r)
-	below, above, err := f.layers(s, flags, r, environ, flagNames, own)
+	below, above, err := f.layers(s, flags, r, environ, flagNames, overrides)
 	if err != nil {
 		return err
 	}
@@ -155,15 +157,14 @@ func (f *serverFlags) setRoleDefaults(s *settings, r roles) {
 	s.targets = append(s.node.Targets(), s.extras.targets(r)...)
 }
 
-// layers returns one config.Layer for each source of settings. The changes that admin requests have made at run time
-// are not included. The layers are returned in two lists, so that the caller can apply those changes between them:
-//   - "below" holds the sources with a lower priority than those changes, such as the configuration file.
-//   - "above" holds the sources with a higher priority: the environment and the flags.
+// layers returns one config.Layer for each source of settings, except for the changes that admin requests have made at
+// run time. The caller applies those changes between the two results:
+//   - below has a lower priority than the changes. It includes the configuration file.
+//   - above has a higher priority. It holds the environment, the flags and finally the overrides.
 //
-// The argument "own" is empty for a server's first broker. For each further broker, it holds the settings that differ
-// from those of the first, such as the port. They become the last layer of "above", and so override all other sources.
+// overrides holds the settings in which an additional broker differs from the server's first broker, such as the port.
 func (f *serverFlags) layers(
-	s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, own []config.KV,
+	s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, overrides []config.KV,
 ) (below, above []config.Layer, err error) {
 	below, err = f.layersBelow(s, r, environ)
 	if err != nil {
@@ -175,9 +176,9 @@ func (f *serverFlags) layers(
 	}
 	below = f.prepared(s, below)
 	above = f.prepared(s, above)
-	if len(own) > 0 {
+	if len(overrides) > 0 {
 		layer := config.Layer{Source: config.FromDefault, Only: s.node.Broker}
-		for _, kv := range own {
+		for _, kv := range overrides {
 			layer.Add("", kv.Key, kv.Value)
 		}
 		above = append(above, layer)
@@ -186,9 +187,9 @@ func (f *serverFlags) layers(
 }
 
 // applyLayers loads the settings into s.targets. From the lowest priority to the highest, the sources are:
-//   - the layers in the argument "below", such as the configuration file
-//   - the changes made at run time
-//   - the layers in the argument "above", which are the environment and the flags
+//  1. below, which includes the configuration file
+//  2. the changes that admin requests have made at run time
+//  3. above, which includes the environment and the flags
 func (f *serverFlags) applyLayers(s *settings, flags *pflag.FlagSet, below, above []config.Layer) (err error) {
 	if s.loaded, err = config.Load(s.targets, append(below, above...)...); err != nil {
 		return err
@@ -196,9 +197,9 @@ func (f *serverFlags) applyLayers(s *settings, flags *pflag.FlagSet, below, abov
 	if err := f.controllerOfFile(s, flags); err != nil {
 		return err
 	}
-	// Apply the settings that admin requests have changed and saved in a file. The path of that file is itself a
-	// setting, so it is known only after the call of config.Load above. Then apply the environment and the flags again,
-	// so that they override the saved changes.
+	// Apply the changes that admin requests have saved in a file. They could not be loaded with the other sources,
+	// because the path of the file is itself a setting. Then apply the environment and the flags again, so that they
+	// override these changes.
 	kept, err := s.node.Kept()
 	if err != nil {
 		return err
@@ -241,11 +242,11 @@ func (f *serverFlags) completeNode(s *settings, flags *pflag.FlagSet, r roles, e
 	return nil
 }
 
-// completeBroker sets the parts of the broker's configuration that depend on the loaded settings. It also records where
-// settings came from:
-//   - s.node.Pinned names those from flags or the environment. Cluster-wide values do not override them.
-//   - s.node.InFile names those from the configuration file or Java options. A slave does not inherit them from its
-//     master.
+// completeBroker sets the parts of the broker's configuration that depend on the loaded settings. It also fills two
+// lists:
+//   - s.node.Pinned names the settings from flags or the environment. Cluster-wide values do not override them.
+//   - s.node.InFile names the settings from the configuration file or Java options. A slave does not inherit them from
+//     its master.
 func (s *settings) completeBroker() {
 	b := s.node.Broker
 	// The type of the metrics exporter is loaded into two structs, the broker's and the exporter's. Use the broker's
@@ -262,8 +263,8 @@ func (s *settings) completeBroker() {
 	}
 	source, _ := s.loaded.Source(config.Target{Config: b}, "mappedHost")
 	if source == config.FromRequest && slices.Contains(s.node.Pinned, "brokerIP1") {
-		// Clients must get the address that --advertise or the environment has set in brokerIP1. The setting mappedHost
-		// would replace that address for clients, so ignore a mappedHost that an admin request has set.
+		// Ignore the mappedHost that an admin request has set. It would replace the address that clients get, but the
+		// operator has fixed that address (brokerIP1) with a flag or in the environment.
 		b.Identity.MappedHost = ""
 	}
 	s.node.MetadataDir = filepath.Join(s.data, "metadata")
@@ -282,7 +283,7 @@ func (f *serverFlags) warnOfCombinations(s *settings, flags *pflag.FlagSet, r ro
 			"which listens on "+s.node.NameServer.Listen.Bind+"; --listen opens both")
 	}
 	if f.configFile != "" && !flags.Changed("data") {
-		s.warnings = append(s.warnings, s.otherStore()...)
+		s.warnings = append(s.warnings, s.javaStoreWarning()...)
 	}
 }
 
@@ -329,12 +330,10 @@ func (f *serverFlags) loadConsole(s *settings, flags *pflag.FlagSet, environ []s
 	return nil
 }
 
-// otherStore returns a warning if the user probably meant to continue with a Java broker's store, but forgot to set its
-// path. A Java broker uses $HOME/store by default, and Goddard does not. The warning is returned if all of these hold:
-//   - storePathRootDir is not set.
-//   - The broker would start with an empty store.
-//   - There is a store in $HOME/store.
-func (s *settings) otherStore() []string {
+// javaStoreWarning returns a warning if the user probably meant to continue with a Java broker's store, but forgot to
+// set storePathRootDir. It assumes so if the broker would start with an empty store, although there is a store in
+// $HOME/store. That directory is the default of a Java broker, but not of Goddard.
+func (s *settings) javaStoreWarning() []string {
 	b := s.node.Broker
 	home, err := os.UserHomeDir()
 	if b == nil || err != nil {
@@ -400,7 +399,7 @@ func (f *serverFlags) layersAbove(
 	})
 	env, warnings := config.Environment(environ, s.targets, notSettings)
 	s.warnings = append(s.warnings, warnings...)
-	namedByEnv, err := f.named(flags, r, true)
+	namedByEnv, err := f.flagLayer(flags, r, true)
 	if err != nil {
 		return nil, err
 	}
@@ -408,7 +407,7 @@ func (f *serverFlags) layersAbove(
 	if err != nil {
 		return nil, err
 	}
-	named, err := f.named(flags, r, false)
+	named, err := f.flagLayer(flags, r, false)
 	if err != nil {
 		return nil, err
 	}
@@ -432,8 +431,11 @@ func (f *serverFlags) layersAbove(
 
 // setHTTP sets the address of the HTTP port, which serves the console, the health checks and the metrics.
 //
-// If the port is taken, the server normally starts without HTTP, because other programs often use the default port,
-// 8080. If the user has set --http-listen or has explicitly asked for the console, a taken port makes the start fail.
+// Whether the port is required depends on whether the user has asked for it, with --http-listen or by explicitly asking
+// for the console:
+//   - If so, the start fails when the port is in use.
+//   - If not, the server starts without HTTP when the port is in use, because other programs often use 8080. A server
+//     that runs in place of a RocketMQ script, such as mqbroker, does not open the port at all.
 func (f *serverFlags) setHTTP(s *settings, flags *pflag.FlagSet) error {
 	askedForConsole := s.node.Console != nil && (s.node.Broker == nil || flags.Changed("console"))
 	asked := flags.Changed("http-listen") || askedForConsole
@@ -450,9 +452,8 @@ func (f *serverFlags) setHTTP(s *settings, flags *pflag.FlagSet) error {
 // environment variable NAMESRV_ADDR. If both are set, the Java property wins. As in RocketMQ, the configuration file
 // overrides both.
 //
-// If a name server runs in the same process, nameServersOf ignores NAMESRV_ADDR and rocketmq.namesrv.addr. The user may
-// have set NAMESRV_ADDR to point client commands at another cluster, and the broker must not register with that cluster
-// by accident.
+// A broker with a name server in the same process ignores the property and the variable. The user may have set them to
+// point client commands at another cluster, and the broker must not register with that cluster by accident.
 func nameServersOf(environ []string, java config.JavaOptions, r roles) config.Layer {
 	const name = "NAMESRV_ADDR"
 	layer := config.Layer{Source: config.FromEnvironment}

@@ -9,14 +9,14 @@
 // broker's POP receipt handle. So all state is at the brokers, and any server can serve any HTTP request. The code is
 // in pop.go and receipt.go.
 //
-// While other members of the consumer group use pull, the server that gets the HTTP request joins the group and pulls
-// too. POP would deliver messages twice, because it ignores how these members have divided the queues among themselves.
+// In some cases, the server that gets the HTTP request joins the consumer group and uses pull instead of POP (pull.go):
+//   - Other members of the group use pull. POP would deliver messages twice, because it ignores how these members have
+//     divided the queues among themselves.
+//   - The brokers are Java brokers, or run an earlier release of Goddard.
+//   - The topic has batch queues.
 //
-// A server also uses pull for Java brokers, for brokers of earlier releases, and for topics with batch queues. The code
-// for pulling is in pull.go.
-//
-// When a server uses pull instead of POP for an HTTP client, that server, and not the broker, records which messages
-// are acknowledged. So the client must send its acknowledgement to the same server from which it received the message.
+// With pull, the server itself records which messages are acknowledged. So the client must send its acknowledgement to
+// the server from which it received the message.
 //
 // Lock order: Service.mu and member.mu are never held together. No lock is acquired while puller.mu is held.
 //
