@@ -31,20 +31,21 @@
 //
 //   - The client's rights are checked by the server that executes a request. The listener relays the request with all
 //     of its fields, so the client's signature stays valid.
-//   - To a broker, a relayed request would seem to come from the server that runs the listener, not from the client. So
-//     before the listener relays the first request on a connection, it sends DECLARE_ORIGIN to say who the client is.
-//     From then on, the connection has only the rights of that client.
+//   - Before the listener relays the first request on a connection, it tells the broker who the client is, with the
+//     request DECLARE_ORIGIN. From then on, the connection has only the rights of that client. Without this step, the
+//     requests would seem to come from the server that runs the listener.
 //
 // These rules concern the relaying of requests and responses:
 //
 //   - A request that may have reached a broker is never sent again, because the broker might execute it twice.
 //     Heartbeats are the exception, since repeating them is harmless (presence.go).
-//   - If a port leads to several broker groups and a request names no broker, the request code decides what happens.
-//     Some requests, such as heartbeats and changes of topics, go to all broker groups (all_groups.go). For a few
-//     others, the listener finds the broker group elsewhere, for example in the request's body. The rest are refused.
-//   - Messages and offset ids (the message ids that a broker assigns) contain the broker's address. RocketMQ's tools
-//     connect to that address, and would bypass the listener. So in responses, the listener replaces it with the
-//     listener's address (store_host.go). The message on disk is not changed.
-//   - The port in that replacement address is the broker's group port, or the main port if it has no group port.
+//   - Some requests name no broker, although their port leads to several broker groups. Their request code then decides
+//     what happens. Heartbeats, changes of topics and similar requests go to all broker groups (all_groups.go). For a
+//     few others, the listener finds the broker group elsewhere, for example in the request's body. The rest are
+//     refused.
+//   - In responses, the listener replaces the broker's address in messages and in offset ids, which are the message ids
+//     that a broker assigns (store_host.go). Otherwise RocketMQ's tools would connect to that address and bypass the
+//     listener. The new address is the listener's, with the broker's group port if there is one, or else the main port.
+//     The message on disk is not changed.
 //   - The listener holds no lock while it calls a method of a peer or of a network connection.
 package listener

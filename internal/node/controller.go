@@ -86,7 +86,7 @@ func (n *node) newController() (*controller.Controller, error) {
 	}
 	n.followMetadata(made)
 	n.self.controller.Store(made)
-	n.ownID, n.member = int64(made.ID()), made.Member()
+	n.ownID, n.memberAtStart = int64(made.ID()), made.Member()
 	return made, nil
 }
 
@@ -169,7 +169,7 @@ func (n *node) useCluster(b *broker.Config, info controller.Info) {
 // serversOf returns the name servers and controllers of the cluster.
 func (n *node) serversOf(info controller.Info) (nameServers, controllers []string) {
 	known := n.cfg.Cluster.Join
-	if n.member || len(info.Controllers) >= len(known) {
+	if n.memberAtStart || len(info.Controllers) >= len(known) {
 		return info.NameServers, info.Controllers
 	}
 	add := func(addrs []string) []string { // the others are joining at this moment
@@ -183,7 +183,7 @@ func (n *node) serversOf(info controller.Info) (nameServers, controllers []strin
 // clusterChanged is called when servers have joined or left the cluster, or groups have moved.
 func (n *node) clusterChanged() {
 	select {
-	case n.members <- struct{}{}:
+	case n.clusterChanges <- struct{}{}:
 	default:
 	}
 }

@@ -28,8 +28,8 @@
 //
 //   - All ports are opened before anything on disk is changed (listen.go).
 //     Reason: if a port is in use, the start fails without side effects.
-//   - A broker whose name server is on another machine needs a configured listen address, or it does not start
-//     (cli/servercmd/server_settings.go).
+//   - If a broker's name server is on another machine, the operator must set the broker's listen address. Without it,
+//     the broker refuses to start (cli/servercmd/server_settings.go).
 //     Reason: the default address is 127.0.0.1. The name server would give that address to clients, and they would
 //     connect to their own machine.
 //   - If haListenPort is not set, the replication port is the main port plus 1. If that port is in use, the broker
@@ -57,10 +57,10 @@
 //   - A planned stop begins with a drain: the server keeps serving while clients move to other servers (drain.go).
 //     Reason: a load balancer needs time to notice the stop, and remoting clients find a new master only at their next
 //     route refresh.
-//   - By default, only two kinds of server drain. One is a server that usually runs behind a load balancer, such as a
-//     gRPC endpoint without a broker (Config.UsuallyBalanced). The other is a master that hands over its role while
-//     RocketMQ's remoting clients are connected directly to it.
-//     Reason: a drain helps only if clients can move. The clients of a single server have no other server to move to.
+//   - By default, a server drains if it usually runs behind a load balancer: it has listeners, or it is a gRPC endpoint
+//     without a broker (Config.UsuallyBalanced). A master also drains if it hands over its role while RocketMQ's
+//     remoting clients are connected directly to it. Other servers do not drain.
+//     Reason: a drain helps only if clients can move, and the clients of a single server cannot.
 //   - With or without a drain, requests in progress get up to 700 ms to finish. Reason: a single server should end
 //     within a second, and acknowledged messages are on disk anyway.
 //   - Requests to the gRPC endpoint or to a listener (an extra port for clients) get up to 2 s more, if clients can

@@ -63,7 +63,7 @@ func (n *node) growRoutes() []router.Route {
 	for i := range routes {
 		code := routes[i].Code
 		routes[i].Handle = func(x *remoting.Exchange) (*remoting.Command, error) {
-			if handlers := n.grown.Load(); handlers != nil {
+			if handlers := n.controllerHandlers.Load(); handlers != nil {
 				return (*handlers)[code](x)
 			}
 			switch code {
@@ -91,7 +91,7 @@ func (n *node) joinRequest(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, protocol.Errorf(protocol.ControllerInvalidRequest, "toAddress %q is not HOST:PORT", q.ToAddr)
 	}
 	select {
-	case n.grow <- q:
+	case n.joinRequests <- q:
 	default: // it has begun
 	}
 	return nil, protocol.Errorf(protocol.ServiceNotAvailable, "this server is becoming the first one of a cluster, ask again")
@@ -121,12 +121,12 @@ func (n *node) becomeCluster(ctx context.Context, q protocol.ControllerJoinReque
 		return // a second request, which came before the first one was handled
 	}
 	if err := n.checkJoining(ctx, &q); err != nil {
-		n.unjoined.Failed(n.log, slog.LevelWarn, "request to join refused", "err", err)
+		n.joinFailures.Failed(n.log, slog.LevelWarn, "request to join refused", "err", err)
 		return
 	}
 	addr := q.ToAddr
 	if !n.reachesItself(ctx, addr) {
-		n.unjoined.Failed(n.log, slog.LevelWarn, "another server wants to join, but this one does not reach itself at the address that the other one uses: use one that works on all machines", "addr", addr)
+		n.joinFailures.Failed(n.log, slog.LevelWarn, "another server wants to join, but this one does not reach itself at the address that the other one uses: use one that works on all machines", "addr", addr)
 		return
 	}
 	b := n.cfg.Broker
@@ -136,7 +136,7 @@ func (n *node) becomeCluster(ctx context.Context, q protocol.ControllerJoinReque
 		Key: n.key, Gate: n.gate(), Changed: n.clusterChanged, Logger: n.log, Metrics: n.registry,
 	})
 	if err != nil {
-		n.unjoined.Failed(n.log, slog.LevelError, "another server cannot join, because the controller of this one does not start", "err", err)
+		n.joinFailures.Failed(n.log, slog.LevelError, "another server cannot join, because the controller of this one does not start", "err", err)
 		return
 	}
 	n.log.Info("another server wants to join: this one becomes the first server of a cluster", "addr", addr)
@@ -157,6 +157,6 @@ func (n *node) becomeCluster(ctx context.Context, q protocol.ControllerJoinReque
 	for _, r := range c.Routes() {
 		handlers[r.Code] = r.Handle
 	}
-	n.grown.Store(&handlers)
+	n.controllerHandlers.Store(&handlers)
 	n.brokers[0].JoinGroup(info.NameServers, info.Controllers, info.ID)
 }

@@ -64,10 +64,10 @@ const (
 // the send. Long polls do not delay the stop, because they are answered at once.
 const finishTime = 700 * time.Millisecond
 
-// furtherRetry is how long a running server waits before it tries again, after one of these steps has failed:
+// assignmentRetry is how long a running server waits before it tries again, after one of these steps has failed:
 //   - starting a broker for a group that the controllers have assigned to this server
 //   - deleting the store of a broker group that has moved to another server
-const furtherRetry = 5 * time.Second
+const assignmentRetry = 5 * time.Second
 
 // Addresses holds the HOST:PORT on which each part of a node listens. The address of a part that does not run is "".
 type Addresses struct {
@@ -142,28 +142,28 @@ type node struct {
 	clock      *clock.Clock
 	self       self
 
-	// This channel wakes the function Run when the cluster has changed: a server has joined or left, or the broker
-	// groups have changed.
-	members chan struct{}
-	// grow passes the join requests of other servers to Run, while this server runs alone. When Run receives a request,
-	// it turns this server into a member of a cluster.
-	grow chan protocol.ControllerJoinRequest
-	// grown lets the running name server pass requests to a controller that starts later. A single server starts its
-	// controller only when a second server asks to join it. Until then, grown is nil. Afterwards it holds the
-	// controller's handlers, by request code.
-	grown atomic.Pointer[map[int32]router.HandlerFunc]
+	// clusterChanges wakes followChanges when a server has joined or left the cluster, or the broker groups have
+	// changed.
+	clusterChanges chan struct{}
+	// joinRequests passes the join requests of other servers to followChanges, while this server runs alone. On such a
+	// request, followChanges turns this server into a member of a cluster.
+	joinRequests chan protocol.ControllerJoinRequest
+	// controllerHandlers is used by a server that has started alone. Its controller starts only when a second server
+	// asks to join, and by then its name server is already running. The name server finds the controller's request
+	// handlers here, by request code. The pointer is nil until the controller starts.
+	controllerHandlers atomic.Pointer[map[int32]router.HandlerFunc]
 	// ownID identifies this server to the other servers. It is the id of the server's controller. If the server runs no
 	// controller, it is a random number.
-	ownID  int64
-	member bool // the server already belonged to a cluster when it started
+	ownID         int64
+	memberAtStart bool // the server already belonged to a cluster when it started
 	// joinedEarlier is true if the server had joined a cluster before this start. Damaged metadata files then do not
 	// prevent the start, because the cluster has a copy of the metadata.
 	//
-	// If the controller's state file is damaged, joinedEarlier is true but "member" is false, because the controller
-	// has to join the cluster again.
+	// Unlike memberAtStart, it is also true if the controller has to join the cluster again, for example because its
+	// state file is damaged.
 	joinedEarlier bool
-	// unjoined is a rate limiter for the log lines that say that another server could not join this one.
-	unjoined faultlog.Fault
+	// joinFailures limits the rate of the log lines about servers that could not join this one.
+	joinFailures faultlog.Fault
 
 	history     *diagnostics.History
 	diagnostics *diagnostics.Service
@@ -176,21 +176,21 @@ type node struct {
 	// group is configured by cfg.Broker. Each other broker has its own configuration, with its own name, ports and
 	// store.
 	brokers []*brokerPart
-	// entrances holds the parts that pass clients' requests on to the brokers: the gRPC endpoint and the listeners. A
-	// listener lets a client reach all brokers at one port. These parts are stopped together.
+	// entrances holds the parts that pass the requests of clients on to the brokers: the gRPC endpoint, and the
+	// listeners of package listener. These parts are stopped together.
 	entrances []*part
-	// restored names the broker group that uses the directory storePathRootDir because its backup was restored there.
-	// Normally restored is "", and the directory belongs to the cluster's first group.
-	restored     string
-	brokerPort   int32          // the configured main port of the first broker
-	slavesPort   int32          // the configured replication port of the first broker
-	undeleted    faultlog.Fault // limits the log lines about a store that cannot be deleted
-	removalTimer *time.Timer    // schedules the next check whether the cluster has removed this server
-	stops        []func() error // one function for each started part; stop calls them in reverse order
-	// finish is the remaining time for requests in progress to complete while the node stops. It starts at finishTime.
-	// The time that each role takes to shut down is subtracted from it.
-	finish  time.Duration
-	running sync.WaitGroup // counts the goroutines of all parts
+	// restored is the name of the broker group whose backup was restored into the directory storePathRootDir. Normally
+	// it is "", and that directory belongs to the cluster's first broker group.
+	restored       string
+	brokerPort     int32          // the configured main port of the first broker
+	slavesPort     int32          // the configured replication port of the first broker
+	deleteFailures faultlog.Fault // limits the log lines about a store that cannot be deleted
+	removalTimer   *time.Timer    // schedules the next check whether the cluster has removed this server
+	stops          []func() error // one function for each started part; stop calls them in reverse order
+	// finishTimeLeft is how long requests in progress may still take while the node stops. All roles share this time:
+	// it starts at finishTime, and each role's shutdown uses up some of it.
+	finishTimeLeft time.Duration
+	running        sync.WaitGroup // counts the goroutines of all parts
 
 	mu vsync.Mutex // guards faults
 	// faults holds the errors with which roles or other goroutines of the node have failed, oldest first.
@@ -315,17 +315,17 @@ func (n *node) followChanges(ctx context.Context) {
 			return
 		case c := <-n.cfg.Changes:
 			n.change(c)
-		case <-n.members:
+		case <-n.clusterChanges:
 			n.changeMembers()
 			if err := n.followAssignment(ctx); err != nil {
 				unopened.Failed(n.log, slog.LevelError,
 					"cannot start the broker of a further group, retrying", "err", err)
-				time.AfterFunc(furtherRetry, n.clusterChanged)
+				time.AfterFunc(assignmentRetry, n.clusterChanged)
 			}
 			if n.wasRemoved(ctx) {
 				return
 			}
-		case q := <-n.grow:
+		case q := <-n.joinRequests:
 			n.becomeCluster(ctx, q)
 		}
 	}
@@ -360,16 +360,16 @@ func newNode(cfg Config) *node {
 		cfg.Memory = budget.New(0)
 	}
 	n := &node{
-		cfg:      cfg,
-		log:      cfg.Logger,
-		registry: metrics.NewRegistry(cfg.Version, cfg.Revision),
-		process:  rand.Uint64(),
-		members:  make(chan struct{}, 1),
-		grow:     make(chan protocol.ControllerJoinRequest, 1),
-		ownID:    rand.Int64N(1<<62) + 1,
-		roles:    map[string]role{},
-		finish:   finishTime,
-		failed:   make(chan struct{}),
+		cfg:            cfg,
+		log:            cfg.Logger,
+		registry:       metrics.NewRegistry(cfg.Version, cfg.Revision),
+		process:        rand.Uint64(),
+		clusterChanges: make(chan struct{}, 1),
+		joinRequests:   make(chan protocol.ControllerJoinRequest, 1),
+		ownID:          rand.Int64N(1<<62) + 1,
+		roles:          map[string]role{},
+		finishTimeLeft: finishTime,
+		failed:         make(chan struct{}),
 	}
 	if b := cfg.Broker; b != nil {
 		n.brokerPort = b.Identity.Port
@@ -545,8 +545,7 @@ func (n *node) run(name string, r role, listeners ...net.Listener) *part {
 }
 
 // stopParts stops several parts, such as brokers, in parallel. They first pass their work to other servers, and then
-// finish their requests in progress. These requests get the share of finishTime that parts stopped earlier have not
-// used.
+// finish their requests in progress.
 func (n *node) stopParts(parts ...*part) error {
 	n.leaveParts(parts)
 	return n.finishParts(parts)
@@ -561,12 +560,13 @@ func (n *node) leaveParts(parts []*part) {
 	})
 }
 
-// finishParts shuts down several parts, such as brokers, in parallel. Their requests in progress get what is left of
-// finishTime. For example, if the parts that stopped earlier have used 500 ms of the 700 ms, these parts get 200 ms.
+// finishParts shuts down several parts, such as brokers, in parallel. All parts of the node share 700 ms (finishTime)
+// for their requests in progress. For example, if the parts that stopped earlier have used 500 ms, these parts get 200
+// ms.
 func (n *node) finishParts(parts []*part) error {
 	began := time.Now()
-	err := shutdownParts(parts, n.finish)
-	n.finish = max(n.finish-time.Since(began), 0)
+	err := shutdownParts(parts, n.finishTimeLeft)
+	n.finishTimeLeft = max(n.finishTimeLeft-time.Since(began), 0)
 	return err
 }
 

@@ -67,7 +67,7 @@ func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 // serverReport returns a report of this server's brokerName, rack and stores. The server's own controller sends the
 // report to the other controllers.
 //
-// The argument is the value of brokerName, or protocol.AnyGroup if brokerName is not set. AnyGroup tells the
+// group is the value of the setting brokerName. If that is not set, group is protocol.AnyGroup, which tells the
 // controllers to choose the names of this server's brokers.
 func (n *node) serverReport(group string) protocol.ServerReport {
 	var admitted []string
@@ -77,9 +77,9 @@ func (n *node) serverReport(group string) protocol.ServerReport {
 	return protocol.ServerReport{Group: group, Rack: n.cfg.Rack, Stores: strings.Join(admitted, ",")}
 }
 
-// assigned reports whether the controllers choose the brokers that this server runs. They do if the server has both a
-// controller and a broker, unless it has a broker group of its own. A server has its own group if its brokerName
-// differs from the name of the cluster's first broker group.
+// assigned reports whether the controllers choose the brokers that this server runs. That is the normal case for a
+// server with a controller and a broker. But if the server's brokerName is not the name of the cluster's first broker
+// group, the server runs a group of its own, and the result is false.
 func (n *node) assigned() bool {
 	return n.controller != nil && n.cfg.Broker != nil && n.inServerGroup()
 }
@@ -94,9 +94,8 @@ func (n *node) waitForAssignment(ctx context.Context) (a controller.Assignment, 
 			return a, false
 		case <-n.failed:
 			return a, false
-		case <-n.members:
-			// This loop has taken the "cluster changed" signal from n.members, but the main loop in followChanges needs
-			// that signal too. So send it again when this function returns.
+		case <-n.clusterChanges:
+			// followChanges needs this signal too, so send it again when this function returns.
 			defer n.clusterChanged()
 		}
 	}
@@ -130,21 +129,21 @@ func (n *node) followAssignment(ctx context.Context) error {
 		}
 	}
 	for group, err := range undeleted {
-		n.undeleted.Failed(n.log, slog.LevelError,
+		n.deleteFailures.Failed(n.log, slog.LevelError,
 			"cannot delete the store of a group that has left this server, retrying", "group", group, "err", err)
 	}
 	if len(undeleted) > 0 {
-		time.AfterFunc(furtherRetry, n.clusterChanged)
+		time.AfterFunc(assignmentRetry, n.clusterChanged)
 	}
 	return errors.Join(errs...)
 }
 
-// dropBrokers stops the brokers that the controllers no longer assign to this server. It also deletes the stores that
-// the controllers have released, which means that their data is no longer needed. The result has an error for each
-// broker group whose store could not be deleted.
+// dropBrokers stops the brokers that the controllers no longer assign to this server. It also deletes the stores whose
+// data the controllers no longer need (a.Released). The result has an error for each broker group whose store could not
+// be deleted.
 func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 	first := cmp.Or(n.restored, n.cfg.Broker.Identity.Name)
-	released := func() (groups []string) {
+	deletableGroups := func() (groups []string) {
 		if len(a.Released) == 0 {
 			return nil
 		}
@@ -156,19 +155,18 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 		return groups
 	}
-	// Stop the broker of each released store (one whose data the controllers no longer need), so that the store can be
-	// deleted below.
-	//
-	// A store can be released although its group is assigned to this server:
-	//  1. The group moves away. The controllers remove this server's broker from the group, and release its store.
+	// Stop each broker whose store will be deleted, even if its group is assigned to this server. That can happen as
+	// follows:
+	//  1. The group moves away. The controllers remove this server's broker from the group, and no longer need its
+	//     store.
 	//  2. The group moves back before the store is deleted.
 	//
-	// The broker must then join as a new member, and a new member needs an empty log. So delete this store too.
-	// followAssignment starts the broker again afterwards.
-	left := released()
+	// The broker must then join the group as a new member, which needs an empty log. followAssignment starts the broker
+	// again after the store is deleted.
+	toDelete := deletableGroups()
 	for _, b := range slices.Clone(n.brokers) {
 		assigned := slices.ContainsFunc(a.Groups, func(g controller.AssignedGroup) bool { return g.Name == b.group })
-		if slices.Contains(left, b.group) {
+		if slices.Contains(toDelete, b.group) {
 			n.stopBroker(b)
 		} else if !assigned {
 			n.stopBroker(b)
@@ -177,17 +175,16 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 	}
 	undeleted := map[string]error{}
-	// Call released again instead of reusing left. A broker may have rejoined its group since the first call, and its
-	// store must then be kept.
+	// Look at the stores again, now that their brokers are stopped. A broker may have rejoined its group since toDelete
+	// was computed, and its store must then be kept.
 	//
-	// A broker generates an id at each start, and saves it in its store. A store may be deleted if one of its ids is in
-	// a.Released. The ids in a store can change between the two calls of released:
+	// A store may be deleted if it holds an id from a.Released. A broker adds a new id to its store at each start, and
+	// removes the older ones when it has registered with the controllers. For example:
 	//  1. A broker restarts. Its store now holds the old id X and the new id Y.
-	//  2. a.Released contains X, so the first call selects the store.
-	//  3. Before the loop above stops the broker, the controllers accept its registration with Y.
-	//  4. The broker is now a member of its group again, and removes X from its store.
-	//  5. The second call does not select the store, so the store is kept.
-	for _, group := range released() {
+	//  2. a.Released contains X, so the group is in toDelete.
+	//  3. Before the broker is stopped, it registers with Y, and so rejoins its group. It removes X from its store.
+	//  4. The second look finds only Y, so the store is kept.
+	for _, group := range deletableGroups() {
 		// Load the broker's settings to find its store. The first argument of ownSettings only selects the broker's
 		// ports, which do not matter here, so pass 0.
 		loaded, err := n.cfg.LoadFurther(n.ownSettings(0, group))

@@ -19,9 +19,11 @@ func (n *node) openQuotas() {
 	n.background("quotas", n.quotas.Run)
 }
 
-// decorate wraps the request handler in r, so that quotas apply to its requests and the audit log, if enabled, records
-// them. While this cluster is a mirror (a copy of another cluster), the wrapper also refuses requests that change the
-// name server's topic routes or key-value settings.
+// decorate wraps the request handler in r, and adds these steps:
+//   - Quotas limit the requests.
+//   - The audit log, if enabled, records the requests.
+//   - While this cluster is a mirror of another cluster, changes to the name server's topic routes and key-value
+//     settings are refused.
 func (n *node) decorate(gate router.Gate, r router.Route) router.Route {
 	r = quotaroute.Limit(n.quotas, gate, n.mirror.RestrictNameServer(r))
 	if n.audit == nil {

@@ -31,9 +31,8 @@ type promotion struct {
 // that becomes the first master, and stores that choice in the controllers' state. It then blocks until the group has a
 // master that serves clients.
 //
-// If an earlier promotion has already stored a choice, this method only waits for the master. But with 'goddard mirror
-// promote --force', it chooses again if the group still has no master, because the server that was chosen earlier may
-// be lost.
+// If an earlier promotion has already chosen a server, run only waits. The exception is 'goddard mirror promote
+// --force' for a group that still has no master: the chosen server may be lost, so run chooses again.
 func (p *promotion) run(ctx context.Context, g controller.MirroredGroup) error {
 	if g.Phase != protocol.MirrorPromoted || (p.request.Force && p.master() == "") {
 		if !p.request.Force {
@@ -90,11 +89,11 @@ func (p *promotion) leads(ctx context.Context) bool {
 	})
 }
 
-// lastServerWait limits how long a slow server can delay 'goddard mirror promote', which makes a mirror cluster serve
-// clients itself. The time begins when one server reports that it has finished copying the source cluster. When the
-// time is over, the first master is chosen without waiting for more reports.
+// lastServerWait limits how long slow servers can delay the choice of a mirror's first master. Once one server has
+// finished copying the source cluster, the others get this much time to finish too. If the local server is not the best
+// candidate by then, it is asked once more, with the same timeout.
 //
-// With --force, the promotion instead waits for all servers, for at most 3 s (reportTimeout).
+// 'goddard mirror promote --force' does not use this limit. It waits up to 3 s (reportTimeout) for all servers.
 const lastServerWait = 300 * time.Millisecond
 
 // chooseFirst returns the server of the mirror that will become the group's first master. Without --force, it asks all
@@ -150,12 +149,12 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 			rank[a.Server == self]-rank[b.Server == self],
 		)
 	})
-	// Without --force, prefer the local server as the first master, because clients are already connected to it. It
-	// runs the leader of the mirror's controllers, and clients are routed to that leader before the promotion.
+	// Without --force, prefer the local server as the first master, because the clients are already connected to it.
+	// Before a promotion, clients are routed to the leader of the mirror's controllers, which runs here.
 	//
-	// The local server qualifies if it answers FinishMirror with success. That proves that it has all messages, topics,
-	// consumer groups and offsets of the source. Nothing is lost even if another server has a longer log: the extra
-	// records only describe state, such as topics and offsets, that the local server already has.
+	// This loses nothing, even if another server has a longer log. A successful response to FinishMirror proves that
+	// the local server has all messages, topics, consumer groups and offsets of the source. The extra records in a
+	// longer log only describe topics, offsets and other state that the local server already has.
 	if first.Server != self && !p.request.Force {
 		again, cancel := context.WithTimeout(ctx, lastServerWait)
 		defer cancel()

@@ -9,7 +9,7 @@
 //
 //   - Site: one of the two clusters, the source or its mirror.
 //   - Promotion: the mirror stops copying the source, and begins to serve clients.
-//   - Leftover flag, or kept flag: a --mirror flag that is still set on a promoted site, and names the same source as
+//   - Leftover flag, also called kept flag: the --mirror flag of a promoted site, if it still names the same source as
 //     at the server's previous start. The operator may simply have forgotten to remove it.
 //   - Demotion: a site stops serving clients, renames its old files, and becomes a mirror (package oldsite).
 //   - Conflict: both sites accept messages for the same broker group. Only an operator can end a conflict, because two
