@@ -153,8 +153,8 @@ func (s *service) beginCheck(ctx context.Context, name string) *auth.Check {
 // authenticate returns an error if the caller is not a known user. It uses only the call's headers and certificate, so
 // it can run before the request is read.
 //
-// In log-only mode, access control logs violations but refuses nothing. This method then accepts everyone. An unknown
-// caller is logged later, when service.admit checks the rights for the request.
+// If access control is off or only logs violations, authenticate accepts everyone. In the second case, service.admit
+// logs an unknown caller later.
 func (s *service) authenticate(ctx context.Context, method string) error {
 	if s.guard == nil || s.guard.LogOnly() {
 		return nil
@@ -172,20 +172,20 @@ func (s *service) authenticate(ctx context.Context, method string) error {
 	return nil
 }
 
-// admit checks that the caller has the rights for one request, and returns the caller's user name. If req is nil, it
-// only authenticates the caller.
+// admit checks that the caller has the rights for one request, and returns the caller's user name. At the start of a
+// stream, there is no request yet and req is nil. admit then skips the rights on topics and consumer groups.
 //
-// If the request belongs to a stream, pass that stream as the last argument. Otherwise pass nil. The stream is closed
-// if the caller later loses one of the rights that were checked here.
-func (s *service) admit(ctx context.Context, method string, req any, lasting auth.Conn) (user string, err error) {
+// stream is the stream that the request belongs to, or nil. It is closed if the caller later loses one of the rights
+// that were checked here.
+func (s *service) admit(ctx context.Context, method string, req any, stream auth.Conn) (user string, err error) {
 	anonymous, unchecked := s.guard.Exempt(method[1:])
 	if anonymous {
 		return "", nil
 	}
 	name := path.Base(method)
 	k := s.beginCheck(ctx, name)
-	if lasting != nil {
-		k.Lasts(lasting)
+	if stream != nil {
+		k.Lasts(stream)
 	}
 	k.Known()
 	if rights, listed := rightsOfCalls[name]; !listed {
@@ -197,8 +197,8 @@ func (s *service) admit(ctx context.Context, method string, req any, lasting aut
 	if err := k.End(); err != nil {
 		return "", unauthorized(err)
 	}
-	// Refuse a client id that another user is using, except in log-only mode. The proxy finds a client's session by
-	// that id, so the caller would get access to the other user's receipt handles and telemetry stream.
+	// Refuse a client id that another user is using. The proxy finds a client's session by that id, so the caller would
+	// get access to the other user's receipt handles and telemetry stream.
 	session := s.sessions.find(headerOf(ctx, headerClientID))
 	if session != nil && session.client().user != user && !s.guard.LogOnly() {
 		return "", refuse(pb.Code_UNAUTHORIZED, "another user has a client with this id")
@@ -330,18 +330,17 @@ func (s *service) guardStream(
 
 func (c caller) forGuard() auth.Caller { return auth.Caller{Addr: c.addr, User: c.user} }
 
-// checkStored checks that the caller has one of the given rights (such as Pub or Sub) on the topic of a stored message.
-// The client names the message only by its offset in the commit log. So checkStored reads the message to learn its
-// topic, unless the caller has the right on all topics.
-//
-// The argument "missing" is the error to return if the broker has no message at that offset.
+// checkStored checks that the caller has one of the given rights, such as Pub or Sub, on the topic of a stored message.
+// The client names the message only by its offset in the commit log, so checkStored reads the message to learn its
+// topic. If the broker has no message at that offset, checkStored returns notFound.
 func (s *service) checkStored(
-	ctx context.Context, from caller, b *remote, offset int64, actions auth.Actions, missing error,
+	ctx context.Context, from caller, b *remote, offset int64, actions auth.Actions, notFound error,
 ) error {
+	// A caller who has the right on all topics needs no lookup.
 	if s.guard.May(from.forGuard(), actions, auth.Topic, "") {
 		return nil
 	}
-	record, err := viewRecord(ctx, b, offset, missing)
+	record, err := viewRecord(ctx, b, offset, notFound)
 	if err != nil {
 		return err
 	}

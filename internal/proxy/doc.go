@@ -4,8 +4,8 @@
 // Package proxy is the gRPC endpoint for the clients of RocketMQ 5. It implements the service
 // apache.rocketmq.v2.MessagingService. It corresponds to the class GrpcMessagingApplication in RocketMQ's proxy module.
 //
-// The proxy stores nothing. It turns each call into requests to the master of a broker group. It calls a master in the
-// same process directly, and reaches other masters over the remoting protocol. The routes that the proxy returns
+// The proxy stores nothing on disk. It turns each call into requests to the master of a broker group. It calls a master
+// in the same process directly, and reaches other masters over the remoting protocol. The routes that the proxy returns
 // contain only the address that the client has connected to, so a client needs just that one address.
 //
 // A failed call normally still has the gRPC status OK. Its response has a status field with RocketMQ's error code.

@@ -39,52 +39,49 @@ var errFormerMaster = protocol.Errorf(protocol.ServiceNotAvailable,
 // are any, the proxy checks regularly whether this master hangs and has been replaced.
 type masterCalls struct {
 	count atomic.Int32
-	// last holds the broker name, address and topic of the latest request. checkMaster looks up the route of that topic
-	// to learn whether the master is still at that address.
-	last atomic.Pointer[remote]
-	// abandoned is the number of times that checkMaster has closed the connections to this master. checkMaster does
-	// that when the master hangs and has been replaced. If the number changes during a request that fails, the proxy
-	// knows that checkMaster has interrupted the request.
-	abandoned atomic.Uint32
+	// lastTarget holds the broker name, address and topic of the latest request. checkMaster looks up the route of that
+	// topic to learn whether the master is still at that address.
+	lastTarget atomic.Pointer[remote]
+	// closeCount is how often the proxy has closed its connections to this master because the master hung and was
+	// replaced. A failed request compares the count before and after, to learn whether that is why it failed.
+	closeCount atomic.Uint32
 	// wake is signaled when this master gets a request after being idle. The goroutine in followMasters then starts to
 	// check whether the master hangs. All masters share this channel.
 	wake chan<- struct{}
 }
 
-// begin is called before each request to this master, and counts the request as in progress. m may be nil.
-//
-// The result is the number of times that checkMaster has closed the connections to this master so far. Pass it to
-// m.end, which checks whether the number has changed during the request.
-func (m *masterCalls) begin(r *remote) (abandoned uint32) {
+// begin counts a request to this master as in progress. After the request, pass the result to m.end. m may be nil.
+func (m *masterCalls) begin(r *remote) (closesBefore uint32) {
 	if m == nil {
 		return 0
 	}
-	m.last.Store(r)
+	m.lastTarget.Store(r)
 	if m.count.Add(1) == 1 {
 		select {
 		case m.wake <- struct{}{}:
 		default:
 		}
 	}
-	return m.abandoned.Load()
+	return m.closeCount.Load()
 }
 
-// end is called after each request to this master, with the value that m.begin returned for the request. m may be nil.
+// end counts a request to this master as finished. closesBefore is the result of m.begin for that request. m may be
+// nil.
 //
-// It reports whether checkMaster has closed the connections during the request, because the master hung and was
+// end reports whether the proxy has closed the connections during the request, because the master hung and was
 // replaced.
-func (m *masterCalls) end(abandoned uint32) bool {
+func (m *masterCalls) end(closesBefore uint32) bool {
 	if m == nil {
 		return false
 	}
 	m.count.Add(-1)
-	return m.abandoned.Load() != abandoned
+	return m.closeCount.Load() != closesBefore
 }
 
 // masters counts the requests in progress at each master that the proxy has found in a route.
 type masters struct {
-	// This channel wakes the goroutine that runs followMasters when a request is sent to a master that was idle. That
-	// goroutine then starts to check whether the master hangs.
+	// wake is signaled when an idle master gets a request. The goroutine in followMasters then starts to check whether
+	// that master hangs.
 	wake chan struct{}
 
 	mu     sync.Mutex
@@ -133,7 +130,7 @@ func (c *cluster) followMasters(ctx context.Context, log *slog.Logger) {
 // checkMaster closes the connections to a master that has been replaced and does not respond. A former master that
 // responds keeps its connections, because it answers or forwards the requests itself.
 func (c *cluster) checkMaster(ctx context.Context, m *masterCalls, log *slog.Logger) {
-	old := m.last.Load()
+	old := m.lastTarget.Load()
 	route, err := c.routes.get(ctx, old.topic, masterCheckInterval/2)
 	if err != nil {
 		return
@@ -159,7 +156,7 @@ func (c *cluster) checkMaster(ctx context.Context, m *masterCalls, log *slog.Log
 	}
 	log.Info("a former master does not respond, so the requests of gRPC clients move to the new master",
 		"broker", old.name, "former", old.addr, "master", g.master.addr)
-	m.abandoned.Add(1)
+	m.closeCount.Add(1)
 	for _, conn := range conns {
 		conn.DiscardUnsentOnClose()
 		_ = conn.Close()

@@ -48,27 +48,27 @@ func withNamespace(ctx context.Context, headers metadata.MD) context.Context {
 //   - The call's header. The Node client sometimes sets only this header.
 //   - The field ResourceNamespace of each topic and group in the request. The Rust client sets only this field.
 //
-// If the request has two different namespaces, the result "other" is the second one. Otherwise it is "".
-func namespaceOf(ctx context.Context, req any) (name, other string) {
+// If the request names two different namespaces, the second one is returned as conflicting, which is otherwise "".
+func namespaceOf(ctx context.Context, req any) (name, conflicting string) {
 	name, _ = ctx.Value(namespaceKey{}).(string)
 	eachResource(req, func(r **pb.Resource, _ resourceKind) {
 		own := (*r).ResourceNamespace
 		name = cmp.Or(name, own)
 		if own != "" && own != name {
-			other = own
+			conflicting = own
 		}
 	})
-	return name, other
+	return name, conflicting
 }
 
 // enterNamespace adds the client's namespace to each topic and group name in a request. For example, "orders" becomes
 // "test%orders".
 //
-// The result toRemove is the namespace to remove from the names in the responses. It is "" if the request has no
-// namespace, or if namespaces are disabled. It is also "" if the client itself wrote a full name such as "test%orders",
-// because that client expects full names in the responses.
+// toRemove is the namespace that the caller must remove from the names in the responses. It is "" in these cases:
+//   - The request has no namespace, or namespaces are disabled.
+//   - The client itself wrote a full name such as "test%orders", and so expects full names in the responses.
 func (s *service) enterNamespace(ctx context.Context, req any) (toRemove string, err error) {
-	name, other := namespaceOf(ctx, req)
+	name, conflicting := namespaceOf(ctx, req)
 	if name == "" {
 		return "", nil
 	}
@@ -79,8 +79,9 @@ func (s *service) enterNamespace(ctx context.Context, req any) (toRemove string,
 	case !enabled:
 		s.namespaces.WarnIgnored(name, connectionOf(ctx).remote.String())
 		return "", nil
-	case other != "":
-		return "", refuse(pb.Code_BAD_REQUEST, "the request names the namespaces %.80q and %.80q: use only one", name, other)
+	case conflicting != "":
+		return "", refuse(pb.Code_BAD_REQUEST,
+			"the request names the namespaces %.80q and %.80q: use only one", name, conflicting)
 	}
 	if err := namespace.Check(name); err != nil {
 		return "", nameRefusal(pb.Code_BAD_REQUEST, err)
@@ -105,8 +106,8 @@ func checkFullLength(kind resourceKind, full string) error {
 	return nameRefusal(pb.Code_ILLEGAL_TOPIC, namespace.CheckTopicLength(full))
 }
 
-// nameRefusal attaches a RocketMQ status code for the client to an error about an invalid namespace, topic name or
-// group name. It returns nil if err is nil.
+// nameRefusal converts an error about an invalid name, such as a topic name, to a refusal with the given status code.
+// It returns nil if err is nil.
 func nameRefusal(code pb.Code, err error) error {
 	if e, ok := errors.AsType[*protocol.Error](err); ok {
 		return &refusal{code, validText(e.Remark)}
@@ -117,15 +118,15 @@ func nameRefusal(code pb.Code, err error) error {
 // leaveNamespace removes the given namespace from the topic and group names in a response, and returns the response to
 // send. For example, "test%orders" becomes "orders".
 //
-// It may modify resp. But it replaces each pb.Resource with a new one instead of changing it, because handlers share
-// one pb.Resource among many responses.
+// leaveNamespace may modify resp, but never a pb.Resource in it, because handlers share one pb.Resource among many
+// responses. It replaces each with a new one.
 func leaveNamespace(name string, resp any) any {
 	if name == "" {
 		return resp
 	}
 	if command, ok := resp.(*pb.TelemetryCommand); ok {
-		// Change a copy, because the original must keep its size. The send queue (outbox) adds that size to its byte
-		// count before the send, and measures the command again afterwards to subtract it.
+		// Change a copy, because the size of the original must stay the same. The stream's send queue (outbox) adds
+		// that size to its byte count before the send, and subtracts the size again afterwards.
 		resp = proto.CloneOf(command)
 	}
 	eachResource(resp, func(r **pb.Resource, _ resourceKind) {
@@ -205,9 +206,8 @@ func (c *cluster) fetchNamespaces(ctx context.Context, _ struct{}) (bool, error)
 // namespacesAtNameServer asks a name server whether namespaces are turned on. The name server knows this because the
 // brokers report their setting enableNamespaces to it. The request needs no access rights.
 //
-// The request is a route query with the extra field namespace.QueryField. The result is true if the response has the
-// same field with the value "true". A name server without support for namespaces ignores the field, so the result is
-// false.
+// The request is a route query with an extra field, and the name server answers in the same field. A name server
+// without support for namespaces ignores the field, and the result is then false.
 func (c *cluster) namespacesAtNameServer(ctx context.Context) (bool, error) {
 	req := &remoting.Command{Code: protocol.GetRouteInfoByTopic}
 	req.Fields.Add("topic", protocol.TopicDefault)
@@ -239,27 +239,24 @@ func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d deliver
 	if err != nil {
 		return err
 	}
-	// Accept the message in either of two cases:
-	//  1. The message is stored in the topic that the client consumes, or in the group's retry topic for that topic.
-	//  2. The message's topic is in the request's namespace.
+	// Accept a message that is stored exactly where the handle says: in the topic that the client consumes, or in the
+	// group's retry topic for it. Accept any other message only if its topic is in the namespace.
 	//
-	// Case 1 is needed because the name of a retry topic does not show its namespace reliably. For example,
-	// %RETRY%a_b%c can mean group c in namespace a_b, or group a with topic c in namespace b. So case 2 alone could
-	// refuse a valid handle.
+	// The namespace test alone could refuse a valid handle, because the name of a retry topic is ambiguous. For
+	// example, %RETRY%a_b%c can mean group c in namespace a_b, or group a with topic c in namespace b.
 	if string(record.Topic) != d.StoredTopic(d.group, d.topic) && !namespace.Holds(name, record) {
 		return errHandleSyntax
 	}
 	return nil
 }
 
-// viewRecord returns the stored message at an offset of the commit log. The last argument is the error to return if
-// there is no message at that offset.
-func viewRecord(ctx context.Context, b *remote, offset int64, missing error) (*message.Record, error) {
+// viewRecord returns the stored message at an offset of the commit log. If there is none, the error is notFound.
+func viewRecord(ctx context.Context, b *remote, offset int64, notFound error) (*message.Record, error) {
 	req := &remoting.Command{Code: protocol.ViewMessageByID}
 	req.Fields.Add("offset", strconv.FormatInt(offset, 10))
 	resp, err := b.call(ctx, req)
 	if resp != nil && resp.Code == protocol.SystemError {
-		return nil, missing
+		return nil, notFound
 	}
 	if err != nil {
 		return nil, err

@@ -20,10 +20,11 @@ import (
 
 // presence tells the masters which clients are connected to this proxy.
 //
-// The masters need this information to check transactions. To learn the outcome of an open transaction, a broker asks a
-// member of the message's producer group. For a message from a gRPC client, that group has the name of the topic. So
-// the proxy joins one such group for each topic that its clients send to. The broker then asks the proxy, and the proxy
-// passes the question on to a client.
+// The masters need this information to check transactions:
+//  1. To learn the outcome of an open transaction, a broker asks a member of the message's producer group.
+//  2. For a message from a gRPC client, that group is named after the topic. The proxy joins this group for each topic
+//     that its clients send to.
+//  3. So the broker asks the proxy, which passes the question on to a client.
 //
 // The proxy also sends the masters a list of its individual clients, in the request protocol.RelayConsumers. A Goddard
 // broker uses the list to show each client as a member of its producer or consumer group. A Java broker does not
@@ -36,9 +37,9 @@ type presence struct {
 	wake     chan struct{}
 	failing  faultlog.Fault
 
-	// told is a map from a broker's address to the topics and clients that the proxy last reported there. It lets the
-	// next report contain only the changes. Only the goroutine of presence.run uses it.
-	told map[string]*announcement
+	// reported holds the topics and clients that the proxy has last reported to each broker, by the broker's address.
+	// The next report then needs to contain only the changes. Only the goroutine of presence.run uses the map.
+	reported map[string]*announcement
 }
 
 // announcement holds the topics and clients that the proxy reports to one broker.
@@ -114,7 +115,7 @@ func (p *presence) wanted(ctx context.Context) map[string]*announcement {
 		}
 		return wanted[b.addr]
 	}
-	for _, old := range p.told {
+	for _, old := range p.reported {
 		at(old.broker)
 	}
 	found := map[string][]*announcement{} // caches the results of mastersOf, by topic
@@ -164,7 +165,7 @@ func (p *presence) announceAll(ctx context.Context) {
 	list := slices.Collect(maps.Values(wanted))
 	parallel.For(maxParallel, len(list), func(i int) {
 		a := list[i]
-		if err := p.announce(ctx, p.told[a.broker.addr], a); err != nil && ctx.Err() == nil && !a.empty() {
+		if err := p.announce(ctx, p.reported[a.broker.addr], a); err != nil && ctx.Err() == nil && !a.empty() {
 			p.failing.Failed(p.log, slog.LevelWarn,
 				"cannot tell a broker about gRPC clients, retrying; it cannot check their transactions meanwhile",
 				"addr", a.broker.addr, "err", err)
@@ -175,15 +176,15 @@ func (p *presence) announceAll(ctx context.Context) {
 			delete(wanted, a.broker.addr)
 		}
 	}
-	p.told = wanted
+	p.reported = wanted
 }
 
-// announce tells one broker about the proxy's topics and clients. The argument "a" is the current list, and "old" is
-// the list that the broker got last, or nil.
+// announce sends one broker the current list a of the proxy's topics and clients. old is the list that the broker got
+// last, or nil.
 //
-// Normally, the proxy sends only the differences. It sends the whole list the first time, and on a new connection,
-// because the broker forgets the list when a connection closes. It also sends the whole list every 30 s
-// (announceAgain), as a heartbeat.
+// Normally, announce sends only the differences. It sends the whole list in these cases:
+//   - The connection is new. The broker forgets the list when a connection closes.
+//   - The whole list was last sent 30 s ago (announceAgain). The repetition serves as a heartbeat.
 func (p *presence) announce(ctx context.Context, old, a *announcement) error {
 	conn, err := a.broker.connect(ctx)
 	if err != nil {

@@ -39,7 +39,7 @@ func (s *service) takeAnywhere(call context.Context, r *receiving, result *meter
 	defer cancel()
 	defer context.AfterFunc(s.tasks.leaving, cancel)()
 
-	v := visit{began: time.Now(), repeats: r.pop.Order && r.pop.AttemptID != ""}
+	v := visit{began: time.Now(), mayBeRetry: r.pop.Order && r.pop.AttemptID != ""}
 	outcomes := make(chan popOutcome)
 	timer := time.NewTimer(refreshAfter)
 	defer timer.Stop()
@@ -133,12 +133,12 @@ func (s *service) popFrom(receive context.Context, r *receiving, memory *metered
 }
 
 // startNotification implements notifier.
-func (s *service) startNotification(w *watch, from *source, wait bool, shortest time.Duration) {
+func (s *service) startNotification(w *watch, from *source, longPoll bool, minDuration time.Duration) {
 	req := protocol.NotificationHeader{ConsumerGroup: w.group, Topic: w.topic, QueueID: protocol.AnyQueue, Order: w.ordered, LiteClient: w.liteClient}
 	if w.member.id != "" {
 		req.MemberFields, req.ClientAddr = s.memberFields(w.member.id, w.since), w.member.addr.String()
 	}
-	if req.Start = !wait; wait {
+	if req.Start = !longPoll; longPoll {
 		req.PollTime = s.cfg.Timings.MaxPoll.Milliseconds()
 	}
 	s.tasks.start(func(ctx context.Context) {
@@ -147,7 +147,7 @@ func (s *service) startNotification(w *watch, from *source, wait bool, shortest 
 		if resp != nil { // a pop finds the messages, or the reason for a refusal
 			err = nil
 		}
-		sleep.For(ctx, shortest-time.Since(began))
+		sleep.For(ctx, minDuration-time.Since(began))
 		w.notified(from, err)
 	})
 }

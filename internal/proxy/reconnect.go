@@ -6,10 +6,9 @@ package proxy
 // This file lets a push consumer keep its unacknowledged messages when its proxy restarts, or when it connects to
 // another proxy. Otherwise other consumers would get these messages.
 //
-// The broker hides a delivered message from other consumers for a limited time, the invisible time. It records this in
-// a lease. While the consumer works, the proxy renews the lease, which extends the invisible time. Normally the proxy
-// uses the message's receipt handle for that. But a restarted proxy has lost the handles, and another proxy never had
-// them.
+// The broker hides a delivered message from other consumers for a limited time, the invisible time. The broker's record
+// of this is called a lease. While the consumer works, the proxy renews the lease with the message's receipt handle.
+// But a restarted proxy has lost the handles, and another proxy never had them.
 //
 // So a proxy can also renew a lease with the consumer's client id:
 //  1. Each renewal stores the client id in the lease, on the broker.
@@ -34,9 +33,9 @@ const handOverTime = 2 * time.Second
 // unacknowledged messages invisible. This includes messages that the client received through another proxy before it
 // moved here.
 //
-// The proxy calls noteRenewing as soon as the client asks for messages or for its queue assignment. The client's
-// telemetry settings also list its topics, but some clients take minutes to send them to a new proxy. If the proxy
-// waited for the settings, the messages would become visible in the meantime.
+// The proxy calls noteRenewing as soon as the client asks for messages or for its queue assignment. It cannot wait for
+// the list of topics in the client's telemetry settings. Some clients take minutes to send these to a new proxy, and
+// their messages would become visible in the meantime.
 func (all *sessions) noteRenewing(id string, k groupKey) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -45,13 +44,11 @@ func (all *sessions) noteRenewing(id string, k groupKey) {
 	}
 }
 
-// noteSubscription records a subscription that was named in a ReceiveMessage call, and reports whether it was added.
+// noteSubscription records a subscription that a ReceiveMessage call has named, and reports whether it was added.
 //
-// A consumer normally lists its subscriptions in its telemetry settings. noteSubscription does nothing after these
-// settings have arrived.
-//
-// Until they arrive, the proxy learns the consumer's topics here. It needs the topics to choose the brokers to which it
-// reports the consumer. Without a known topic, no broker would list the consumer as a member of its group.
+// The proxy must know a consumer's topics, so that it can report the consumer to the brokers of these topics. Normally
+// it learns them from the client's telemetry settings. noteSubscription covers the time until these settings arrive,
+// and does nothing afterwards.
 func (all *sessions) noteSubscription(id, group string, subscription *protocol.SubscriptionData) bool {
 	old, _ := all.consumer(id)
 	if old == nil || !old.withoutSettings || old.group != group {
@@ -74,9 +71,8 @@ func (all *sessions) noteSubscription(id, group string, subscription *protocol.S
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	s := all.byID[id]
-	// "next" is based on a copy of the consumer's data that was read before this lock was taken. If another goroutine
-	// has changed the data since then, give up, so that its change is not overwritten. The client's next ReceiveMessage
-	// call will add the subscription.
+	// Give up if another goroutine has changed the consumer since it was read above, so that the change is not
+	// overwritten. The client's next ReceiveMessage call will add the subscription.
 	if s == nil || s.consumer != old {
 		return false
 	}
@@ -106,9 +102,8 @@ func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {
 // This proxy has no receipt handles for inherited messages. So it sends the ids of its clients to the brokers, and
 // each broker looks up these clients' messages and renews them.
 //
-// The request covers only messages that have at most a third of their invisible time left, by default 20 of 60 s. A
-// proxy that has the receipt handle renews a message earlier, when half of the time (30 s) is left. So the request
-// affects only messages that no proxy renews by handle.
+// The request does not affect messages that some proxy renews by receipt handle. With the default invisible time of 60
+// s, a proxy renews by handle when 30 s are left. This request covers only messages with at most 20 s left.
 //
 // Errors are ignored, because this method is called again periodically.
 func (s *service) renewInherited(ctx context.Context) {

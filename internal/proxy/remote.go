@@ -25,9 +25,9 @@ type remote struct {
 	bulk       *bulk
 	stopping   context.Context
 	name, addr string
-	// topic and calls let the proxy notice that it is waiting for a master that has been replaced (failover.go). calls
-	// counts the requests in progress. While there are any, the proxy regularly reads the topic's route again. Both
-	// fields are set only for a master that the proxy has found in that route.
+	// topic and calls are set only for a master that the proxy has found in the route of that topic. calls counts the
+	// requests in progress. While there are any, the proxy regularly reads the route again, to notice if the master has
+	// been replaced (failover.go).
 	topic string
 	calls *masterCalls
 }
@@ -47,9 +47,9 @@ func (r *remote) callWithin(
 	if err != nil {
 		return nil, err
 	}
-	began := r.calls.begin(r)
+	closesBefore := r.calls.begin(r)
 	resp, err := conn.CallUntil(ctx, time.Now().Add(timeout), req)
-	abandoned := r.calls.end(began)
+	abandoned := r.calls.end(closesBefore)
 	switch {
 	case err != nil && abandoned && !errors.Is(err, remoting.ErrNotSent):
 		return nil, fmt.Errorf("broker %s: %w", r.name, errFormerMaster)
@@ -80,25 +80,24 @@ func (r *remote) connect(ctx context.Context) (*remoting.Conn, error) {
 	return conn, nil
 }
 
-// ask sends a request without a body, and waits for the response. The argument "fields" is a struct that is encoded as
-// the request's header (see package header). The response's header is decoded into the argument "answer", which may be
-// nil if the caller does not need it.
-func (r *remote) ask(ctx context.Context, code int32, fields, answer any) error {
-	resp, err := r.call(ctx, &remoting.Command{Code: code, Header: header.Of(fields)})
-	if err != nil || answer == nil {
+// ask sends a request without a body, and decodes the header of the response into respHeader, which may be nil. Both
+// headers are structs that package header can convert.
+func (r *remote) ask(ctx context.Context, code int32, reqHeader, respHeader any) error {
+	resp, err := r.call(ctx, &remoting.Command{Code: code, Header: header.Of(reqHeader)})
+	if err != nil || respHeader == nil {
 		return err
 	}
-	return header.Decode(resp.Fields, answer)
+	return header.Decode(resp.Fields, respHeader)
 }
 
-// askJSON sends a request, and decodes the JSON body of the response into the last argument. The header of the request
-// is encoded from the struct "fields".
-func (r *remote) askJSON(ctx context.Context, code int32, fields, answer any) error {
-	resp, err := r.call(ctx, &remoting.Command{Code: code, Header: header.Of(fields)})
+// askJSON sends a request without a body, and decodes the JSON body of the response into respBody. reqHeader is a
+// struct that package header can encode.
+func (r *remote) askJSON(ctx context.Context, code int32, reqHeader, respBody any) error {
+	resp, err := r.call(ctx, &remoting.Command{Code: code, Header: header.Of(reqHeader)})
 	if err != nil {
 		return err
 	}
-	return javajson.Unmarshal(resp.Body, answer)
+	return javajson.Unmarshal(resp.Body, respBody)
 }
 
 // tell sends a request with a JSON body, and waits until the broker has confirmed it.
@@ -127,9 +126,10 @@ func (r *remote) Send(
 	return h, err
 }
 
-// Pop asks the broker for messages. It ignores the context, and waits for the response even if the client has gone. A
-// request cannot be canceled at the broker, so the broker may still make messages invisible for that client. The caller
-// needs the receipt handles in the response to make these messages visible again.
+// Pop asks the broker for messages. It ignores the context, and waits for the response even if the client has gone.
+//
+// The reason is that a request cannot be canceled at the broker, which may still make messages invisible for that
+// client. To make them visible again, the caller needs the receipt handles in the response.
 func (r *remote) Pop(_ context.Context, _ netip.AddrPort, req *protocol.PopHeader) (*protocol.PopResult, error) {
 	result, records, err := r.poll(protocol.PopMessage, req, req.PollTime)
 	if err != nil {
@@ -150,9 +150,9 @@ func (r *remote) Pop(_ context.Context, _ netip.AddrPort, req *protocol.PopHeade
 // poll sends a request that waits up to pollMs milliseconds for messages. The first result has the header and the body
 // of the response. The second result has the messages that were decoded from that body.
 func (r *remote) poll(
-	code int32, fields any, pollMs int64,
+	code int32, reqHeader any, pollMs int64,
 ) (result *protocol.PopResult, records []message.Record, err error) {
-	req := &remoting.Command{Code: code, Header: header.Of(fields)}
+	req := &remoting.Command{Code: code, Header: header.Of(reqHeader)}
 	resp, err := r.callWithin(r.stopping, millis(pollMs)+brokerTimeout, req)
 	if code := protocol.CodeOf(err); code == protocol.PollingTimeout || code == protocol.PullNotFound {
 		var more struct {

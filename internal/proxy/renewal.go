@@ -28,12 +28,12 @@ type renewal struct {
 	// wait for the lock, and so uses the new handle.
 	mu       sync.Mutex
 	delivery delivery
-	// taken is true if handles.take has told the proxy to stop extending this message's invisible time, for example
-	// because the client has acknowledged the message.
-	taken bool
-	// stored is true if the broker knows which client has this message. The proxy sends the client id whenever it
-	// extends the message's invisible time, so this field is set after the first successful extension.
-	stored bool
+	// stopped is true if the proxy no longer extends this message's invisible time, for example because the client has
+	// acknowledged the message. handles.take sets it.
+	stopped bool
+	// holderKnown is true if the broker knows which client has this message. The broker learns the client id when the
+	// proxy extends the message's invisible time for the first time.
+	holderKnown bool
 }
 
 // handles holds the messages that the proxy keeps invisible for one client. The key is the receipt handle that the
@@ -49,53 +49,51 @@ func (h *handles) len() int {
 	return len(h.renewed)
 }
 
-func (h *handles) add(text string, d delivery) {
-	h.resume(text, &renewal{delivered: time.Now(), broker: d.Broker, ordered: d.Ordered(), delivery: d})
+func (h *handles) add(clientHandle string, d delivery) {
+	h.resume(clientHandle, &renewal{delivered: time.Now(), broker: d.Broker, ordered: d.Ordered(), delivery: d})
 }
 
-// resume adds a message to h. From then on, the proxy regularly extends the message's invisible time. The string
-// argument is the receipt handle that the client knows.
+// resume adds a message to h, under the receipt handle that the client knows. From then on, the proxy regularly extends
+// the message's invisible time.
 //
 // resume is called for a newly delivered message, and also to undo handles.take. For example, the proxy calls take
 // before it sends an acknowledgement to the broker, and calls resume if the broker cannot be reached.
-func (h *handles) resume(text string, r *renewal) {
+func (h *handles) resume(clientHandle string, r *renewal) {
 	r.mu.Lock()
-	r.taken = false
+	r.stopped = false
 	r.mu.Unlock()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.renewed == nil {
 		h.renewed = map[string]*renewal{}
 	}
-	h.renewed[text] = r
+	h.renewed[clientHandle] = r
 }
 
-// take makes the proxy stop extending the invisible time of a message. The string argument is the receipt handle that
-// the client knows.
+// take removes a message from h, so that the proxy stops extending its invisible time.
 //
-// The results depend on whether h has an entry for the message:
-//   - If so, take removes the entry. It returns a delivery with the newest receipt handle, and the removed entry. The
-//     newest handle may differ from the client's handle. To undo the call, pass the entry to h.resume.
-//   - If not, take returns its delivery argument unchanged, and a nil entry.
-func (h *handles) take(text string, given delivery) (delivery, *renewal) {
+// It returns the delivery with the message's newest receipt handle, which may differ from clientHandle. It also returns
+// the removed entry, which the caller can pass to h.resume to undo the call. If h does not have the message, take
+// returns fallback and nil.
+func (h *handles) take(clientHandle string, fallback delivery) (delivery, *renewal) {
 	h.mu.Lock()
-	r := h.renewed[text]
-	delete(h.renewed, text)
+	r := h.renewed[clientHandle]
+	delete(h.renewed, clientHandle)
 	h.mu.Unlock()
 	if r == nil {
-		return given, nil
+		return fallback, nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.taken = true
+	r.stopped = true
 	return r.delivery, r
 }
 
 // dueRenewal is a message whose invisible time may need to be extended. It includes the session of the message's
 // consumer, and the receipt handle that this consumer knows.
 type dueRenewal struct {
-	session *session
-	text    string
+	session      *session
+	clientHandle string
 	*renewal
 }
 
@@ -104,9 +102,9 @@ type dueRenewal struct {
 func (s *session) deliveredBefore(t time.Time) (list []dueRenewal) {
 	s.handles.mu.Lock()
 	defer s.handles.mu.Unlock()
-	for text, r := range s.handles.renewed {
+	for clientHandle, r := range s.handles.renewed {
 		if !r.delivered.After(t) {
-			list = append(list, dueRenewal{s, text, r})
+			list = append(list, dueRenewal{s, clientHandle, r})
 		}
 	}
 	return list
@@ -118,12 +116,12 @@ func (s *session) deliveredBefore(t time.Time) (list []dueRenewal) {
 func (s *service) renewAll(ctx context.Context, now time.Time) {
 	alive, silent := s.sessions.expire(now.Add(-s.cfg.Timings.Expiry))
 	for _, session := range silent {
-		// Remove the ordered messages from the session, so that releaseAll below does not make them visible. The client
-		// may have moved to another proxy and still be processing them. A second consumer would then break the order.
-		// These messages become visible when their invisible time ends, unless another proxy extends it.
+		// Do not make this client's ordered messages visible early. The client may have moved to another proxy and
+		// still be processing them, and a second consumer would then break the order. So remove them from the session
+		// before releaseAll runs. If no other proxy extends their invisible time, they become visible when it ends.
 		for _, r := range session.deliveredBefore(now) {
 			if r.ordered {
-				session.handles.take(r.text, delivery{})
+				session.handles.take(r.clientHandle, delivery{})
 			}
 		}
 		s.releaseAll(session)
@@ -133,18 +131,16 @@ func (s *service) renewAll(ctx context.Context, now time.Time) {
 	s.renewDelivered(ctx, alive, now.Add(-s.cfg.Timings.Renewal/60), s.cfg.Timings.Renewal/2)
 }
 
-// renewDelivered renews (extends the invisible time of) the messages that the given clients are processing. It skips
-// messages that were delivered later than the argument "before". Of the others, it renews:
-//   - Each message whose remaining invisible time is at most the argument "within".
-//   - Each ordered message that has never been renewed. This early renewal stores the client id at the broker. If this
-//     proxy crashes, another proxy can use the id to keep the message invisible.
-//
-// Unordered messages get no early renewal. They may be delivered twice after a crash, but that breaks no order.
-func (s *service) renewDelivered(ctx context.Context, clients []*session, before time.Time, within time.Duration) {
+// renewDelivered extends the invisible time of the messages that the given clients are processing. It considers the
+// messages that were delivered at or before deliveredBy. For each of them, service.renew decides whether an extension
+// is due, which is normally when at most maxLeft of the invisible time remains.
+func (s *service) renewDelivered(
+	ctx context.Context, clients []*session, deliveredBy time.Time, maxLeft time.Duration,
+) {
 	// Each broker gets its own goroutines, so that a broker that hangs does not delay the renewals at the others.
 	byBroker := map[string][]dueRenewal{}
 	for _, session := range clients {
-		for _, r := range session.deliveredBefore(before) {
+		for _, r := range session.deliveredBefore(deliveredBy) {
 			byBroker[r.broker] = append(byBroker[r.broker], r)
 		}
 	}
@@ -153,9 +149,9 @@ func (s *service) renewDelivered(ctx context.Context, clients []*session, before
 		running.Go(func() {
 			parallel.For(maxParallel, len(due), func(i int) {
 				r := due[i]
-				stillHeld := s.renew(ctx, r.session.client(), r.renewal, within)
+				stillHeld := s.renew(ctx, r.session.client(), r.renewal, maxLeft)
 				if !stillHeld {
-					r.session.handles.take(r.text, delivery{})
+					r.session.handles.take(r.clientHandle, delivery{})
 				}
 			})
 		})
@@ -163,22 +159,23 @@ func (s *service) renewDelivered(ctx context.Context, clients []*session, before
 	running.Wait()
 }
 
-// renew extends the invisible time of a message if that time will end within the given duration. It does not renew a
-// message that was delivered more than maxRenewal ago. It returns false if the message no longer belongs to this
-// client, for example because its receipt handle has expired.
-//
-// An ordered message gets its first renewal early, even if most of its invisible time remains. The purpose is to store
-// the consumer's client id at the broker, as every renewal does. Without that id, a crash could break the order:
-//  1. This proxy crashes while the consumer processes message A. The consumer connects to another proxy.
-//  2. That proxy has no receipt handle for A, and cannot renew A by client id either (reconnect.go).
-//  3. A becomes visible. A second consumer processes A, and then the next message, B.
-//  4. The first consumer finishes A after B.
-func (s *service) renew(ctx context.Context, from caller, r *renewal, within time.Duration) bool {
+// renew extends the invisible time of a message if at most maxLeft of that time remains. Extensions end 3 hours
+// (maxRenewal) after the delivery. renew returns false if the message no longer belongs to this client, for example
+// because its receipt handle has expired.
+func (s *service) renew(ctx context.Context, from caller, r *renewal, maxLeft time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	left := time.UnixMilli(r.delivery.VisibleAt()).Sub(s.now())
-	due := left <= within || (r.ordered && !r.stored)
-	if r.taken || !due || ctx.Err() != nil {
+	// An ordered message gets its first extension early, because each extension tells the broker the consumer's client
+	// id. Without that id, a crash could break the order:
+	//  1. This proxy crashes while the consumer processes message A. The consumer connects to another proxy.
+	//  2. That proxy can extend the time of A neither by receipt handle nor by client id (reconnect.go).
+	//  3. A becomes visible. A second consumer processes A, and then the next message, B.
+	//  4. The first consumer finishes A after B.
+	//
+	// An unordered message needs no early extension. After a crash, it is at worst delivered twice.
+	due := left <= maxLeft || (r.ordered && !r.holderKnown)
+	if r.stopped || !due || ctx.Err() != nil {
 		return true
 	}
 	if time.Since(r.delivered) > maxRenewal {
@@ -189,7 +186,7 @@ func (s *service) renew(ctx context.Context, from caller, r *renewal, within tim
 	handle, err := s.changeInvisible(context.WithoutCancel(ctx), from, r.delivery, change)
 	if err == nil {
 		r.delivery.handle = handle
-		r.stored = true
+		r.holderKnown = true
 	}
 	return !isHandleError(asHandleError(err))
 }
@@ -210,7 +207,7 @@ func (s *service) releaseAll(session *session) {
 	s.tasks.startLeasing(func(ctx context.Context) {
 		var deliveries []delivery
 		for _, r := range all {
-			d, renewed := session.handles.take(r.text, delivery{})
+			d, renewed := session.handles.take(r.clientHandle, delivery{})
 			if renewed != nil {
 				deliveries = append(deliveries, d)
 			}
@@ -222,8 +219,7 @@ func (s *service) releaseAll(session *session) {
 // release ends the invisible time of delivered messages early, so that other consumers get them soon. Errors are
 // ignored, because the messages become visible anyway when their invisible time ends.
 //
-// The caller sets "undelivered" if the client never got the messages. The next delivery of each message then does not
-// use up one of its retries.
+// undelivered means that the client never got the messages. This delivery then does not count against their retries.
 func (s *service) release(ctx context.Context, from caller, deliveries []delivery, undelivered bool) {
 	change := protocol.ChangeInvisibleHeader{InvisibleTime: s.cfg.Timings.Release.Milliseconds(), Suspend: undelivered}
 	parallel.For(maxParallel, len(deliveries), func(i int) {

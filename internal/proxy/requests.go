@@ -66,8 +66,8 @@ func (s *service) description(c *calls) *grpc.ServiceDesc {
 // readerKey is a context key. Its value is the *intake.Reader of a unary call.
 type readerKey struct{}
 
-// reserve takes the given number of additional bytes from the memory budget for the request of a unary call. The bytes
-// are released when the call ends.
+// reserve reserves size more bytes in the memory budget for the unary call that ctx belongs to. The bytes return to the
+// budget when the call ends.
 func reserve(ctx context.Context, size int) error {
 	return intakeRefusal(ctx.Value(readerKey{}).(*intake.Reader).Reserve(ctx, size))
 }
@@ -107,14 +107,13 @@ func (s *service) serveUnary(ctx context.Context, method string, handle grpc.Met
 	var request any
 	resp, err := handle(s, context.WithValue(ctx, readerKey{}, reader), func(req any) error {
 		request = req
-		// Normally, authenticate the caller first, so that no memory is spent on decoding the request of an unknown
-		// caller.
+		// Authenticate the caller before decoding the request, so that an unknown caller cannot make the server spend
+		// memory.
 		//
-		// The exception is ChangeInvisibleDuration, where even a refusal must return the request's receipt handle.
-		// Clients replace their handle with the one in the response, and cannot acknowledge the message with an empty
-		// one. So this request is decoded first, and guardUnary authenticates the caller afterwards.
-		//
-		// To limit memory, the exception covers only uncompressed requests of up to 2 KiB.
+		// A small ChangeInvisibleDuration request (uncompressed, up to 2 KiB) is the exception. It is decoded first,
+		// and guardUnary authenticates the caller afterwards. The reason is that even a refusal must contain the
+		// request's receipt handle: clients replace their handle with the one in the response, and an empty handle
+		// cannot acknowledge the message.
 		if _, isChange := req.(*pb.ChangeInvisibleDurationRequest); !isChange || !reader.Small() {
 			if err := s.authenticate(ctx, method); err != nil {
 				return err

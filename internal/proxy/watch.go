@@ -24,8 +24,8 @@ import (
 const (
 	maxWatches = 100_000
 	maxCredit  = 256
-	// watchUnused is how long the proxy keeps an unused watch (the long polls that several ReceiveMessage calls share).
-	// It counts from the start of the latest call. Every call is shorter than this, so a watch in use is never removed.
+	// watchUnused is how long the proxy keeps a watch after the last ReceiveMessage call began to use it. Every call is
+	// shorter than this, so a watch in use is never removed.
 	watchUnused = time.Minute
 )
 
@@ -35,19 +35,19 @@ type watchKey struct {
 	// liteClient is the client id if the ReceiveMessage calls read lite topics, otherwise "". Each client subscribes to
 	// its own set of lite topics, so such clients cannot share their long polls.
 	liteClient string
-	// member gives one client a watch of its own, so that it shares no long polls with other clients. It is set only in
-	// these two cases:
-	//   - The consumer group's settings pause delivery to this client. Other clients may still get messages.
+	// member is normally the zero value. If it names a client, that client gets a watch of its own and shares no long
+	// polls. This is needed in two cases:
+	//   - The consumer group's settings pause delivery to this client, while other clients may still get messages.
 	//   - The consumer group delivers every message to all its clients (the group attribute deliver.to=all).
 	member caller
-	// since is when the client first asked for messages of the topic. A broker that does not know the client yet
-	// delivers the messages that were stored from then on. It is set only for a group with deliver.to=all.
+	// since is set only if the consumer group delivers every message to all its clients. It is the time at which this
+	// client first asked for messages of the topic. A broker that does not know the client yet delivers the messages
+	// that were stored after that time.
 	since time.Time
-	// filter gives consumers with different filters different watches. It is a checksum of the filter expression, or 0
-	// if all messages match.
+	// filter is a checksum of the filter expression, or 0 if all messages match.
 	//
-	// When a broker rejects a request, all calls that wait on the watch can get the error. So in a shared watch, one
-	// consumer's invalid filter would make the calls of other consumers fail.
+	// Consumers with different filters must not share a watch, because all calls on a watch can get the error of a
+	// rejected request. One consumer's invalid filter would then make the calls of other consumers fail.
 	filter  uint32
 	ordered bool
 }
@@ -62,8 +62,7 @@ type watchKey struct {
 type watch struct {
 	watchKey
 	notify notifier
-	// changed is a channel that wakes one waiting ReceiveMessage call for each value. That call then checks again
-	// whether a broker may have messages.
+	// changed wakes one waiting ReceiveMessage call, which then checks again whether a broker may have messages.
 	changed chan struct{}
 	// used is the last time that a ReceiveMessage call began to use this watch. A watch that stays unused for a minute
 	// is removed. watches.mu guards this field.
@@ -75,19 +74,19 @@ type watch struct {
 	turn    int
 }
 
-// notifier is a function that sends a notification request to a master, in the background. The master responds when it
-// has a message, and the notifier then calls w.notified.
+// notifier is a function that sends a notification request to a master in the background, and calls w.notified when the
+// request has ended.
 //
-// The argument "shortest" slows down retries: the notifier lets at least this much time pass between sending the
-// request and calling w.notified. If it is 8 ms and the master responds after 1 ms, the notifier waits another 7 ms.
+// If longPoll is true, the master responds when it has a message. If it is false, the master responds at once. That
+// tests whether the master is alive, and makes it set the start offsets of a new consumer group.
 //
-// If the argument "wait" is false, the master answers at once, even if it has no message. Such a request has two uses.
-// It tests whether the master responds, and it makes the master set the start offsets of a new consumer group.
-type notifier func(w *watch, from *source, wait bool, shortest time.Duration)
+// minDuration slows down retries. For example, if it is 8 ms and the master responds after 1 ms, the notifier waits
+// another 7 ms before it calls w.notified.
+type notifier func(w *watch, from *source, longPoll bool, minDuration time.Duration)
 
-// source tracks whether one master may have messages for one subscription, and which requests to that master are in
-// progress. A subscription has one source for each master from which its topic can be read. watch.mu guards all fields
-// except "master".
+// source is what a watch knows about one master: whether the master may have messages, and which requests to it are in
+// progress. A watch has one source for each master from which its topic can be read. watch.mu guards all fields except
+// master, which never changes.
 type source struct {
 	master *remote
 	// credit is the number of pop requests that may be sent to this master now. Without this limit, one new message
@@ -100,28 +99,28 @@ type source struct {
 	//   - A pop that finds nothing resets the credit to 0.
 	credit int
 	pops   int // the number of pops in progress
-	// asked is true if at least one request has been sent to this master.
-	asked   bool
-	watched bool // a notification request is in progress
-	// slow is true while the watch avoids this master because a pop there has had no response for Timings.Stall, by
-	// default 300 ms. It is cleared as soon as the slow pop, or another pop of this watch at this master, ends.
+	// contacted is true if at least one request has been sent to this master.
+	contacted bool
+	polling   bool // a notification request is in progress
+	// slow is true if a pop at this master has had no response for 300 ms (Timings.Stall). The watch then avoids the
+	// master until one of its pops there has ended.
 	slow bool
-	// misses counts the consecutive requests to this master that have failed or found no message.
+	// misses counts the failed requests and empty pops since the last pop that found messages.
 	misses   int
-	err      error // the error of the last request, or nil
+	err      error // the error of the last failed request; a pop without an error clears it
 	failedAt time.Time
 }
 
 // visit is the state of one ReceiveMessage call while that call waits for messages from several masters.
 type visit struct {
 	began time.Time
-	// repeats is true if this call may be the retry of a call whose response was lost. That applies to every call that
-	// asks for ordered messages and has an attempt id.
+	// mayBeRetry is true if this call may repeat an earlier call whose response was lost. That applies to every call
+	// that asks for ordered messages and has an attempt id.
 	//
-	// Such a call sends one pop to each master that is neither failing nor slow, without waiting for a report of new
-	// messages. It must get the messages of the lost response again, and no master would report those as new.
-	repeats bool
-	tried   []*source
+	// The call must get the messages of the lost response again, but no master reports those as new. So it sends one
+	// pop to each healthy master without waiting for a report.
+	mayBeRetry bool
+	tried      []*source
 }
 
 // watches holds all watches of a server. A watch lets the ReceiveMessage calls that wait for the same messages share
@@ -177,8 +176,8 @@ func (w *watch) signal() {
 
 // followLocked updates w.sources, the list of masters that are asked for messages, to match the given route.
 //
-// The watch may send one pop to a newly added master at once, before the master has reported a message. If the consumer
-// group is new, that pop also makes the master set the group's start offsets.
+// A newly added master gets a credit of one pop, although it has not reported a message yet. If the consumer group is
+// new, that pop also makes the master set the group's start offsets.
 func (w *watch) followLocked(route *topicRoute) {
 	if route == w.route {
 		return
@@ -222,7 +221,7 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 	for i := range w.sources {
 		at := (first + i) % len(w.sources)
 		s := w.sources[at]
-		owed := v.repeats && s.err == nil && !s.slow && !slices.Contains(v.tried, s)
+		owed := v.mayBeRetry && s.err == nil && !s.slow && !slices.Contains(v.tried, s)
 		if claimed == nil && (s.credit > 0 || owed) {
 			claimed = s
 			w.turn = at + 1
@@ -235,43 +234,41 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 		// Contact every master at least once, even if this call gets its messages from another master. A broker learns
 		// of a consumer group only when it gets a request for that group. Until then, the broker does not report the
 		// group's lag.
-		if !s.asked && s != claimed {
-			s.watched = true
+		if !s.contacted && s != claimed {
+			s.polling = true
 			w.notify(w, s, false, 0)
 		}
-		s.asked = true
+		s.contacted = true
 		if s.credit > 0 {
 			w.signal()
-		} else if s.pops == 0 && !s.watched {
-			s.watched = true
+		} else if s.pops == 0 && !s.polling {
+			s.polling = true
 			w.notify(w, s, s.err == nil, w.pause(s))
 		}
 	}
 	return claimed, nil
 }
 
-// pause returns the minimum wait between a notification request to the given master and the pop that follows it. The
-// wait prevents a busy loop if the master keeps failing, or keeps reporting messages that a pop does not find.
+// pause returns the minimum time between a notification request to the given master and the pop that follows it. The
+// pause prevents a busy loop if the master keeps failing, or keeps reporting messages that a pop does not find.
 //
-// The wait depends on the number of unsuccessful requests in a row. It is 0 for up to 4 such requests, and 2 ms after
-// the fifth. It then doubles with each further one, up to 256 ms.
-//
-// The doubling stops at 8 ms if the consumer has a filter and the last pop returned neither a message nor an error.
-// Empty pops are normal for such a consumer, because new messages often do not match. A longer wait would delay the
-// next matching message.
+// The pause is 0 for up to 4 unsuccessful requests in a row, and 2 ms after the fifth. It then doubles with each
+// further one, up to 256 ms.
 func (w *watch) pause(s *source) time.Duration {
 	const usualMisses = 4
 	switch {
 	case s.misses <= usualMisses:
 		return 0
 	case w.filter != 0 && s.err == nil:
+		// Stop doubling at 8 ms. Empty pops are normal for a consumer with a filter, because new messages often do not
+		// match. A longer pause would delay the next matching message.
 		return time.Millisecond << min(s.misses-usualMisses, 3)
 	}
 	return time.Millisecond << min(s.misses-usualMisses, 8)
 }
 
-// refusedSince reports whether the last request to this master was answered with an error, at or after the time t.
-// Errors that a failover can cure, such as "service not available", do not count.
+// refusedSince reports whether s.err is a rejection that the master has sent at or after the time t. Errors that a
+// failover can cure, such as "service not available", do not count as rejections.
 func (s *source) refusedSince(t time.Time) bool {
 	_, answered := errors.AsType[*protocol.Error](s.err)
 	return answered && !repeatable(s.err) && !s.failedAt.Before(t)
@@ -280,7 +277,7 @@ func (s *source) refusedSince(t time.Time) bool {
 // failure returns the error to report when a ReceiveMessage call ends without messages, or nil if the call has simply
 // found none. It returns an error in three cases:
 //   - A master has rejected a request since the given time.
-//   - All masters are failing: at each master, the most recent request has ended with an error, such as a timeout.
+//   - All masters are failing: at each of them, a request has failed and no pop has succeeded since.
 //   - No broker group of the topic has a master.
 func (w *watch) failure(since time.Time) error {
 	w.mu.Lock()
@@ -297,12 +294,11 @@ func (w *watch) failure(since time.Time) error {
 	return w.sources[0].err
 }
 
-// popped is called when a pop (a request for messages) to the given master has ended. It stores the result, and wakes a
-// waiting ReceiveMessage call.
+// popped records the result of a pop (a request for messages) at the given master, and wakes a waiting ReceiveMessage
+// call.
 //
-// popped also updates s.credit, the number of pops that the proxy may still send to this master:
-//   - If the pop found messages, the credit grows by 2, because the master may have a backlog.
-//   - If the pop found nothing, the credit becomes 0. The next pop must wait until the master reports a new message.
+// After a pop that found messages, more pops may run in parallel, because the master may have a backlog. After an empty
+// or failed pop, the next pop must wait until the master reports a new message.
 func (w *watch) popped(s *source, found bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -346,7 +342,7 @@ func (w *watch) stalled(s *source) {
 func (w *watch) notified(s *source, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	s.watched = false
+	s.polling = false
 	if err == nil {
 		s.credit = max(s.credit, 1)
 	} else {

@@ -4,9 +4,10 @@
 package intake
 
 // This file has a fast decoder for the "usual send", which is a small SendMessage request with one message. The decoder
-// that protobuf generates is slower for three reasons. It needs an extra pass over the request to estimate how much
-// memory decoding will take, it fills maps by reflection, and it allocates each string and each nested message
-// separately.
+// that protobuf generates is slower for three reasons:
+//   - It needs an extra pass over the request, to estimate how much memory decoding will take.
+//   - It fills maps by reflection.
+//   - It allocates each string and each nested message separately.
 //
 // The numbers in the switch statements are the field numbers of apache/rocketmq/v2/definition.proto.
 
@@ -66,7 +67,7 @@ func decodeUsualSend(encoded []byte, req *pb.SendMessageRequest) bool {
 		return false
 	}
 	message := request.bytes()
-	if request.unusual || len(request.rest) > 0 {
+	if request.failed || len(request.rest) > 0 {
 		return false
 	}
 	s := new(usualSend)
@@ -96,7 +97,7 @@ func (s *usualSend) decodeMessage(encoded []byte) bool {
 			return false
 		}
 	}
-	return !f.unusual
+	return !f.failed
 }
 
 func decodeResource(encoded []byte, r *pb.Resource) bool {
@@ -111,7 +112,7 @@ func decodeResource(encoded []byte, r *pb.Resource) bool {
 			return false
 		}
 	}
-	return !f.unusual
+	return !f.failed
 }
 
 func (s *usualSend) decodeUserProperty(encoded []byte) bool {
@@ -131,7 +132,7 @@ func (s *usualSend) decodeUserProperty(encoded []byte) bool {
 		s.message.UserProperties = map[string]string{}
 	}
 	s.message.UserProperties[name] = value
-	return !f.unusual && len(s.message.UserProperties) <= maxUsualEntries
+	return !f.failed && len(s.message.UserProperties) <= maxUsualEntries
 }
 
 // decodeSystemProperties decodes the system properties that producers set, and reports whether it has succeeded. It
@@ -181,7 +182,7 @@ func (s *usualSend) decodeSystemProperties(encoded []byte) bool {
 			return false
 		}
 	}
-	return !f.unusual
+	return !f.failed
 }
 
 func decodeTimestamp(encoded []byte, t *timestamppb.Timestamp) bool {
@@ -196,30 +197,29 @@ func decodeTimestamp(encoded []byte, t *timestamppb.Timestamp) bool {
 			return false
 		}
 	}
-	return !f.unusual
+	return !f.failed
 }
 
 // fields is a reader for one encoded protobuf message. Read each field in two steps:
 //  1. Call f.next to learn which field follows.
 //  2. Get the value with f.number for an integer, f.text for a string, or f.bytes for bytes or a nested message.
 //
-// These methods return no errors. If the input is malformed, their results have no meaning, and they set f.unusual.
-// That flag marks any input that this decoder cannot handle, whether malformed or only unsupported.
+// These methods return no errors. If the input is malformed or unsupported, they set f.failed, and their results have
+// no meaning.
 type fields struct {
-	rest    []byte
-	kind    protowire.Type // the wire type of the field that next has found
-	unusual bool           // whether the message must be left to the generated decoder
+	rest   []byte
+	kind   protowire.Type // the wire type of the field that next has found
+	failed bool           // whether the message must be left to the generated decoder
 }
 
 // more returns true if another field can be read.
-func (f *fields) more() bool { return len(f.rest) > 0 && !f.unusual }
+func (f *fields) more() bool { return len(f.rest) > 0 && !f.failed }
 
-// require marks the input as unsupported if ok is false. decodeUsualSend then gives up, and the request is decoded by
-// the slower code that protobuf generates.
-func (f *fields) require(ok bool) { f.unusual = f.unusual || !ok }
+// require sets f.failed if ok is false. The request is then left to the slower decoder that protobuf generates.
+func (f *fields) require(ok bool) { f.failed = f.failed || !ok }
 
-// skip advances past the n bytes that a function of package protowire has parsed. These functions return a negative n
-// for malformed input. In that case, the decoder in this file gives up on the request.
+// skip advances past the n bytes that a function of package protowire has parsed. A negative n is that package's way to
+// report malformed input, and sets f.failed.
 func (f *fields) skip(n int) {
 	f.require(n >= 0)
 	f.rest = f.rest[max(n, 0):]

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package outlet writes the gRPC responses that contain messages. Such a response counts against the server's memory
-// limit (the memory budget). This package returns the response's memory to the budget when the response has been
-// written to the connection.
+// Package outlet writes the gRPC responses that contain messages. Each response counts against the server's memory
+// budget, and this package returns its memory to the budget once the response is written to the connection.
 //
 // In package grpc, a send only queues the response. If the client does not read, the response stays in memory even
 // after its call has ended. So the response must count against the memory budget until package grpc has written or
