@@ -108,9 +108,9 @@ func (c *Cache) fetch(ctx context.Context, topic string) (*Route, error) {
 // the template topic (normally TBW102), limited to the given number of queues per broker. Each broker in that route
 // auto-creates the topic when it receives its first message for the topic. GetOrTemplate blocks like Get.
 //
-// If the cached route is older than maxAge, GetOrTemplate requests it again. A maxAge of 0 accepts any age. If it gets
-// neither the topic's route nor the template's, GetOrTemplate returns the cached route. It does so even if the error is
-// "topic does not exist", because the topic's only broker may just be restarting.
+// If the cached route is older than maxAge, GetOrTemplate requests it again. A maxAge of 0 accepts any age. If that
+// request fails, GetOrTemplate returns the cached route. This includes the error "topic does not exist", because the
+// topic's only broker may just be restarting.
 func (c *Cache) GetOrTemplate(
 	ctx context.Context, topic, template string, queues int32, maxAge time.Duration,
 ) (*Route, error) {
@@ -147,10 +147,10 @@ func (c *Cache) fetchOrTemplate(ctx context.Context, topic, template string, que
 }
 
 // get returns the cached route of a topic if the route is younger than maxAge. A maxAge of 0 accepts any age. If the
-// route is missing or too old, get fetches it with the function "request", and caches it. If several goroutines need
-// the same topic, only one fetches the route, and the others wait.
+// route is missing or too old, get calls fetch and caches the result. If several goroutines need the same topic, only
+// one fetches the route, and the others wait.
 func (c *Cache) get(
-	ctx context.Context, topic string, maxAge time.Duration, request func() (*Route, error),
+	ctx context.Context, topic string, maxAge time.Duration, fetch func() (*Route, error),
 ) (*Route, error) {
 	for {
 		c.mu.Lock()
@@ -163,7 +163,7 @@ func (c *Cache) get(
 			done := make(chan struct{})
 			c.requests[topic] = done
 			c.mu.Unlock()
-			return c.request(topic, done, request)
+			return c.request(topic, done, fetch)
 		}
 		c.mu.Unlock()
 		select {
@@ -176,14 +176,14 @@ func (c *Cache) get(
 	}
 }
 
-func (c *Cache) request(topic string, done chan struct{}, request func() (*Route, error)) (*Route, error) {
+func (c *Cache) request(topic string, done chan struct{}, fetch func() (*Route, error)) (*Route, error) {
 	defer func() {
 		c.mu.Lock()
 		delete(c.requests, topic)
 		c.mu.Unlock()
 		close(done)
 	}()
-	r, err := request()
+	r, err := fetch()
 	if err != nil {
 		return nil, err
 	}

@@ -21,8 +21,8 @@
 //   - The other server has a different id but the expected host name. It may have replaced the expected server.
 //   - The dialing server does not know which id to expect. Only servers that run a controller have the list of ids.
 //
-// Connections to IP addresses are not checked. If an IP address leads to the wrong server, closing the connection would
-// not help, because the next attempt would reach the same server.
+// Connections to IP addresses are not checked. Closing a connection to the wrong server would not help, because the
+// next attempt would reach the same server.
 //
 // Two mechanisms outside this package handle an IP address that leads to the wrong server:
 //   - A request names the cluster, controller or broker group that it is meant for, so a wrong receiver can refuse it.

@@ -24,14 +24,12 @@ type callTable struct {
 
 	retired bool // new calls are refused, and the connection closes when the pending calls have ended
 
-	// single counts how many calls in a row have ended while no other call was pending. A high count shows that the
-	// client sends one request at a time.
+	// sequential counts the calls in a row that have ended while no other call was pending. A high count shows that the
+	// client sends one request at a time. From 8 such calls on (callsBeforePause), each caller may read its own
+	// response, which saves waking the reader goroutine; readTurn explains how.
 	//
-	// Once the counter has reached callsBeforePause (8), the reader goroutine may pause. Each caller then reads its own
-	// response, which saves the cost of waking that goroutine. See readTurn.
-	//
-	// This counter is written under mu, and read without the lock.
-	single atomic.Int64
+	// The counter is written under mu, and read without the lock.
+	sequential atomic.Int64
 }
 
 // call is a request that was sent and waits for its response. Its callback runs at most once, because only the
@@ -44,9 +42,9 @@ type call struct {
 	// borrowed is true if the response is not copied for the callback. The response then points into the read buffer,
 	// and is valid only until the callback returns.
 	borrowed bool
-	// reads is a flag that says who reads the response from the socket: the goroutine that sent the request (true), or
-	// the connection's reader goroutine (false).
-	reads bool
+	// callerReads is true if the goroutine that sent the request reads the response from the socket itself. Normally
+	// the connection's reader goroutine does that.
+	callerReads bool
 }
 
 // Call sends a request and blocks until the response arrives or ctx ends. The error wraps ErrClosed, ctx.Err(),
@@ -74,19 +72,19 @@ func (c *Conn) CallUntil(ctx context.Context, deadline time.Time, req *Command) 
 	}
 	got := make(chan outcome, 1)
 	k := call{
-		done:     func(resp *Command, err error) { got <- outcome{resp, err} },
-		deadline: deadline,
-		reads:    c.takeTurn(),
+		done:        func(resp *Command, err error) { got <- outcome{resp, err} },
+		deadline:    deadline,
+		callerReads: c.takeTurn(),
 	}
 	id, err := c.start(req, k, false)
 	if err != nil {
-		if k.reads {
+		if k.callerReads {
 			c.leaveTurn(false)
 		}
 		return nil, err
 	}
 	c.out.flushShared()
-	if k.reads {
+	if k.callerReads {
 		c.readInCall(ctx, func() bool { return len(got) > 0 })
 	}
 	select {
@@ -112,9 +110,9 @@ func (c *Conn) waitBelowLimit(ctx context.Context, deadline time.Time) error {
 // Go sends a request without waiting for the response. It calls the given callback exactly once. The callback gets
 // either the response, which it may keep, or an error that wraps ErrTimeout, ErrClosed, ErrTooLarge or ErrPeerSlow.
 //
-// The callback must not block. It usually runs on the goroutine that reads the socket, so a blocked callback delays all
-// other responses. That goroutine can even be an unrelated caller of Conn.Call, which sometimes reads the socket itself
-// to save CPU time.
+// The callback must not block. It usually runs on the goroutine that reads the socket, so it would delay all other
+// responses. That goroutine can even belong to an unrelated Conn.Call, because a caller sometimes reads the socket
+// itself.
 //
 // If the request cannot be sent, the callback may run before Go returns.
 func (c *Conn) Go(req *Command, timeout time.Duration, done func(*Command, error)) {
@@ -126,10 +124,10 @@ func (c *Conn) Go(req *Command, timeout time.Duration, done func(*Command, error
 // Queue is like Conn.Go, but leaves the request in a buffer for Flush to write. So many requests can be written
 // together.
 //
-// You must call Flush afterwards. The flush is automatic only if you call Queue from one of these functions, which run
-// on the goroutine that reads the connection:
-//   - The connection's request handler.
-//   - The callback of a request that has received a response.
+// You must call Flush afterwards. Only two kinds of functions need not, because they run on the goroutine that reads
+// the connection, which flushes by itself:
+//   - the connection's request handler
+//   - the callback that receives the response to an earlier request
 //
 // The response points into the connection's read buffer, so it is valid only until the callback returns.
 func (c *Conn) Queue(req *Command, timeout time.Duration, done func(*Command, error)) {
@@ -172,14 +170,14 @@ func (c *Conn) requestMeta(id, flag int32) meta {
 	}
 }
 
-// start adds a call to the table of pending calls, and sends its request. If "flush" is false, the request is only
-// buffered. If an error is returned, the call's callback never runs.
+// start adds a call to the table of pending calls, and sends its request. If flush is false, the request is only
+// buffered. If start returns an error, the call's callback never runs.
 func (c *Conn) start(req *Command, k call, flush bool) (id int32, err error) {
 	id, err = c.calls.add(c, k)
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrNotSent, err)
 	}
-	if !k.reads {
+	if !k.callerReads {
 		c.turn.endPause()
 	}
 	err = c.write(c.signed(req), c.requestMeta(id, req.Flag&^FlagOneway), flush)
@@ -245,9 +243,9 @@ func (c *Conn) take(id int32) (call, bool) {
 	delete(t.byID, id)
 	none := len(t.byID) == 0
 	if ok && none {
-		t.single.Add(1)
-	} else if t.single.Load() > 0 {
-		t.single.Store(0)
+		t.sequential.Add(1)
+	} else if t.sequential.Load() > 0 {
+		t.sequential.Store(0)
 	}
 	last := t.retired && none
 	t.mu.Unlock()
@@ -321,9 +319,9 @@ const expireGap = time.Millisecond
 
 // expire fails the calls whose deadline has passed, and sets the timer for the next deadline.
 //
-// expire often finds no call that has timed out. When a response arrives, the timer stays set for that call's deadline,
-// because resetting it for every call would be expensive. For example, if all calls have a timeout of 3 s, the timer
-// fires needlessly about every 3 s.
+// expire often finds no call that has timed out. The reason is that the timer is not reset when a response arrives,
+// which would be expensive. For example, if all calls have a timeout of 3 s, the timer fires about every 3 s even if
+// all responses arrive in time.
 func (t *callTable) expire(c *Conn) {
 	now := time.Now()
 	var late []call

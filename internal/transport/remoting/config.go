@@ -56,9 +56,9 @@ type Config struct {
 	// EditRequest, if set, is called for each outgoing request before Sign, and returns the command to send instead. It
 	// must not change its argument.
 	//
-	// Package listener, which lets clients reach all brokers through one port, uses EditRequest. A request from a
-	// broker to a client, such as a transaction check, can contain the broker's own address. The client may be unable
-	// to reach that address, so the listener replaces it.
+	// For example, a broker's request to a client, such as a transaction check, can contain the broker's own address. A
+	// client that connects through a listener (package listener) may be unable to reach that address, so the listener
+	// uses EditRequest to replace it.
 	EditRequest func(*Conn, *Command) *Command
 	// ProxyProtocolFrom lists the addresses of the load balancers that may send a PROXY header. If a connection from
 	// another address begins with such a header, the server closes it. [ParseAddresses] builds the list from strings.
@@ -97,27 +97,25 @@ type Config struct {
 	Silent      func(*Conn)
 	SilentAfter time.Duration
 
-	// FullHold makes a stopping server wait longer before it closes a connection. Set it to prevent failed sends in
-	// clients that pause between their sends.
+	// FullHold makes a stopping server wait longer before it closes the connection of an old client, one that does not
+	// support the response code GO_AWAY. Set it to prevent failed sends in clients that pause between their sends.
 	//
-	// If a client does not support the response code GO_AWAY, a stopping server holds back its responses. Each client
-	// thread that sends a request then blocks. Once all threads are blocked, the server can respond and close the
-	// connection with no request in transit. FullHold decides how long the server holds the responses:
-	//   - If FullHold is zero, it holds them until they are ready and no request has arrived for 30 ms. A thread that
-	//     pauses for longer may send just as the connection closes, and that send fails.
-	//   - Otherwise it holds them for the whole of FullHold, even if no request arrives. With 1 s, a thread that pauses
-	//     for 100 ms sends while the connection is still open, and gets its response.
+	// To make an old client stop sending, the server holds back its responses. When all threads of the client wait for
+	// a response, the server can respond and close the connection with no request in transit.
+	//
+	// By default, the server assumes that all threads wait when no request has arrived for 30 ms. A thread that pauses
+	// for 100 ms may then send just as the connection closes, and that send fails. With a FullHold of 1 s, the server
+	// holds back the responses for the whole second, so this thread's send succeeds.
 	//
 	// FullHold applies only to clients that have sent a request in the last 5 s.
 	FullHold time.Duration
 
-	// callGap is the longest gap between responses at which a client keeps using a fast path for requests sent one at a
-	// time. On that path, the goroutine that sends a request also reads the response, so the connection's reader
-	// goroutine need not wake up. After a longer gap, the reader goroutine takes over again. See readTurn.
+	// callGap decides whether a client's calls follow each other quickly enough for a fast path, on which each caller
+	// reads its own response from the socket (see readTurn). If the gap between two responses is longer than callGap,
+	// the connection's reader goroutine reads them as usual.
 	callGap time.Duration
 	// holdLimit is the longest time that a stopping server delays its responses to make a client stop sending. Zero
-	// means 200 ms, and only tests set another value. If FullHold is set and applies to the client, the server uses
-	// FullHold instead.
+	// means 200 ms, and only tests set another value. Where FullHold applies, it takes precedence.
 	holdLimit time.Duration
 }
 

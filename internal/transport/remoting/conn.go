@@ -34,8 +34,8 @@ type Conn struct {
 	handler  Handler
 	accepted bool // true on the server side, false on the side that has dialled
 
-	// sender parses the PROXY header that a load balancer sends first, and holds the client's IP address and port.
-	// Without that header, it holds the socket's remote address. Only the reader goroutine uses the field.
+	// sender holds the client's IP address and port. They come from the PROXY header if a load balancer has sent one,
+	// and otherwise from the socket. Only the reader goroutine uses the field.
 	sender admission.Peer
 
 	peerCertificates []*x509.Certificate // the client's certificates; set before its first request is handled
@@ -87,9 +87,8 @@ type Conn struct {
 type remoteAddr struct {
 	text string
 	port netip.AddrPort
-	// origin identifies the real client when a server forwards its requests. That happens if clients reach all brokers
-	// through one port (see package listener). Suppose that a client connects to that port on server A, and needs a
-	// broker on server B:
+	// origin identifies the real client when one server forwards the client's requests to another (see package
+	// listener). For example, a client connects to a listener on server A, and needs a broker on server B:
 	//  1. A sets origin on the connection from the client.
 	//  2. A opens a connection to B for this client alone, and forwards the client's requests.
 	//  3. B sets origin on the connection from A, so that the broker sees the real client.
@@ -108,10 +107,10 @@ func NewConn(nc net.Conn, h Handler, cfg Config) *Conn {
 }
 
 // startConn returns a connection on the socket nc, and starts its reader goroutine.
-//   - The handler h gets the peer's requests.
-//   - The watchdog w checks the connection for timeouts.
-//   - The argument "accepted" is true on the server side, and false on the side that has dialled.
-//   - The function "ended" is called when the connection has ended.
+//   - h gets the peer's requests.
+//   - w checks the connection for timeouts.
+//   - accepted is true on the server side, and false on the side that has dialled.
+//   - ended is called when the connection has ended.
 func startConn(nc net.Conn, h Handler, cfg *Config, w *watchdog, accepted bool, ended func()) *Conn {
 	raw := rawConn(nc)
 	if !accepted {
@@ -123,8 +122,8 @@ func startConn(nc net.Conn, h Handler, cfg *Config, w *watchdog, accepted bool, 
 	return c
 }
 
-// newConn returns a connection without starting its reader goroutine. The argument "raw" gives direct access to the
-// file descriptor of nc. It is nil if nc is not a plain TCP or Unix socket.
+// newConn returns a connection without starting its reader goroutine. raw gives direct access to the file descriptor of
+// nc. It is nil if nc is not a plain TCP or Unix socket.
 func newConn(
 	nc net.Conn, raw syscall.RawConn, h Handler, cfg *Config, w *watchdog, accepted bool, ended func(),
 ) *Conn {
@@ -167,8 +166,8 @@ func (c *Conn) end(reason error) {
 	defer close(c.done)
 	c.out.waitSent()
 	c.shut(reason)
-	// Wait until c.reason is set. Only the first caller of c.shut sets c.reason, and then closes c.quit. That caller
-	// may be another goroutine, which may not have finished yet.
+	// Wait until c.reason is set. If another goroutine has called c.shut first, the call above has returned at once,
+	// and that goroutine may not have stored its reason yet.
 	<-c.quit
 	c.watchdog.remove(c)
 	c.in.drop()
@@ -288,7 +287,7 @@ func (c *Conn) IsLocal() bool {
 	return remote.IsLoopback() || (err == nil && local.Addr().Unmap() == remote)
 }
 
-// Backlogged reports whether the peer reads so slowly that the unsent bytes have reached Config.OutgoingLimit.
+// Backlogged reports whether the peer reads so slowly that the unsent bytes exceed Config.OutgoingLimit.
 //
 // While Backlogged returns true, handlers should keep their responses small, for example by answering a pull without
 // messages. Large responses would pile up, and the connection is closed when its unsent bytes reach Config.hardLimit.

@@ -37,8 +37,8 @@
 // Exchange.Request that it keeps, because the request's memory is reused when the handler returns. string(b) makes a
 // copy, but slicing does not.
 //
-// A handler that runs on a lane (a worker queue of package router) gets its own copy of the request. So it may keep any
-// part of the request after it returns.
+// A handler that runs on a worker of package router gets its own copy of the request. So it may keep any part of the
+// request after it returns.
 //
 // To answer a request later, a handler saves the result of Exchange.ReplyTo and returns neither a response nor an
 // error. It must then send exactly one response through the saved value. If the response is never sent, a stopping
@@ -53,8 +53,8 @@
 // A callback that is passed to Conn.Go or Conn.Queue must not block. The goroutine that runs it serves other requests
 // too, so they would all wait.
 //
-// A broker's handler that appends a message gets the result later, through a callback of type store.Waiter. That
-// callback must not block either. It may even run while a lock of the commit log is held.
+// The same rule applies to the callback of type store.Waiter, through which a broker's handler learns that its message
+// is stored. It must not block, because it may run while a lock of the commit log is held.
 //
 // # Stopping
 //

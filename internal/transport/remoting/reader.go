@@ -47,7 +47,7 @@ func (c *Conn) read() error {
 // until the peer has caught up.
 func (c *Conn) batch() error {
 	for {
-		slow, err := c.framesAndFlush()
+		peerSlow, err := c.framesAndFlush()
 		if err == errTLSHello {
 			return c.startTLS()
 		}
@@ -61,7 +61,7 @@ func (c *Conn) batch() error {
 			c.handOver()
 			return io.EOF
 		}
-		if err != nil || !slow {
+		if err != nil || !peerSlow {
 			return err
 		}
 		c.out.hold(false)
@@ -70,26 +70,25 @@ func (c *Conn) batch() error {
 }
 
 // framesAndFlush handles the complete frames in the read buffer, calls the hook Config.AfterBatch, and writes the
-// responses. If too many responses are waiting for the peer to read them, the method stops early and returns slow =
-// true.
-func (c *Conn) framesAndFlush() (slow bool, err error) {
-	handled, slow, err := c.frames()
+// responses. peerSlow is true if it has stopped early, because the peer has too many responses left to read.
+func (c *Conn) framesAndFlush() (peerSlow bool, err error) {
+	handled, peerSlow, err := c.frames()
 	if handled {
 		c.endBatch()
 	}
-	return slow, err
+	return peerSlow, err
 }
 
-// frames decodes and handles each complete frame in the read buffer, without blocking. It returns handled = true if
-// there was at least one frame.
+// frames decodes and handles each complete frame in the read buffer, without blocking. handled is true if there was at
+// least one frame.
 //
-// If the peer reads so slowly that the unsent responses reach Config.OutgoingLimit, this method leaves the remaining
-// input in the buffer and returns slow = true.
+// If the unsent responses exceed Config.OutgoingLimit, frames leaves the remaining input in the buffer and sets
+// peerSlow.
 //
-// On the client side, the goroutine that has sent a request may call this method itself to read its response, as the
-// type readTurn explains. That goroutine belongs to the application, so it must not run request handlers. If it finds a
-// request from the server, the method stops and leaves the request to the connection's reader goroutine.
-func (c *Conn) frames() (handled, slow bool, err error) {
+// On the client side, an application's goroutine may run frames to read its own response (see readTurn). That goroutine
+// must not run request handlers. So when it finds a request from the server, frames stops and leaves the request to the
+// connection's reader goroutine.
+func (c *Conn) frames() (handled, peerSlow bool, err error) {
 	c.x.Arrived = time.Now()
 	c.memory.setAwaitsInput(false)
 	c.out.recount(flushBytes)
@@ -148,11 +147,9 @@ func (c *Conn) handle(frame []byte) error {
 		return err
 	}
 	if cmd.IsResponse() {
-		// Record the peer's language, version and header format, but only on the client side.
-		//
-		// A server takes these values only from the client's requests. When the server sends a request, for example to
-		// get a consumer's running info, the client answers in the server's format. So that response does not show
-		// which format the client prefers.
+		// Only a client learns the peer's language, version and header format from a response. A server learns them
+		// from requests alone: a client responds in the format of the server's request, so its response does not show
+		// which format it prefers.
 		if !c.accepted {
 			c.notePeer(cmd)
 		}
@@ -241,16 +238,16 @@ func (c *Conn) drain() error {
 	// connection closes. A client thread that waits for a response sends no further request.
 	limit, quiet := leaveLimit, quietTime
 	language, version := c.Peer()
-	holds := version <= goAwayVersion
-	if holds {
+	holdsResponses := version <= goAwayVersion
+	if holdsResponses {
 		limit = cmp.Or(c.cfg.holdLimit, holdLimit)
 		c.out.hold(true)
 	}
-	if holds && c.cfg.FullHold > 0 && time.Since(c.x.Arrived) < activeTime {
+	if holdsResponses && c.cfg.FullHold > 0 && time.Since(c.x.Arrived) < activeTime {
 		limit, quiet = c.cfg.FullHold, c.cfg.FullHold
 	}
 	c.refusing = true
-	err := c.readUntilQuiet(quiet, limit, holds)
+	err := c.readUntilQuiet(quiet, limit, holdsResponses)
 	c.out.hold(false)
 	if err != nil {
 		return err
@@ -297,16 +294,15 @@ func (c *Conn) drain() error {
 	}
 }
 
-// readUntilQuiet handles requests until the client has stopped sending. That is the case when all requests are answered
-// and the connection has been silent for some time. The argument "quiet" is the length of that silence.
+// readUntilQuiet handles requests until the client has stopped sending: all its requests are answered, and nothing has
+// arrived for the duration quiet.
 //
-// A busy client may never be silent for that long, so the method stops waiting for silence after the duration "limit".
-// What it does then depends on "holds":
-//   - If holds is true, the caller is delaying all responses, and the client needs them soon. The method returns even
-//     if requests are unanswered or still arriving.
-//   - If holds is false, the method continues until all requests are answered and one read finds the socket empty, or
-//     until the connection is closed. This wait has no time limit.
-func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holds bool) error {
+// A busy client may never pause for that long. So after the duration limit, the rule changes:
+//   - If the caller is delaying all responses (holdsResponses), the client needs them soon. The method returns even if
+//     requests are unanswered or still arriving.
+//   - If not, the method returns as soon as all requests are answered and one read finds the socket empty. Only the end
+//     of the connection cuts this wait short.
+func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holdsResponses bool) error {
 	began := time.Now()
 	for {
 		if err := c.unreadBatch(); err != nil {
@@ -314,15 +310,14 @@ func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holds bool) error {
 		}
 		answered := c.Unanswered() <= 0
 		late := time.Since(began) > limit
-		// Wait for the next request until the silence is long enough, or until the time limit is reached. But wait at
-		// least 30 ms (quietTime), even if that exceeds the limit. A client needs a moment after a response to send its
-		// next request.
+		// Wait for the next request, normally not beyond the limit. But always allow 30 ms (quietTime), because a
+		// client needs a moment after a response to send its next request.
 		wait := max(min(quiet, limit-time.Since(began)), quietTime)
-		if late && answered && !holds {
+		if late && answered && !holdsResponses {
 			wait = 0
 		}
 		n, err := c.fillWithin(wait)
-		if err != nil || (n == 0 && answered) || (late && holds) {
+		if err != nil || (n == 0 && answered) || (late && holdsResponses) {
 			return err
 		}
 	}

@@ -35,7 +35,7 @@ type readTurn struct {
 
 	// Used by the reader only.
 	last    time.Time // when it last read something after calls that did not overlap
-	singles int64     // callTable.single at that time
+	singles int64     // callTable.sequential at that time
 }
 
 // callsBeforePause is how many calls must follow each other, without overlap, before the reader pauses.
@@ -60,7 +60,7 @@ func (t *readTurn) endPause() {
 // overlap, it changes nothing, because callers on other processors read the same cache line.
 func (c *Conn) pauseDue() bool {
 	t := &c.turn
-	singles := c.calls.single.Load()
+	singles := c.calls.sequential.Load()
 	if !t.shared || singles < callsBeforePause {
 		return false
 	}
