@@ -22,11 +22,12 @@ import (
 // Messages with the same topic and sharding key are sent in one request and stored consecutively in one queue. The
 // messages of a topic that have no sharding key also share a request. A request is split in these cases:
 //   - It would exceed [MaxMessageBytes].
-//   - Its messages differ in [Message.NoWait].
 //   - Its messages have no sharding key, the topic deduplicates by [Message.Keys], and different broker groups are
 //     responsible for their keys.
 //
 // The smaller requests may go to different queues if their messages have no sharding key.
+//
+// [Message.NoWait] takes effect only if all messages of a request set it.
 //
 // If a request fails, SendBatch returns the error of that request. Messages that were not stored have a zero result,
 // see [SendResult.Stored].
@@ -111,8 +112,7 @@ func joinBatchErrors(parts []*Error) error {
 	return errors.Join(notDurable...)
 }
 
-// batchPart lists the messages of a batch that may share a request, because they have the same topic, queue and NoWait
-// setting.
+// batchPart lists the messages of a batch that may share a request, because they have the same topic and queue.
 type batchPart struct {
 	batchKey
 	messages []int  // indexes in the batch
@@ -121,12 +121,15 @@ type batchPart struct {
 
 // batchKey is what messages must have in common to be sent in one request.
 type batchKey struct {
-	topic  string
-	queue  Queue // the zero Queue if the messages may go to any queue
+	topic string
+	queue Queue // the zero Queue if the messages may go to any queue
+	// noWait is Message.NoWait, and is set only for the option Linger. Linger combines independent sends, and a send
+	// with NoWait should not wait for the disk because of another send.
 	noWait bool
 }
 
-// split groups the messages of a batch by topic, queue and NoWait setting.
+// split groups the messages of a batch by topic and queue. The parts are sent in parallel, so all messages that
+// must stay in order have to be in one part.
 func (p *Producer) split(ctx context.Context, deadline time.Time, batch []*Message) ([]batchPart, *Error) {
 	var parts []batchPart
 	index := map[batchKey]int{}
@@ -150,7 +153,7 @@ func (p *Producer) split(ctx context.Context, deadline time.Time, batch []*Messa
 }
 
 func (p *Producer) keyOf(ctx context.Context, deadline time.Time, m *Message) (batchKey, *Error) {
-	key := batchKey{topic: m.Topic, noWait: m.NoWait}
+	key := batchKey{topic: m.Topic}
 	if !p.cfg.selectsQueue(m) {
 		return key, nil
 	}
@@ -231,8 +234,10 @@ func (c *producerConfig) outgoingBatch(batch []*Message, remaining []int, now ti
 	mem := batchMemories.Get().(*batchMemory)
 	ids, properties, body := mem.ids[:0], mem.properties[:0], slices.Grow(mem.body[:0], size)
 	o = &outgoing{topic: c.cluster.fullName(first.Topic), code: protocol.SendBatchMessage, memory: mem}
+	noWait := true
 	for at, i := range remaining[:n] {
 		m := batch[i]
+		noWait = noWait && m.NoWait
 		if at > 0 {
 			ids = append(ids, ',')
 		}
@@ -247,7 +252,7 @@ func (c *producerConfig) outgoingBatch(batch []*Message, remaining []int, now ti
 	mem.ids, mem.properties, mem.body = ids, properties, body
 	o.id, o.body, o.header = string(ids), body, c.header(o.topic, now)
 	o.header.Batch = true
-	o.header.Properties = appendProperties(nil, &Message{NoWait: first.NoWait}, message.NewUniqueID())
+	o.header.Properties = appendProperties(nil, &Message{NoWait: noWait}, message.NewUniqueID())
 	return o, n, nil
 }
 

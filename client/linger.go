@@ -16,12 +16,14 @@ import (
 // openBatches implements the option [Linger]: it collects messages into batches, and sends each batch when it is full
 // or has waited long enough. It corresponds to RocketMQ's class ProduceAccumulator.
 //
-// A producer without Linger has a nil *openBatches, on which only sendAll may be called.
+// A producer without Linger has a nil *openBatches, on which only sendAll and close may be called.
 type openBatches struct {
 	p *Producer
 
 	mu    sync.Mutex
 	byKey map[batchKey]*openBatch
+	// closing is true once Producer.Close has been called. A batch then no longer waits for more messages.
+	closing bool
 }
 
 // openBatch is a batch that accepts messages until it is sent.
@@ -108,6 +110,7 @@ func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openB
 	if err != nil {
 		return nil, 0, err
 	}
+	key.noWait = m.NoWait
 	size := itemBytes(m)
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -131,7 +134,7 @@ func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openB
 		b.calls = append(b.calls, lingeringCall{call: c, index: i, unwatch: o.watch(b, c)})
 	}
 	b.part.messages = append(b.part.messages, i)
-	if b.size >= o.p.cfg.lingerBytes {
+	if b.size >= o.p.cfg.lingerBytes || o.closing {
 		o.sendLocked(b)
 	}
 	return b, i, nil
@@ -165,6 +168,18 @@ func (o *openBatches) sendAll() {
 	for _, b := range o.byKey {
 		o.sendLocked(b)
 	}
+}
+
+// close starts to send all open batches now. A send that is already in progress may still add its message afterwards.
+// That message is then sent at once.
+func (o *openBatches) close() {
+	if o == nil {
+		return
+	}
+	o.mu.Lock()
+	o.closing = true
+	o.mu.Unlock()
+	o.sendAll()
 }
 
 // sendLocked removes b from the batches that accept more messages, and sends it in a new goroutine.

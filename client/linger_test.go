@@ -10,8 +10,11 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -68,6 +71,28 @@ func TestLinger(t *testing.T) {
 	if len(ids) != 12 {
 		t.Errorf("%d results after Close", len(ids))
 	}
+}
+
+// A send that waits for the route while Close is called reaches its batch only after Close has sent the open batches.
+func TestCloseDoesNotWaitForLinger(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := newScripted(t, "a")
+		s.ns.on(protocol.GetRouteInfoByTopic, after(time.Second, s.route))
+		p := s.producer(Dialer(testport.Dialer(t)), Linger(30*time.Second, 10_000))
+		sent := make(chan error, 1)
+		go func() {
+			_, err := p.Send(t.Context(), &Message{Topic: "T", Body: []byte("x"), ShardingKey: "k"})
+			sent <- err
+		}()
+		synctest.Wait()
+		began := time.Now()
+		if err := errors.Join(p.Close(), <-sent); err != nil {
+			t.Fatal(err)
+		}
+		if waited := time.Since(began); waited >= 30*time.Second {
+			t.Errorf("Close has waited %v", waited)
+		}
+	})
 }
 
 // Callers may use a message again when SendAsync has returned, and its body when they have the result.

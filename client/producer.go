@@ -123,7 +123,7 @@ func (p *Producer) Close() error {
 	closed := p.closed
 	p.closed = true
 	p.mu.Unlock()
-	p.batches.sendAll()
+	p.batches.close()
 	p.sends.Wait()
 	<-p.inFlight.flushed()
 	if !closed {
