@@ -318,6 +318,21 @@ func TestStartOffsetIsStoredBeforeFirstMessage(t *testing.T) {
 	}
 }
 
+// A broker that crashes can lose the start offset of a new group. If the member did not store the offset again when it
+// leaves, the next member would start at the end of the queue, and skip the messages in between.
+func TestUnchangedStartOffsetIsStoredAgainAtClose(t *testing.T) {
+	t.Parallel()
+	s := newScripted(t, "a").withMessages(5, "m5", "m6")
+	s.brokers["a"].on(protocol.QueryConsumerOffset, code(protocol.QueryNotFound))
+	c := s.consumer((&inbox{}).handle, CommitInterval(time.Hour))
+	if err := c.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if got := s.commits(); !slices.Equal(got, []string{"7", "7"}) {
+		t.Errorf("offsets %v were stored, want 7 at the start and 7 at Close", got)
+	}
+}
+
 // The name server does not know the topic when the consumer starts, because the only broker restarts.
 func TestLatestLeavesOutOldMessagesOfReturningBroker(t *testing.T) {
 	t.Parallel()

@@ -496,10 +496,11 @@ func (q *groupQueue) commit(ctx context.Context, leaving bool) error {
 	lost := q.lockLost
 	q.mu.Unlock()
 	p := q.progress()
-	// The broker may have crashed and lost the offset that this member loaded when it got the queue. So store the
-	// offset again before giving up the queue, even if it has not changed.
-	storeAgain := leaving && q.hadStoredOffset
-	if lost || q.awaitsPreviousOwner || (p == q.storedOffset && !storeAgain) {
+	if lost || q.awaitsPreviousOwner {
+		return nil
+	}
+	// A member that is leaving stores even an unchanged offset, because the broker may have lost the offset in a crash.
+	if p == q.storedOffset && !leaving {
 		return nil
 	}
 	if err := q.c.progress.store(ctx, q.queue, p); err != nil {
