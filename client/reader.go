@@ -49,6 +49,7 @@ type Reader struct {
 	fixedQueues bool // whether new queues of the topic are ignored, because of ReadQueues, Assign or UntilEnd
 	queues      map[Queue]*readQueue
 	leftovers   []delivery // messages that were still unread when the application left a loop over Messages
+	earlyPauses earlyPauses
 }
 
 // delivery is what a readQueue passes to Poll: messages, an error, or the end of the queue.
@@ -206,6 +207,9 @@ func (r *Reader) startReading(placed []*readQueue) error {
 	}
 	r.started = true
 	r.fixedQueues = len(r.cfg.queues) > 0 || r.cfg.untilEnd
+	for _, rq := range placed {
+		rq.paused = r.earlyPauses.isPaused(rq.queue)
+	}
 	r.addLocked(placed)
 	r.work.Go(r.followRoute)
 	return nil
@@ -553,32 +557,6 @@ func (r *Reader) Assign(ctx context.Context, queues ...Queue) error {
 	}
 	r.addLocked(placed)
 	return nil
-}
-
-// Pause stops reading the given queues, or all queues if none is given. The queues keep their position.
-func (r *Reader) Pause(queues ...Queue) {
-	queues = r.cfg.cluster.fullQueues(queues)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for q, rq := range r.queues {
-		if len(queues) == 0 || slices.Contains(queues, q) {
-			rq.stopLocked()
-			rq.paused = true
-		}
-	}
-}
-
-// Resume continues to read the given queues after [Reader.Pause], or all queues if none is given.
-func (r *Reader) Resume(queues ...Queue) {
-	queues = r.cfg.cluster.fullQueues(queues)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for q, rq := range r.queues {
-		if rq.paused && r.ctx.Err() == nil && (len(queues) == 0 || slices.Contains(queues, q)) {
-			rq.paused = false
-			rq.restartLocked(rq.position)
-		}
-	}
 }
 
 // Range returns the offset of the oldest message in q, and the offset that the next message in q will get. The two

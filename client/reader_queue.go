@@ -142,6 +142,11 @@ func (q *readQueue) run(ctx context.Context, epoch int, offset int64) {
 			end = min(end, a.max) // the queue is shorter than before
 		}
 		req.brokerID = a.suggested
+		if end >= 0 {
+			// The response may include messages that arrived after the end was looked up. They are not returned, so
+			// the read position must not move past them.
+			a.next = min(a.next, end)
+		}
 		moved := a.next != req.offset
 		req.offset = a.next
 		msgs := upToEnd(a.messages, end)

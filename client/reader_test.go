@@ -358,6 +358,60 @@ func TestReaderCommit(t *testing.T) {
 	}
 }
 
+// Messages that arrive after the reader has looked up the end are not returned, so Commit must not count them as read.
+func TestReaderUntilEndCommitsOnlyWhatItHasReturned(t *testing.T) {
+	t.Parallel()
+	s := newScripted(t, "a").withMessages(5, "m5", "m6", "late7", "late8")
+	s.brokers["a"].on(protocol.GetMaxOffset, offset(7))
+	r := s.reader(ReadQueues(queue0), ReadGroup("G"), UntilEnd())
+	if got := texts(t, r, 2); !slices.Equal(got, []string{"m5", "m6"}) {
+		t.Fatalf("read %v", got)
+	}
+	if _, err := r.Poll(t.Context()); !errors.Is(err, io.EOF) {
+		t.Fatalf("error %v at the end", err)
+	}
+	if err := r.Commit(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if got := s.commits(); !slices.Equal(got, []string{"7"}) {
+		t.Errorf("offsets %v were stored, want 7", got)
+	}
+}
+
+func TestReaderPauseBeforeFirstPoll(t *testing.T) {
+	t.Parallel()
+	queue1 := Queue{"T", "a", 1}
+	for _, row := range []struct {
+		situation string
+		calls     func(*Reader)
+		paused    bool // whether queue 0, which has the message, is paused
+	}{
+		{"all queues", func(r *Reader) { r.Pause() }, true},
+		{"this queue", func(r *Reader) { r.Pause(queue0) }, true},
+		{"another queue", func(r *Reader) { r.Pause(queue1) }, false},
+		{"all but this queue", func(r *Reader) { r.Pause(); r.Resume(queue0) }, false},
+		{"all but another queue", func(r *Reader) { r.Pause(); r.Resume(queue1) }, true},
+		{"all are resumed", func(r *Reader) { r.Pause(queue0); r.Resume() }, false},
+		{"all are paused again", func(r *Reader) { r.Resume(queue0); r.Pause() }, true},
+	} {
+		virtual.Run(t, row.situation, func(t *testing.T) {
+			r := newScripted(t, "a").withMessages(0, "m0").reader()
+			row.calls(r)
+			if row.paused {
+				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+				defer cancel()
+				if got, err := r.Poll(ctx); len(got) > 0 || err != nil {
+					t.Fatalf("%d messages and error %v from a paused queue", len(got), err)
+				}
+				r.Resume(queue0)
+			}
+			if got := texts(t, r, 1); !slices.Equal(got, []string{"m0"}) {
+				t.Errorf("read %v", got)
+			}
+		})
+	}
+}
+
 func TestReaderClose(t *testing.T) {
 	t.Parallel()
 	s := newScripted(t, "a").withMessages(0, "a")
