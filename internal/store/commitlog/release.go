@@ -310,7 +310,7 @@ func (l *Log) onTimeout() {
 	switch {
 	case policy.Failed != nil:
 		l.notifyUnconfirmed(0, ServiceNotAvailable, policy.Failed)
-	case policy.Keep:
+	case policy.Keep && policy.Timeout > 0:
 		l.notifyUnconfirmed(policy.Timeout, FlushSlaveTimeout, ErrUnconfirmed)
 	}
 	l.release()

@@ -115,6 +115,10 @@ func TestWhenAMessageIsReleased(t *testing.T) {
 		{"kept before the timeout", keeps, sleep(time.Second - 1), false, nil},
 		{"kept at the timeout", keeps, sleep(time.Second), false, []Status{FlushSlaveTimeout}},
 		{"kept without a timeout", Release{Wait: true, Keep: true}, sleep(time.Minute), false, nil},
+		{"kept after the timeout is turned off", keeps, func(l *releasingLog) {
+			l.SetRelease(Release{Wait: true, Keep: true})
+			time.Sleep(time.Minute)
+		}, false, nil},
 		{"confirmed after the timeout", keeps, func(l *releasingLog) {
 			time.Sleep(time.Minute)
 			confirm(l)
