@@ -24,8 +24,8 @@ import (
 type table struct {
 	DataVersion protocol.DataVersion `json:"dataVersion"`
 	OffsetTable map[int32]int64      `json:"offsetTable"`
-	// LogOffset is the physical offset from which on messages may be in the log that were delivered after these offsets. Only in a replica
-	// group.
+	// LogOffset is a position in the commit log. Messages that were delivered after this table was saved are all stored at or
+	// after this position. The field is set only on a broker that writes state records, such as one with replicas.
 	LogOffset int64 `json:"logOffset,omitempty"`
 }
 
