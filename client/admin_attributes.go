@@ -26,9 +26,9 @@ var ErrExists = errors.New("it already exists")
 type Attributes map[string]string
 
 // changes converts the attributes to the form in which brokers expect an update:
-//   - The key "+name" sets an attribute that has a value.
-//   - The key "-name" removes an attribute whose value is empty. It is sent only for attributes that the topic or group
-//     currently has.
+//   - An attribute with a value gets the key "+name", which sets the attribute.
+//   - An attribute with an empty value gets the key "-name", which removes the attribute. It is left out if the topic
+//     or group does not currently have that attribute.
 func (attributes Attributes) changes(current map[string]string) map[string]string {
 	changes := map[string]string{}
 	for name, value := range attributes {
@@ -55,7 +55,8 @@ func (a *Admin) CreateTopicWith(ctx context.Context, topic string, queues int, a
 	return a.creationFailure(op, err)
 }
 
-// creationFailure is like Admin.failure, but its result wraps ErrExists if the topic or group already exists.
+// creationFailure converts the error from creating a topic or group to an *Error, as Admin.failure does. If the topic
+// or group already exists, the result wraps ErrExists.
 func (a *Admin) creationFailure(op string, err error) error {
 	if exists, ok := errors.AsType[*topicadmin.ExistsError](err); ok {
 		err = fmt.Errorf("%w at %s", ErrExists, strings.Join(exists.At, ", "))

@@ -19,7 +19,8 @@ import (
 type GroupInfo struct {
 	// MaxRetries is the number of retries before a failed message becomes a dead letter.
 	MaxRetries int
-	// Orderly reports whether gRPC clients receive the messages in order.
+	// Orderly reports whether the group's gRPC clients receive the messages in order. Consumers of this package request
+	// ordered delivery themselves, with the option [Orderly] or [FIFO].
 	Orderly bool
 	// Disabled reports whether the brokers refuse to deliver messages to the group.
 	Disabled bool

@@ -19,9 +19,9 @@ type OffsetChange struct {
 	Queue Queue
 	// From and To are the offsets before and after the change.
 	From, To int64
-	// Again is the number of messages that the group consumes again.
+	// Again is the number of already consumed messages that the group will receive again because of the change.
 	Again int64
-	// Skipped is the number of messages that the group will not consume.
+	// Skipped is the number of unconsumed messages that the group will not receive because of the change.
 	Skipped int64
 }
 
@@ -63,8 +63,8 @@ func (a *Admin) resetOffsets(
 	case to.kind == startLatest:
 		position.Latest = true
 	case to.kind == startTime && to.at.UnixMilli() > 0:
-		// Send only positive Unix times, because brokers would read -1 ms as Latest. For an earlier time, position
-		// stays empty, which means Beginning.
+		// Send the time only if it is after the Unix epoch, because brokers would read -1 ms as Latest. For any other
+		// time, no case matches and the position stays empty, which means Beginning.
 		position.At = to.at
 	}
 	full := a.cfg.cluster.fullName

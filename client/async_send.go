@@ -284,7 +284,8 @@ func (a *asyncSend) setResult(resp *remoting.Command, h *protocol.SendResponse, 
 // decline is called if the broker does not accept this message as part of a merged request. The message is then sent
 // again in a request of its own. That does not count as a retry.
 //
-// Call decline instead of asyncSend.answered, never both, because each of them subtracts 1 from a.refs.
+// decline ends the attempt, as asyncSend.answered does. Call only one of the two methods, because each releases the
+// same reference in a.refs.
 func (a *asyncSend) decline() {
 	a.declined = true
 	a.dropRef()

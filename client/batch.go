@@ -89,8 +89,8 @@ func (p *Producer) sendBatch(ctx context.Context, batch []*Message) ([]SendResul
 }
 
 // joinBatchErrors combines the errors of a batch that was sent in several requests. It follows two rules:
-//   - Real failures hide ErrNotDurable. That error promises that all messages are stored, so an application that sees
-//     it would not resend the failed messages.
+//   - If any request has failed with an error other than ErrNotDurable, the result leaves out ErrNotDurable. An
+//     application takes ErrNotDurable to mean that all messages are stored, and would not resend the failed ones.
 //   - Errors with MaybeStored come first, because errors.As finds only the first *Error. The application must learn
 //     that some of the failed messages may be stored.
 func joinBatchErrors(parts []*Error) error {
@@ -123,8 +123,9 @@ type batchPart struct {
 type batchKey struct {
 	topic string
 	queue Queue // the zero Queue if the messages may go to any queue
-	// noWait is Message.NoWait, and is set only for the option Linger. Linger combines independent sends, and a send
-	// with NoWait should not wait for the disk because of another send.
+	// noWait keeps messages with and without Message.NoWait in separate batches when the option Linger combines
+	// independent sends. Otherwise a send with NoWait would wait for the disk because of another send. For SendBatch,
+	// the field is always false.
 	noWait bool
 }
 
@@ -212,8 +213,9 @@ func (p *Producer) sendRequests(ctx context.Context, deadline time.Time, part ba
 	return notDurable
 }
 
-// outgoingBatch encodes the next request of a batch. It takes the first n of the remaining messages, which are given as
-// indexes into batch. It takes as many as fit into MaxMessageBytes, but at least one.
+// outgoingBatch encodes the next request of a batch. The unsent messages are given as indexes into batch. From the
+// front of that list, it takes as many messages as fit into MaxMessageBytes, but at least one. The result n is the
+// number of messages taken.
 //
 // A single message is encoded as an ordinary send and not as a batch. The caller must have validated the messages.
 func (c *producerConfig) outgoingBatch(batch []*Message, remaining []int, now time.Time) (o *outgoing, n int, err error) {

@@ -130,8 +130,9 @@ func (r brokerRequests) status(x *remoting.Exchange) (*remoting.Command, error) 
 	return &remoting.Command{Body: javajson.Append(nil, &status, javajson.Bare)}, nil
 }
 
-// consumeDirectly calls the handler with the message in the request. The group's progress does not
-// change, and a failed message is not retried.
+// consumeDirectly answers CONSUME_MESSAGE_DIRECTLY, with which admin tools make this consumer handle one message. It
+// calls the handler with the message in the request. The group's progress does not change, and a failed message is not
+// retried.
 func (r brokerRequests) consumeDirectly(x *remoting.Exchange) (*remoting.Command, error) {
 	var h struct {
 		ConsumerGroup string `header:"consumerGroup,required"`

@@ -19,7 +19,7 @@ type callbackQueue struct {
 	// mu guards the fields below.
 	mu          sync.Mutex
 	first, last *asyncCall
-	spare       bool // whether a goroutine has been started that has not looked at the queue yet
+	spare       bool // whether a newly started goroutine is about to look for waiting callbacks
 }
 
 // add appends the callback of a finished send to the queue. It does not block.

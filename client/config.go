@@ -202,7 +202,7 @@ type consumerConfig struct {
 	subscriptions []subscription
 	strategy      assign.Strategy
 
-	assignedByBroker bool // whether a broker, and not this client, applies the strategy
+	assignedByBroker bool // whether a broker, and not this client, computes this member's queues
 
 	orderly        bool
 	retryDelay     time.Duration // how long an orderly consumer pauses a queue after a handler has failed

@@ -225,9 +225,9 @@ func (c *Consumer) Start(ctx context.Context) error {
 	return nil
 }
 
-// findQueues records in c.queuesAtStart which queues the subscribed topics have now. The consumer needs this to
-// recognize queues that appear later, because those have their own start position (see Start.ofLaterQueues). Starting
-// at their end would skip messages that were sent while the consumer was running.
+// findQueues records in c.queuesAtStart which queues the subscribed topics have now, so that the consumer can recognize
+// queues that appear later. Such a queue needs a different start position (see Start.ofLaterQueues). With Latest, the
+// consumer would otherwise skip the messages that the queue has received since the consumer started.
 func (c *Consumer) findQueues(ctx context.Context, op string) error {
 	c.queuesAtStart = map[Queue]bool{}
 	for topic := range c.handlers {

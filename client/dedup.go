@@ -27,8 +27,9 @@ import (
 // send methods return no error for a duplicate, but set [SendResult.Duplicate].
 var ErrDuplicate = errors.New("the deduplication window of the topic has a message with the same keys")
 
-// refuseDuplicate returns an error that wraps ErrDuplicate if the broker has dropped o as a duplicate of another
-// message. The given consequence ends the error text, and tells the application what the drop means for it.
+// refuseDuplicate returns an error that wraps ErrDuplicate if the broker has dropped the message o as a duplicate of an
+// earlier message. The last argument is appended to the error text. It explains the effect to the application, for
+// example "this request was not stored, and gets no reply".
 //
 // A duplicate with the same id as o is not an error. It only shows that an earlier attempt of this send was stored, so
 // the send has succeeded.
@@ -48,8 +49,8 @@ func (p *Producer) homeOf(r *route.Route, keys []string, id string) string {
 	return p.homes.Of(r, r.Identity(id, strings.Join(keys, message.KeySeparator)), time.Now())
 }
 
-// homeFor returns the name of the broker group that must receive o in a topic with deduplication. It uses the first of
-// these that exists:
+// homeFor returns the name of the broker group that must receive all attempts to send the message o, so that it can
+// recognize duplicates. homeFor uses the first of these that exists:
 //  1. The broker group that a batch send or an asynchronous send has already chosen.
 //  2. The broker group that the message's keys or id determine.
 //  3. The broker group of the first writable queue.
@@ -101,17 +102,18 @@ func (p *Producer) sendDeduplicated(ctx context.Context, deadline time.Time, o *
 		}
 		attempts++
 		maybeStored = maybeStored || err.MaybeStored
-		// Remember the newest error, to return it if all attempts fail. Skip a timeout that happened before the request
-		// was sent: it only means that no time was left to connect, while the previous error shows the real cause.
+		// Remember the newest error, to return it if all attempts fail. But keep the previous error if this attempt
+		// timed out before its request was sent. Such a timeout only means that no time was left to connect, and would
+		// hide the real cause.
 		if last == nil || err.Code != CodeTimeout || err.MaybeStored {
 			last = err
 		}
 		if !err.retryable() || retries == 0 || !waitForMaster(ctx, deadline) {
 			break
 		}
-		// Attempts at an unreachable or unavailable broker use up no retry, so they continue until the deadline. The
-		// master may have failed, and a failover can outlast a few retries. The send must wait for the new master,
-		// because another broker group could not recognize a duplicate.
+		// If the broker is unreachable or unavailable, keep trying until the deadline, and do not count these attempts
+		// as retries. The master may have failed, and the election of a new one can take longer than a few retries. The
+		// send cannot switch to another broker group, because that group would not recognize a duplicate.
 		if !err.isNetwork() && !err.unreachable() && int32(err.Code) != protocol.ServiceNotAvailable {
 			retries--
 		}
@@ -160,9 +162,9 @@ func (r *SendResult) setPlace(p protocol.SentPlace) {
 // setPlaces corrects the results of a batch in which the broker has found duplicates. It copies places[i], the queue
 // and offset of the request's message i, to results[indexes[i]].
 //
-// The messages of a batch normally have consecutive offsets, and the broker reports only the first. setPlaces then does
-// nothing. But a duplicate has the queue and offset of its original message, so a response with duplicates lists every
-// message.
+// A duplicate has the queue and offset of its original message, so a response with duplicates lists the place of every
+// message. Without duplicates, the offsets are consecutive, and the broker reports only the first. The list is then
+// empty, and setPlaces does nothing.
 func setPlaces(results []SendResult, indexes []int, places []protocol.SentPlace) {
 	if len(places) != len(indexes) {
 		return

@@ -166,8 +166,8 @@ func (e *Error) Unwrap() error { return e.Err }
 // Is reports whether its argument is the [Code] of e. This makes errors.Is(err, CodeTimeout) work.
 func (e *Error) Is(target error) bool {
 	c, ok := target.(Code)
-	// Also match errors such as protocol.ErrBadSignature, which the command-line tools check for. These errors have no
-	// response code of their own, so they are recognized by their text in e.Remark.
+	// Besides a Code, the target may be an error such as protocol.ErrBadSignature, which the command-line tools check
+	// for. These errors have no response code of their own, so they are recognized by their text in e.Remark.
 	return ok && c == e.Code || (&protocol.Error{Remark: e.Remark}).Is(target)
 }
 

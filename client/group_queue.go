@@ -64,8 +64,9 @@ type groupQueue struct {
 	blocked         bool  // whether pulling has paused because too many messages wait
 	dropped         bool
 	handOverClaimed bool
-	// offsetFrozen is true once handlers that finish no longer advance the consumer offset. It is set when another
-	// member of the group may have taken over the queue, and after an offset reset.
+	// offsetFrozen is true once handlers that finish no longer advance the consumer offset. It is set in two cases:
+	//   - Another member of the group may have taken over the queue, and that member now advances the offset.
+	//   - The offset was reset, and handlers of messages from the old position must not change the new offset.
 	offsetFrozen bool
 	// lockLost is true if this orderly consumer no longer holds the queue's lock at the broker. The progress must not
 	// be stored then, because it could overwrite the progress of the member that has the lock now.
@@ -132,7 +133,8 @@ func (q *groupQueue) drop() bool {
 	defer q.mu.Unlock()
 	q.dropped = true
 	// Another member may start to consume the queue at any moment, so running handlers must not advance the offset any
-	// more. In an orderly consumer they may, because the queue is still locked at the broker.
+	// more. An orderly consumer is the exception: it keeps the queue locked at the broker until its handler has
+	// returned, so no other member can start yet.
 	if !q.c.cfg.orderly {
 		q.freezeOffsetLocked()
 	}
@@ -331,11 +333,11 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	return true
 }
 
-// skipTo moves a new consumer group from offset 0 to the oldest message that the broker has not deleted yet. It reports
-// whether it has done so.
+// skipTo is called if a pull at offset 0 finds that the broker has deleted that message. It moves the consumer to the
+// oldest message that still exists, and reports whether it has done so.
 //
-// Only a group that has never consumed the queue can skip like this. For any other group, the caller must treat the
-// missing offset as an offset reset.
+// Only a group that has never consumed the queue can skip like this. For any other group, skipTo returns false, and the
+// caller must perform an offset reset with groupQueue.reset.
 func (q *groupQueue) skipTo(oldest int64) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -355,7 +357,7 @@ func (q *groupQueue) pullFailed(err *Error) {
 	case protocol.SubscriptionNotExist, protocol.SubscriptionNotLatest:
 		// The broker has restarted and lost the subscription. A heartbeat registers the subscription again.
 		q.c.s.requestHeartbeat()
-		// Also refresh this topic's route, because heartbeats may not reach the broker that gets the pulls. Pulls use
+		// Refresh this topic's route, because the heartbeat may go to a different address than the pulls. Pulls use
 		// the address in their own topic's route. Heartbeats use the most recently fetched route. For example:
 		//  1. The client fetches this topic's route, in which the broker has the address A.
 		//  2. The address changes to B, and the client fetches the route of another topic.
@@ -448,7 +450,7 @@ func (q *groupQueue) add(a *pullResult) {
 }
 
 // finish marks the message of a task as done, and advances the progress to the first unfinished message. It does
-// nothing once the offset is frozen, because another member may have taken over the queue.
+// nothing after an offset reset, or once another member may have taken over the queue (q.offsetFrozen).
 func (q *groupQueue) finish(t *task) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -499,7 +501,8 @@ func (q *groupQueue) commit(ctx context.Context, leaving bool) error {
 	if lost || q.awaitsPreviousOwner {
 		return nil
 	}
-	// A member that is leaving stores even an unchanged offset, because the broker may have lost the offset in a crash.
+	// Skip an unchanged offset, unless this member is giving up the queue. The broker may have lost the offset in a
+	// crash, and this is the last chance to store it again for the next owner.
 	if p == q.storedOffset && !leaving {
 		return nil
 	}
@@ -513,8 +516,9 @@ func (q *groupQueue) commit(ctx context.Context, leaving bool) error {
 // reset restarts the consumption of the queue at the given offset. It is called if the offset of a pull is outside the
 // queue, or if the broker requests an offset reset.
 //
-// The method stores the offset and gives up the queue. This discards the messages from the old position, and keeps
-// running handlers from changing the new offset. The next rebalance creates a new groupQueue that starts there.
+// reset gives up the queue and stores the new offset. The next rebalance then adds the queue again, starting at that
+// offset. Giving up the queue discards the messages from the old position, and keeps running handlers from changing the
+// new offset.
 func (q *groupQueue) reset(offset int64) {
 	q.c.s.cfg.logger.Warn("offset reset", "topic", q.queue.Topic, "broker", q.queue.Broker, "queue", q.queue.ID,
 		"group", q.c.cfg.group, "from", q.progress(), "offset", offset)

@@ -17,9 +17,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/trace"
 )
 
-// run calls the handler for the tasks and processes the results. It runs on a worker of the pool. All tasks come from
-// the same queue. They also have the same original topic, even in a retry queue, which mixes messages of several
-// topics.
+// run calls the handler for the tasks and processes the results. It runs on a worker of the pool.
+//
+// All tasks come from the same queue and have the same handler. A retry queue mixes messages of several topics, but the
+// pool never passes messages of different topics to one call.
 func (c *Consumer) run(tasks []*task) {
 	q := tasks[0].q
 	if c.locksQueues() && q.lockExpired() {
@@ -44,7 +45,8 @@ func (c *Consumer) run(tasks []*task) {
 		if q.end() && c.handlerCtx.Err() == nil {
 			c.handOver(q)
 			// A rebalance may have assigned the queue to this consumer again while the handler was running. That
-			// rebalance skipped the queue, because q was still in c.queues. Now q is gone, so rebalance again.
+			// rebalance could not add the queue, because the old entry q was still in c.queues. handOver has now
+			// removed that entry, so rebalance again.
 			c.rebalanceSoon()
 		}
 	}()
@@ -257,8 +259,8 @@ func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, perMessageResults
 // isLastAttempt reports whether the client knows that the message of the failed task t becomes a dead letter: the
 // handler has returned a DeadLetter error, or the message has used up MaxAttempts.
 //
-// Without MaxAttempts, the broker applies the consumer group's retry limit, which the client does not know. So in a
-// consumer that is not orderly, a message can also become a dead letter after a result of false.
+// In a consumer that is not orderly, the message may become a dead letter even if isLastAttempt returns false. Without
+// MaxAttempts, the broker applies the consumer group's retry limit, which the client does not know.
 func (c *Consumer) isLastAttempt(t *task) bool {
 	return retryLevel(t.result) < 0 || (c.cfg.maxAttempts > 0 && t.m.Attempt >= c.cfg.maxAttempts)
 }

@@ -17,7 +17,7 @@ type handlerContext struct {
 
 	// mu guards the fields below.
 	mu     sync.Mutex
-	timed  context.Context // nil until the first call of Done
+	timed  context.Context // the parent with the deadline added; nil until the first call of Done
 	cancel context.CancelFunc
 	ended  bool
 }

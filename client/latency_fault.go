@@ -56,8 +56,8 @@ var penalties = []struct{ minLatency, avoidFor time.Duration }{
 	{550 * time.Millisecond, 2 * time.Second},
 }
 
-// failureLatency is the latency that is looked up in the penalties table after a failed send. If the send really took
-// longer, its real latency is used.
+// failureLatency determines how long a broker is avoided after a failed send: the failure is treated like a response
+// that took this long. If the send really took longer, its real latency is used.
 const failureLatency = 10 * time.Second
 
 func newFaults() *faults {

@@ -32,7 +32,7 @@ type openBatch struct {
 	size  int
 	timer *time.Timer
 
-	*lingering      // nil when the batch has been sent
+	*lingering      // the messages of the batch; nil after the batch has been sent
 	awaited    bool // whether a call of Send waits for this batch and will read its results
 
 	// done is closed when the fields below are set.
@@ -52,7 +52,7 @@ type lingering struct {
 
 var lingerings = sync.Pool{New: func() any { return new(lingering) }}
 
-// lingeringCall is a call of SendAsync whose message is in a batch.
+// lingeringCall is a call of SendAsync whose message the option Linger has put into a batch.
 type lingeringCall struct {
 	call  *asyncCall
 	index int
@@ -121,8 +121,12 @@ func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openB
 	}
 	if b == nil {
 		b = &openBatch{part: batchPart{batchKey: key}, done: make(chan struct{}), lingering: lingerings.Get().(*lingering)}
-		o.p.sends.Add(1) // safe while Close waits for p.sends: the current send keeps the counter above 0
-		opened := b      // capturing b in the closure would cost an allocation for each message
+		// Make Close wait for this batch. Add is safe even if Close is already waiting, because the send that called
+		// this method keeps the WaitGroup's counter above 0.
+		o.p.sends.Add(1)
+		// Give the closure a copy of b. Capturing b itself would move that variable to the heap, which costs an
+		// allocation for each message and not only for each batch.
+		opened := b
 		b.timer = time.AfterFunc(o.p.cfg.linger, func() { o.send(opened) })
 		o.byKey[key] = b
 	}
@@ -231,7 +235,8 @@ func (b *openBatch) sendOrHalve(p *Producer, deadline time.Time, indexes []int) 
 	var again []int
 	for _, i := range indexes {
 		switch res := &b.results[i]; {
-		case res.Stored() && res.Status == Stored: // another request stored this message, so err does not apply
+		case res.Stored() && res.Status == Stored:
+			// sendPart may have used several requests. This message was in one that succeeded, so it gets no error.
 		case halve && !res.Stored():
 			again = append(again, i)
 		default:

@@ -182,8 +182,8 @@ func (m *merger) run() {
 }
 
 // takeReady collects the messages that merger.run must write next. It moves the waiting messages of each outbox to
-// outbox.writing, and appends these outboxes to the given slice. If there are none, merger.run counts as stopped and
-// must return.
+// outbox.writing, and appends these outboxes to the given slice. If no message is waiting, takeReady sets m.running to
+// false, and merger.run must return.
 //
 // If the returned channel is not nil, goroutines are blocked on it in awaitWritten. The caller must close it after
 // writing the messages.

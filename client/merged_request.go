@@ -86,7 +86,8 @@ func writeMerged(box *outbox, sends []*asyncSend) {
 const deadlineSlack = 10 * time.Millisecond
 
 // watch makes message i of the request fail when its context ends or its own deadline passes. The given deadline is
-// that of the whole request. A message needs its own timer only if it must time out clearly before the request does.
+// that of the whole request. The message gets its own timer only if its deadline is earlier than that by more than
+// deadlineSlack.
 func (r *mergedRequest) watch(i int, a *asyncSend, deadline time.Time) {
 	if ctx := a.call.ctx; ctx.Done() != nil {
 		a.unwatch = context.AfterFunc(ctx, func() { r.fail(i, ctx.Err()) })

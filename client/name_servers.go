@@ -48,8 +48,8 @@ func (s *session) followDNS() {
 	}
 }
 
-// checkHosts resolves the host name of each connection again. If the name no longer resolves to the IP address that the
-// connection uses, later requests get a new connection.
+// checkHosts detects servers whose IP address has changed, by resolving the host name of each connection again. If the
+// name no longer resolves to the IP address that the connection uses, later requests get a new connection.
 func (s *session) checkHosts() {
 	for addr, conn := range s.conns.All() {
 		host, _, err := net.SplitHostPort(addr)

@@ -14,7 +14,7 @@ type subscription struct {
 	filter  Filter
 	batch   int // maximum number of messages per call of handler
 	handler BatchHandler
-	rates   *rates // set by NewConsumer
+	rates   *rates // statistics of pulls and handler calls; set by NewConsumer
 }
 
 // Subscribe makes the consumer call h for each message of the topic that matches the filter f. A consumer needs at

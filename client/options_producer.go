@@ -44,8 +44,8 @@ func TryTimeout(d time.Duration) ProducerOption {
 // SYSTEM_BUSY. The default is 2. The option covers two settings of RocketMQ, retryTimesWhenSendFailed and
 // retryTimesWhenSendAsyncFailed.
 //
-// Attempts at an unreachable broker do not count: if no broker of the topic can be reached, a send keeps trying until
-// [SendTimeout] has passed. The value 0 turns these attempts off too.
+// An attempt at an unreachable broker does not use up a retry. So if no broker of the topic can be reached, a send
+// keeps trying until [SendTimeout] has passed. With SendRetries(0), a send is not retried even then.
 func SendRetries(n int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.retries = n })
 }

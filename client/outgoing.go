@@ -68,8 +68,8 @@ func (o *outgoing) request(q Queue) remoting.Command {
 
 // nextQueue returns the queue to pass to Producer.sendOnce. Normally the given function chooses the queue.
 //
-// If o.first is set, SendAsync has already chosen a queue and begun an attempt. sendOnce must finish that attempt, so
-// nextQueue returns the same queue.
+// The exception is a message for which SendAsync has already chosen a queue and begun an attempt (o.first is set).
+// sendOnce must finish that attempt, so nextQueue returns the queue of that attempt.
 func (o *outgoing) nextQueue(choose func() Queue) Queue {
 	if o.first != nil {
 		return o.first.queue

@@ -39,26 +39,26 @@ type pool struct {
 	waiting []*taskQueue // the queues from which a worker may take a task, in any order
 	topics  map[string]*poolTopic
 	free    int    // number of workers that have no task
-	turn    uint64 // number of times that a worker has taken tasks from a queue
+	turn    uint64 // grows by 1 each time a worker takes tasks; shows which queue has waited longest
 	running int    // number of worker goroutines
 	closed  bool
 	stopped chan struct{} // closed when all workers have returned
 
-	sleeping int  // number of workers that wait for the condition ready
-	waking   bool // whether a worker has been signaled, and has not looked for a task yet
+	sleeping int  // number of workers that are blocked in ready.Wait
+	waking   bool // whether a woken worker has yet to look for a task; until then, no other worker is woken
 
 	// idleQueues and idleTopics determine how many free workers the pool keeps in reserve (see pool.reserved).
 	//   - A queue is idle if it is expected to get messages, but has no worker now.
 	//   - A topic is idle if it has an idle queue, and no worker on any of its queues.
 	//
-	// The counts include the queues and topics that pool.expect has announced.
+	// The counts also include queues and topics that are about to be added (see pool.expect).
 	idleQueues, idleTopics int
 }
 
 // poolTopic is the state shared by the queues of one topic.
 type poolTopic struct {
-	// active is the number of the topic's queues that are expected to get messages, see taskQueue.active. If it is 0,
-	// the pool keeps no worker free for this topic.
+	// active is the number of the topic's queues for which the pool may keep a worker in reserve (taskQueue.active). If
+	// it is 0, the pool keeps no worker free for this topic.
 	active  int
 	workers int
 }

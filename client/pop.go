@@ -50,8 +50,9 @@ func (c *SimpleConsumer) member() protocol.MemberFields {
 // awaitMessages waits for messages at a broker, with a NOTIFICATION request. The broker answers when it has messages,
 // or at the latest after the time set by the option PullHold.
 //
-// awaitMessages returns true if the broker has responded, even with an error. The consumer then sends a POP request. A
-// lasting error, such as a missing topic, fails that request too, and so reaches the caller of Receive.
+// awaitMessages returns true if the broker has responded, even with an error. The consumer then sends a POP request. If
+// the error is permanent, such as a missing topic, the POP request fails too, and Receive returns that error to the
+// application.
 func (c *SimpleConsumer) awaitMessages(ctx context.Context, broker, attempt string) bool {
 	resp, err := c.call(ctx, "wait for messages of topic "+c.topic, broker, protocol.Notification, header.Of(&protocol.NotificationHeader{
 		ConsumerGroup: c.group, Topic: c.topic, QueueID: protocol.AnyQueue, PollTime: c.cfg.pull.hold.Milliseconds(),

@@ -31,7 +31,7 @@ type lease struct {
 
 	mu        sync.Mutex // held during each request, because ChangeInvisible changes the receipt handle
 	handle    protocol.ReceiptHandle
-	visibleAt time.Time // when the invisible time ends, by the local clock; the broker never ends it earlier
+	visibleAt time.Time // end of the invisible time by the local clock; the message is hidden at least until then
 }
 
 func (l *lease) headerLocked() protocol.AckHeader {

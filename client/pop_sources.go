@@ -25,10 +25,11 @@ type popSources struct {
 	// await blocks until a broker may have messages, and then returns true. It returns false if the broker does not
 	// respond.
 	//
-	// In ordered mode, a POP request whose response was lost may have locked queues. The broker reports the messages of
-	// those queues only to a request with the same attempt id. So await gets that id, or "" if there is none.
+	// In ordered (FIFO) mode, each POP request has an attempt id, and locks the queues from which it takes messages. If
+	// its response is lost, the broker reports the messages of those queues only to a request with the same id. So the
+	// last argument is the attempt id of the failed POP request, or "" if there is none.
 	await    func(ctx context.Context, broker, attempt string) bool
-	filtered bool // the subscription does not match all messages
+	filtered bool // whether the consumer has a filter that excludes some messages
 	watchers sync.WaitGroup
 
 	mu      sync.Mutex
@@ -42,7 +43,7 @@ type popSource struct {
 	idle            bool   // whether the last POP request found nothing or failed
 	watched         bool   // whether a goroutine is waiting for new messages at this broker
 	misses          int    // number of POP requests in a row that found nothing or failed
-	failedAttemptID string // the attempt id of a failed POP request in ordered mode, or ""
+	failedAttemptID string // id of a failed POP request in ordered mode, to be reused by its retry; or ""
 }
 
 // popTurn names the broker to which the next POP request is sent.
@@ -100,10 +101,11 @@ func (s *popSources) next(ctx context.Context, r *route.Route) (*popTurn, <-chan
 func (s *popSources) watch(ctx context.Context, broker string, misses int, attempt string) {
 	began := time.Now()
 	found := s.await(ctx, broker, attempt)
-	// Pause after three or more misses (POP requests in a row that were empty or failed), to prevent a busy loop. The
-	// broker may keep reporting messages that no POP request gets, for example because too many are unacknowledged.
+	// Prevent a busy loop. A broker can keep reporting new messages although POP requests get none, for example because
+	// too many messages are unacknowledged.
 	//
-	// The pause doubles with each further miss, from 1 ms to 256 ms. The time spent in s.await counts as part of it.
+	// So pause for 1 ms after three POP requests in a row were empty or failed. The pause doubles with each further
+	// such request, up to 256 ms. The time spent in s.await counts as part of the pause.
 	if misses > 2 {
 		sleep.For(ctx, time.Millisecond<<min(misses-3, 8)-time.Since(began))
 	}
@@ -114,14 +116,16 @@ func (s *popSources) watch(ctx context.Context, broker string, misses int, attem
 	s.signalLocked()
 }
 
-// maxFilteredMisses caps popSource.misses after an empty POP response if the consumer has a filter. Empty responses are
-// normal for such a consumer, and must not cause long pauses. With 6 misses, popSources.watch pauses for 8 ms.
+// maxFilteredMisses keeps the pause between POP requests short for a consumer with a filter. The pause grows with
+// popSource.misses, the number of empty or failed requests in a row. With a filter, empty responses are normal, so an
+// empty response leaves that number at 6 at most. popSources.watch then pauses for 8 ms.
 const maxFilteredMisses = 6
 
 // popped records the result of a POP request.
 //
-// If the request has failed in ordered mode, the caller passes its attempt id. The next request repeats that id, so
-// that the broker returns the messages of a lost response again.
+// In ordered (FIFO) mode, each POP request has an attempt id. If the request has failed, the caller passes that id. The
+// broker may have handed out messages in a response that was lost. The next request uses the same id, so that the
+// broker returns those messages again.
 func (s *popSources) popped(broker string, gotMessages bool, err error, failedAttemptID string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -132,8 +136,9 @@ func (s *popSources) popped(broker string, gotMessages bool, err error, failedAt
 	switch {
 	case gotMessages:
 		b.misses = 0
-	// With a filter, empty responses are normal, because a NOTIFICATION response also reports messages that do not
-	// match. Keep the count of misses low. A high count would cause a long pause, and delay the next matching message.
+	// With a filter, empty POP responses are normal, because the broker also announces new messages that do not match.
+	// So limit b.misses, which determines the pause before the next POP request. A long pause would delay the next
+	// matching message.
 	case s.filtered && err == nil:
 		b.idle, b.misses = true, min(b.misses+1, maxFilteredMisses)
 	default:
@@ -155,13 +160,15 @@ func (s *popSources) signalLocked() {
 // close blocks until the goroutines that wait for messages at the brokers have returned. The caller must first cancel
 // the context that it has passed to popSources.next.
 func (s *popSources) close() {
-	// Wait for a running popSources.next, which could still start a watcher. routeChanged does this by locking s.mu.
+	// A running call of popSources.next could still start a watcher goroutine, so wait for that call first. next holds
+	// s.mu, and routeChanged blocks until it gets s.mu.
 	s.routeChanged(nil)
 	s.watchers.Wait()
 }
 
-// unlessClosed calls f if the consumer is still open. ctx must be the context that SimpleConsumer.Close cancels. Close
-// waits for a running f.
+// unlessClosed calls f only if the consumer is still open, and makes SimpleConsumer.Close wait until f has returned.
+// Use it for calls that must not run during or after the closing of the session, such as session.refreshSoon. ctx must
+// be the context that Close cancels.
 //
 // f runs with s.mu held, so it must not block.
 func (s *popSources) unlessClosed(ctx context.Context, f func()) {

@@ -39,10 +39,11 @@ type Producer struct {
 
 	// The next three fields carry out the work of SendAsync.
 	merger    merger        // combines several sends into one request, if the broker supports that
-	flusher   flusher       // writes the requests that do not pass through the merger
+	flusher   flusher       // writes requests to the network in the background; the merger writes its own
 	callbacks callbackQueue // calls the application's functions with the results
-	// waitingSends counts the calls of Send and SendTo that wait for their result, outside of Linger batches. When the
-	// count reaches mergeSendsFrom, Send may combine messages into one request.
+	// waitingSends counts the calls of Send and SendTo that are in progress. When the count reaches mergeSendsFrom,
+	// Send may combine messages into one request. A call is not counted if the option Linger puts its message into a
+	// batch.
 	waitingSends atomic.Int32
 
 	// mu guards the closed flag. A send holds mu for reading while it adds itself to the WaitGroup, so that no send can
@@ -80,8 +81,8 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 	role := roles{producer: cfg.group, handler: producerRequests{c, waiting}, allBrokers: c != nil}
 	// Use binary request headers if possible, because JSON headers would take a fifth of the CPU time of a send.
 	//
-	// That is not possible if the option TopicTemplate is "". Brokers require the header field with the template's
-	// name, but the binary encoding leaves out empty fields.
+	// Keep JSON if the option TopicTemplate is "". The header field with the name of the template topic is then empty.
+	// The binary encoding would leave that field out, but brokers require it.
 	if cfg.template != "" {
 		role.headers = remoting.Binary
 	}
@@ -261,7 +262,8 @@ func (p *Producer) sendEncoded(ctx context.Context, m *Message, o *outgoing, q Q
 	return p.send(ctx, deadline, o, q)
 }
 
-// result returns its arguments, with err converted to Go's "error" interface. A nil *Error becomes a nil error.
+// result returns its arguments, with err converted to the type error. A nil *Error becomes a nil error. A plain
+// assignment would produce an error that is not equal to nil.
 func result(res SendResult, err *Error) (SendResult, error) {
 	if err != nil {
 		return res, err
@@ -388,8 +390,9 @@ func (p *Producer) sendWithRetries(
 		}
 		tried = append(tried, q.Broker)
 		maybeStored = maybeStored || err.MaybeStored
-		// Remember the newest error, to return it if all attempts fail. Skip a timeout that happened before the request
-		// was sent: it only means that no time was left to connect, while the previous error shows the real cause.
+		// Remember the newest error, to return it if all attempts fail. But keep the previous error if this attempt
+		// timed out before its request was sent. Such a timeout only means that no time was left to connect, and would
+		// hide the real cause.
 		if last == nil || err.Code != CodeTimeout || err.MaybeStored {
 			last = err
 		}
@@ -435,8 +438,8 @@ func (p *Producer) sendWithRetries(
 }
 
 // tryDeadline returns the deadline for one attempt to send to the given broker. The attempt normally ends after
-// TryTimeout, to leave time for a retry at another broker. When that retry is impossible, the attempt may use all the
-// time up to the deadline of the whole send.
+// TryTimeout, to leave time for a retry at another broker. If no retry remains, or no other broker is left to try, the
+// attempt may use all the time up to the deadline of the whole send.
 func (p *Producer) tryDeadline(
 	now, deadline time.Time, r *route.Route, tried []string, broker string, retries int,
 ) time.Time {
@@ -536,9 +539,9 @@ func (p *Producer) sendOnce(
 // attempted is called after each attempt to send to a broker. It records the outcome, so that later messages avoid a
 // broker that has failed.
 func (p *Producer) attempted(topic, broker, addr string, took time.Duration, failed *Error) {
-	// Hide the failure of a replaced master from the built-in LatencyFaultTolerance. It records failures by broker
-	// group, so the producer would avoid the healthy new master. An application's own implementation sees every
-	// attempt.
+	// If the broker group has a new master by now, do not report the failure of the old master to the built-in
+	// LatencyFaultTolerance. The built-in one records failures by broker group, so the producer would avoid the healthy
+	// new master. An implementation that the application has provided is told about every attempt.
 	_, isDefault := p.cfg.faults.(*faults)
 	outdated := isDefault && failed != nil && p.replaced(topic, broker, addr)
 	if p.cfg.faults != nil && !outdated {
@@ -555,7 +558,8 @@ func (p *Producer) replaced(topic, broker, addr string) bool {
 	return b.Master() != "" && b.Master() != addr
 }
 
-// asError converts an *Error to Go's "error" interface. A nil *Error becomes a nil error.
+// asError converts an *Error to the type error. A nil *Error becomes a nil error. A plain assignment would produce an
+// error that is not equal to nil.
 func asError(err *Error) error {
 	if err == nil {
 		return nil
@@ -577,7 +581,7 @@ func (p *Producer) master(r *route.Route, q Queue) (string, *Error) {
 }
 
 // masterOf returns the address of the master of the named broker group. It finds the address in the route of the given
-// topic. The topic does not need to have a writable queue.
+// topic. Unlike Producer.route, it also works if the topic has no writable queue.
 func (p *Producer) masterOf(ctx context.Context, topic, broker string) (string, *Error) {
 	r, err := p.s.routes.GetOrTemplate(ctx, topic, p.cfg.template, int32(p.cfg.templateQueues), 0)
 	if err != nil {

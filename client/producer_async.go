@@ -70,7 +70,7 @@ func (p *Producer) Flush(ctx context.Context) error {
 
 // inFlight tracks the unfinished sends of SendAsync. It enforces MaxInFlight, and lets Flush and Close wait for them.
 type inFlight struct {
-	slots chan struct{} // holds one element per call; its capacity is MaxInFlight
+	slots chan struct{} // a semaphore with the capacity MaxInFlight; one element for each send without a result
 
 	mu      sync.Mutex
 	current *flushPeriod

@@ -49,7 +49,8 @@ func checkProperties(m *Message) error {
 
 // propertyBytes returns the approximate size of the encoded properties of m.
 func propertyBytes(m *Message) int {
-	const reserved = 128 // UNIQ_KEY, WAIT, and the names of KEYS, TAGS and __SHARDINGKEY
+	// Allow a fixed size for the properties UNIQ_KEY and WAIT, and for the names KEYS, TAGS and __SHARDINGKEY.
+	const reserved = 128
 	n := reserved + len(m.Tag) + len(m.ShardingKey)
 	for _, key := range m.Keys {
 		n += len(key) + 1

@@ -101,8 +101,8 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	// With a backlog, the response will be big. Send the request with pullInto, which saves allocations by copying the
 	// response into a reused buffer.
 	//
-	// Small pulls are left to finishTrip. There, several requests can share one system call, while pullInto makes one
-	// for each request.
+	// Do not use pullInto for a small pull, because pullInto makes one system call for each request. finishTrip, below,
+	// sends a small pull in a way that lets several requests share one system call.
 	if r.largeBatchSize > cfg.batchSize {
 		var buffer *pullBuffer
 		t, buffer = s.pullInto(ctx, deadline, addr, req)

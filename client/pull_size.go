@@ -10,20 +10,21 @@ package client
 // maxLargePull is the maximum number of messages that a consumer with a backlog asks for in one pull.
 const maxLargePull = 1024
 
-// sizeNextPull sets the size of the next pull to twice the backlog that this pull has found. The factor leaves room for
-// messages that arrive in the meantime. It must be called before r.offset is advanced.
+// sizeNextPull sets the number of messages for the next pull to twice the backlog that this pull has found. Doubling
+// leaves room for messages that arrive in the meantime. Call sizeNextPull before advancing r.offset.
 func (r *pullRequest) sizeNextPull(a *pullResult) {
 	r.largeBatchSize = int(min(2*max(a.max-r.offset, 0), maxLargePull))
 }
 
 // pullRoom returns how many more messages of this queue fit within the limits CachedMessages and CachedSpan. With the
-// option PullInterval, it returns 0.
+// option PullInterval, it returns 0, which turns larger pulls off.
 //
 // The result limits only the extra-large pulls during a backlog. A pull never shrinks below the usual batch size: if
 // that is 32 and pullRoom returns 10, the pull still asks for 32 messages.
 func (q *groupQueue) pullRoom() int {
 	cfg := &q.c.cfg
-	if cfg.pullInterval > 0 { // the application limits its rate by the number of pulls
+	if cfg.pullInterval > 0 {
+		// The application limits its message rate with a pause between pulls. Larger pulls would exceed that rate.
 		return 0
 	}
 	q.mu.Lock()

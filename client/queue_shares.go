@@ -5,15 +5,17 @@ package client
 
 import "github.com/goddard-mq/goddard/internal/wire/multisend"
 
-// queueShares chooses a single queue for a burst of messages of one topic. Messages in the same queue can be sent,
-// stored and pulled together, which takes fewer operations. Later bursts go to other queues, so that all queues get an
-// equal share over time. The zero value is ready to use.
+// queueShares chooses a single queue for a burst: messages of one topic that wait to be sent at the same time. Messages
+// in the same queue can be sent, stored and pulled together, which takes fewer operations. Later bursts go to other
+// queues, so that all queues get an equal share over time. The zero value is ready to use.
 type queueShares struct {
-	// behind holds the number of messages by which each queue is behind its equal share. For example, round robin
-	// assigns one message each to the queues A, B and C, but assignBurst moves all three to A. Then B and C are each
-	// behind by 1, and A by -2.
+	// behind is used to spread the messages evenly. For each queue, it counts how many fewer messages the queue has
+	// received than round robin would have given it.
+	//
+	// For example, round robin assigns one message each to the queues A, B and C, but assignBurst moves all three to A.
+	// The counts are then 1 for B and C, and -2 for A. The next burst prefers B or C.
 	behind map[queueOfTopic]int
-	burst  []*asyncSend // the messages that gather has collected so far for one request
+	burst  []*asyncSend // the messages collected so far that will share one request and one queue
 }
 
 // queueOfTopic identifies a queue among those of one topic.
@@ -49,9 +51,9 @@ func (s *queueShares) gather(sends []*asyncSend) {
 
 // assignBurst gives all messages in s.burst the same target queue, and empties s.burst.
 //
-// Round robin has already assigned a queue to each message. The target is one of these queues, because their brokers
-// are known to be connected and usable. To keep the load even, it is the one that is furthest behind its equal share of
-// the messages.
+// Round robin has already assigned a queue to each message. assignBurst chooses among these queues only, because their
+// brokers are known to be connected and usable. To keep the load even, it takes the queue that is furthest below its
+// equal share of the messages sent so far.
 func (s *queueShares) assignBurst() {
 	defer func() { s.burst = emptied(s.burst) }()
 	if len(s.burst) < 2 {

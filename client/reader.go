@@ -264,9 +264,9 @@ func (r *Reader) addLocked(placed []*readQueue) {
 // followRoute starts to read the queues that appear in the topic's route after reading has begun. It runs until the
 // reader is closed.
 //
-// Start.ofLaterQueues chooses where to start in these queues, so that no new message is skipped. An old queue also
-// appears when its broker comes back after an outage. With Latest(), the reader may then return messages from up to an
-// hour before its start.
+// Start.ofLaterQueues chooses where to start in these queues, so that no new message is skipped. Such a queue is not
+// always new: its broker may have been down when the reader started. With Latest(), the reader may then return messages
+// that were stored up to an hour before the reader started.
 func (r *Reader) followRoute() {
 	start := r.cfg.pull.start.ofLaterQueues(time.Now())
 	for {
@@ -508,7 +508,7 @@ func (r *Reader) Seek(ctx context.Context, q Queue, to Start) error {
 	switch {
 	case r.ctx.Err() != nil:
 		return invalid(op, ErrClosed)
-	case r.queues[q] != rq: // Assign has removed it
+	case r.queues[q] != rq: // Assign has removed the queue in the meantime
 		return invalid(op, errNotRead)
 	}
 	rq.restartLocked(offset)

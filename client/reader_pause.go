@@ -46,7 +46,7 @@ func (r *Reader) Resume(queues ...Queue) {
 // applies them when it starts to read.
 type earlyPauses struct {
 	byQueue map[Queue]bool // whether a queue is paused, for the queues that a call has named
-	others  bool           // whether all other queues are paused
+	others  bool           // whether the queues that are not in byQueue are paused
 }
 
 // set pauses or resumes the given queues. An empty list means all queues.

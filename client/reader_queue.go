@@ -139,12 +139,13 @@ func (q *readQueue) run(ctx context.Context, epoch int, offset int64) {
 		}
 		failures = 0
 		if a.status == pullOffsetIllegal {
-			end = min(end, a.max) // the queue is shorter than before
+			// The queue may have become shorter since its end was looked up for UntilEnd. Stop at its new end then.
+			end = min(end, a.max)
 		}
 		req.brokerID = a.suggested
 		if end >= 0 {
-			// The response may include messages that arrived after the end was looked up. They are not returned, so
-			// the read position must not move past them.
+			// With UntilEnd, the response may include messages that arrived after the reader looked up the queue's end.
+			// Poll does not return them, so the read position must not move past them.
 			a.next = min(a.next, end)
 		}
 		moved := a.next != req.offset
@@ -159,8 +160,9 @@ func (q *readQueue) run(ctx context.Context, epoch int, offset int64) {
 // waitWhileRemoved blocks while the queue is missing from the topic's route, and reports whether it has waited. The
 // read position is kept, because the queue may be added again.
 //
-// A reader with a fixed set of queues does not wait. The broker keeps refusing its pulls with INVALID_PARAMETER, and
-// Poll returns that error to the application.
+// If the reader has a fixed set of queues (ReadQueues, Assign or UntilEnd), the method does not wait, and the missing
+// queue becomes an error: the broker keeps refusing the pulls with INVALID_PARAMETER, and Poll returns that error to
+// the application.
 func (q *readQueue) waitWhileRemoved(ctx context.Context, epoch int) (waited bool) {
 	_, _ = q.r.s.routes.Refresh(ctx, q.queue.Topic) // after an error the cached route stays in use
 	for ctx.Err() == nil {
@@ -186,9 +188,9 @@ func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	limit, bytes := q.r.cfg.pull.maxBody, 0
 	pulled, most := d.msgs, q.r.cfg.pull.batchSize
 	if q.r.cfg.pull.fixedBatch {
-		// The option PullBatch(n) has already limited the pull to n messages, so do not split the response by count.
-		// The response has more than n messages only if the broker has stored a producer's batch as one record. Such a
-		// batch is delivered as a whole.
+		// With the option PullBatch(n), do not split the response by message count, because the pull has asked for only
+		// n messages. The response can still have more, if the broker has stored a producer's batch as one record. That
+		// batch is then passed to Poll as a whole.
 		most = len(pulled)
 	}
 	part := delivery{q: d.q, epoch: d.epoch}
@@ -241,8 +243,7 @@ func upToEnd(msgs []*Received, end int64) []*Received {
 
 // retryLater pauses after a failed pull. It returns false if ctx is canceled.
 //
-// Before the pause, it may pass the error to Poll. A permanent error is passed at once, and any other error from the
-// second failure in a row on.
+// Before the pause, it passes the error to Poll if the error is permanent, or if the previous pull has failed too.
 func (q *readQueue) retryLater(ctx context.Context, epoch int, err *Error, failures int) bool {
 	// Do not treat the response code INVALID_PARAMETER as a permanent error. A broker also returns this code for a
 	// queue that was just removed, but is still in the route. In that case, the errors end when the route is updated.

@@ -196,9 +196,9 @@ func (c *Consumer) groupMembers(ctx context.Context, r *route.Route) ([]string, 
 // acceptMembers reports whether a broker's list of the group's members can be used for a rebalance, and stores the list
 // if so.
 //
-// It refuses a list that has lost members just after a reconnect. The broker may have restarted, and then it does not
-// know the other members until their next heartbeats. They still consume their queues, so taking those queues over
-// would deliver messages twice.
+// Just after a reconnect, it refuses a list that lacks members of the previous list. The broker may have restarted, and
+// then it does not know those members until their next heartbeats. They still consume their queues, so taking those
+// queues over would deliver messages twice.
 func (c *Consumer) acceptMembers(members []string, conn *remoting.Conn) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -216,21 +216,23 @@ func (c *Consumer) acceptMembers(members []string, conn *remoting.Conn) bool {
 // memberList holds the client ids of a group's members, as a broker returned them.
 type memberList struct {
 	ids         []string
-	firstListAt time.Time // when the first list was received
+	firstListAt time.Time // when this consumer first received a list of the group's members
 }
 
-// mayBeIncomplete reports whether a broker restart could explain why members are missing from newIDs. A restarted
-// broker does not know a member until that member's next heartbeat.
+// mayBeIncomplete reports whether newIDs, a broker's new list of the group's members, may lack members only because
+// that broker has restarted. A restarted broker does not know a member until that member's next heartbeat.
 //
-// A recent reconnect is taken as the sign of a restart. A connection counts as a reconnect if it was opened after the
-// first list of members arrived. It is recent for the duration registrationTime.
+// The result is true if all of these are true:
+//   - The connection to the broker was opened after the first list of members arrived, which suggests a restart.
+//   - The connection is younger than registrationTime.
+//   - A member of the previous list is missing from newIDs.
 func (l memberList) mayBeIncomplete(newIDs []string, connectedAt, now time.Time) bool {
 	return connectedAt.After(l.firstListAt) && now.Sub(connectedAt) < registrationTime &&
 		slices.ContainsFunc(l.ids, func(id string) bool { return !slices.Contains(newIDs, id) })
 }
 
-// assignQueues drops and adds queues of a topic, so that this member consumes exactly the given share. The assignment
-// is not complete if a queue could not be added.
+// assignQueues drops and adds queues of a topic, so that this member consumes exactly the given queues. The first
+// result is false if a queue could not be added.
 //
 // If an added queue may have a previous owner, the first pull is delayed, so that this owner can store its progress. An
 // orderly consumer needs no delay, because it waits for the queue's lock instead.
@@ -278,7 +280,8 @@ func (c *Consumer) addQueues(ctx context.Context, queues []Queue, subscription *
 	parallel.Each(maxParallelCalls, queues, func(i int, q Queue) {
 		added[i] = c.addQueue(ctx, q, subscription, mayHavePreviousOwner, lockedAt)
 	})
-	var failed []Queue // the consumer is closing, or their progress is unknown
+	// A queue is not added if the consumer is closing, or if the queue's offset could not be fetched or stored.
+	var failed []Queue
 	for i, q := range queues {
 		if !added[i] {
 			failed = append(failed, q)
@@ -372,7 +375,9 @@ func (c *Consumer) groupStart(ctx context.Context, q Queue) (offset int64, found
 		start = start.ofLaterQueues(c.startedAt)
 	}
 	if start.kind == startBeginning {
-		return 0, false, nil // if the broker has deleted this message, it answers the first pull with its oldest one
+		// Start at offset 0 without asking the broker. If the message at offset 0 has been deleted, the response to the
+		// first pull contains the oldest offset that still exists.
+		return 0, false, nil
 	}
 	offset, err = c.s.startOffset(ctx, c.cfg.group, q, start)
 	if outside := (*offsetRangeError)(nil); errors.As(err, &outside) {

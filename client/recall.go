@@ -42,7 +42,7 @@ func (p *Producer) Recall(ctx context.Context, handle string) error {
 		if e := wrap(op, "", err); !e.unreachable() || !sleep.For(ctx, masterPoll) {
 			return err
 		}
-		_, _ = p.s.routes.Refresh(ctx, h.Topic) // another broker may have taken over
+		_, _ = p.s.routes.Refresh(ctx, h.Topic) // another broker may be the master now
 	}
 }
 

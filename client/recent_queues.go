@@ -34,7 +34,7 @@ type recentQueues struct {
 type topicQueues struct {
 	route *route.Route // the topic's most recent route
 	all   []protocol.MessageQueue
-	lost  map[string]time.Time // for each missing broker whose queues are still kept, when it left the route
+	lost  map[string]time.Time // when each broker left the route; only for brokers whose queues are still kept
 }
 
 func newRecentQueues(keep time.Duration) *recentQueues {

@@ -14,7 +14,7 @@ import (
 // roundRobin distributes sends over the queues of a topic. It starts at a random queue.
 type roundRobin struct {
 	mu     sync.Mutex
-	counts map[string]uint32 // one counter per topic; it starts at a random value, and next adds 1 to it
+	counts map[string]uint32 // one counter per topic; it starts at a random value, and grows by 1 with each choice
 }
 
 func newRoundRobin() *roundRobin { return &roundRobin{counts: map[string]uint32{}} }
@@ -23,7 +23,7 @@ func newRoundRobin() *roundRobin { return &roundRobin{counts: map[string]uint32{
 //
 // Each preference is a function that accepts or rejects a broker. next uses the first preference that accepts any
 // broker, and chooses among the queues of the accepted brokers. If all preferences reject all brokers, it chooses among
-// all queues.
+// all queues. For example, a producer prefers a healthy broker that it has not tried yet, and then any untried broker.
 func (r *roundRobin) next(topic string, queues []protocol.MessageQueue, preferences ...func(broker string) bool) protocol.MessageQueue {
 	n := r.count(topic)
 	q := queues[n%uint32(len(queues))]

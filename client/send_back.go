@@ -140,7 +140,7 @@ func (c *Consumer) resend(m *Received, level int, reason string) error {
 func (c *Consumer) retryCopy(m *Received, level int, reason string) *outgoing {
 	limit := c.maxRetries()
 	if level < 0 {
-		limit = new(int32) // 0 retries: the broker makes it a dead letter
+		limit = new(int32) // a limit of 0 retries makes the broker store the copy as a dead letter
 	}
 	if level <= 0 {
 		level = firstRetryLevel + m.Attempt - 1

@@ -45,7 +45,7 @@ type session struct {
 	stopHeartbeats func() // ends heartbeatLoop and waits for it
 
 	heartbeatNow chan struct{} // requests a heartbeat
-	formerMaster chan string   // receives the address of a broker that has forwarded a request to its master
+	formerMaster chan string   // tells leaveFormerMasters the address of a broker that is no longer the master
 	lastConnIDs  sync.Map      // maps each address to the id of the last connection that was used for it
 	refreshes    limiter       // limits how often the route of each topic is refreshed
 	warnings     limiter       // limits how often a warning about each server is logged
@@ -92,7 +92,9 @@ func newSession(cfg clusterConfig, r roles) (*session, error) {
 	s := &session{cfg: cfg, id: cfg.clientID(), roles: r, heartbeatNow: make(chan struct{}, 1), formerMaster: make(chan string, 1)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	rc.Silent = s.checkSilentConn
-	if r.producer == "" { // allow a longer silence, because even a healthy broker lets pulls wait for messages
+	if r.producer == "" {
+		// Consumers and readers wait longer than producers before they suspect a connection that receives nothing. Even
+		// a healthy broker sends nothing while their pulls wait for new messages.
 		rc.SilentAfter = consumerSilentAfter
 	}
 	s.conns = remoting.NewClient(r.handler, cfg.dialer(), rc)
@@ -216,8 +218,9 @@ func (s *session) routeError(op string, err error) *Error {
 	return s.failure(op, "", err)
 }
 
-// suspectAfter is how long a connection must be silent during a request before the client suspects that it is broken. A
-// request with a shorter timeout proves nothing, so the client keeps using the connection.
+// suspectAfter is the minimum time that a request must wait, with no data arriving on its connection, before the client
+// suspects that the connection is broken. A request with a shorter timeout can time out on a healthy connection too, so
+// the client keeps using that connection.
 const suspectAfter = 100 * time.Millisecond
 
 // roundTrip sends a request and returns the response, whatever its code. It blocks until the response arrives, ctx ends
@@ -232,12 +235,13 @@ func (s *session) roundTrip(ctx context.Context, deadline time.Time, addr string
 	return s.finishTrip(ctx, deadline, trip{addr: addr}, req)
 }
 
-// trip is a request to a server, and its outcome.
+// trip holds the state of one round trip to a server: the connection on which the request was sent, and the response or
+// the error.
 type trip struct {
 	addr     string
 	conn     *remoting.Conn // nil: the request has not been sent yet
 	begin    time.Time
-	received uint64 // bytes that conn had received at begin
+	received uint64 // conn.Received() before the request; if it is still the same, no data has arrived since
 	resp     *remoting.Command
 	err      error
 }
@@ -259,7 +263,7 @@ func (s *session) finishTrip(ctx context.Context, deadline time.Time, t trip, re
 			t.resp, t.err = t.conn.CallUntil(ctx, deadline, s.cfg.credentials.sign(req))
 		}
 		if again && errors.Is(t.err, remoting.ErrNotSent) {
-			continue // another call has just taken the connection out of use
+			continue // another call has just stopped the use of this connection, so retry on a new one
 		}
 		if again && t.err == nil && t.resp.Code == protocol.GoAway {
 			s.conns.Retire(t.addr, t.conn)
@@ -312,7 +316,7 @@ func (s *session) conn(ctx context.Context, deadline time.Time, addr string) (*r
 // dialFailure is the error of a connection that could not be opened. The request was not sent.
 type dialFailure struct {
 	error
-	expired bool // the caller's context ended first
+	expired bool // whether the caller's context ended while the client was connecting
 }
 
 // Unwrap returns the cause.
@@ -331,7 +335,8 @@ func newBrokerRequest(code int32, broker string, h header.Encoder) *remoting.Com
 // limiterGap is the shortest time between two actions that a limiter allows for the same key.
 const limiterGap = time.Second
 
-// limiter limits how often something is done after failures, separately for each topic or address.
+// limiter limits the rate of an action that follows a failure, such as logging a warning or refreshing a route. Each
+// key, such as a topic or an address, has its own limit.
 type limiter struct {
 	mu sync.Mutex
 	at map[string]time.Time
@@ -386,14 +391,14 @@ func (s *session) refreshSoon(topic string) {
 
 const (
 	// consumerSilentAfter is how long a consumer or reader waits without any response from a broker before it checks
-	// whether the broker is frozen. The check is a heartbeat, which the broker must answer within probeTimeout.
+	// whether the broker hangs. The check is a heartbeat, which the broker must answer within probeTimeout.
 	consumerSilentAfter = 5 * time.Second
 	probeTimeout        = time.Second
 )
 
 // checkSilentConn is called when requests wait on a connection that receives nothing. It closes the connection if the
-// broker is a former master that is frozen or unreachable. The requests can then go to the new master without waiting
-// for their timeouts. The check runs in the background.
+// broker does not respond and is no longer a master. The requests can then go to the new master without waiting for
+// their timeouts. The check runs in the background.
 func (s *session) checkSilentConn(silent *remoting.Conn) {
 	if !s.checkingSilentConn.CompareAndSwap(false, true) {
 		return
@@ -426,8 +431,8 @@ func (s *session) checkSilentConn(silent *remoting.Conn) {
 // A former master forwards requests to the new master, and marks the responses as forwarded. After each marked
 // response, this method refreshes the routes that still list that broker as master.
 //
-// Forwarded requests succeed, so no error would trigger that refresh. But if the former master was replaced for being
-// slow, it delays every request that passes through it.
+// Nothing else would trigger an early refresh, because forwarded requests succeed. The refresh matters if the former
+// master was replaced for being slow: that broker would delay every request that it forwards.
 func (s *session) leaveFormerMasters() {
 	for {
 		select {
@@ -442,7 +447,8 @@ func (s *session) leaveFormerMasters() {
 
 // refreshRoutesOf refreshes all cached routes that list addr as a master.
 func (s *session) refreshRoutesOf(addr string) {
-	ctx, cancel := context.WithTimeout(s.ctx, time.Second) // the name server in use may be frozen, too
+	// Use a short timeout, because the name server may be unresponsive too.
+	ctx, cancel := context.WithTimeout(s.ctx, time.Second)
 	defer cancel()
 	for _, topic := range s.routes.Topics() {
 		if r, ok := s.routes.Cached(topic); ok && hasMaster(r.Brokers, addr) {
@@ -451,8 +457,8 @@ func (s *session) refreshRoutesOf(addr string) {
 	}
 }
 
-// closeUnlessMaster closes the connection to an unresponsive broker if that broker is no longer a master. It refreshes
-// the routes to find that out.
+// closeUnlessMaster closes the connection to an unresponsive broker if that broker is no longer a master, so that the
+// waiting requests can go to the new master. It refreshes the routes to learn which broker is the master now.
 //
 // receivedBefore is the number of bytes that conn had received when the caller noticed the silence. If more data has
 // arrived since then, the broker is alive, and the connection stays open.
@@ -478,8 +484,8 @@ func (s *session) closeUnlessMaster(addr string, conn *remoting.Conn, receivedBe
 	_ = conn.Close()
 }
 
-// responds reports whether the broker answers a heartbeat within probeTimeout. Unanswered pulls do not show that a
-// broker is frozen, because a healthy broker also lets pulls wait for new messages.
+// responds reports whether the broker answers a heartbeat within probeTimeout. This test is needed because unanswered
+// pulls do not show that a broker hangs: a healthy broker also lets pulls wait for new messages.
 func (s *session) responds(conn *remoting.Conn) bool {
 	req := s.cfg.credentials.sign(&remoting.Command{Code: protocol.HeartBeat, Body: s.heartbeat()})
 	_, err := conn.CallUntil(s.ctx, time.Now().Add(probeTimeout), req)
@@ -495,8 +501,9 @@ func hasMaster(brokers []route.Broker, addr string) bool {
 const reconnectDelay = time.Second
 
 // noteConnection requests a heartbeat if conn replaces an earlier connection to addr. The broker may have forgotten
-// this client, because it has restarted or because the old connection has ended. Without a heartbeat, other members of
-// the group would take over queues that this client still consumes.
+// this client, because the broker has restarted or because the old connection has ended. The heartbeat registers the
+// client again. Otherwise the client would be missing from the list of the group's members, and the other members would
+// take over queues that it still consumes.
 //
 // Connections are matched by addr, the address in the route, and not by IP address. The name of a load balancer can
 // resolve to a different IP address for each connection.

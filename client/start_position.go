@@ -49,12 +49,12 @@ func AtTime(t time.Time) Start { return Start{kind: startTime, at: t} }
 // beginning if the group has no stored progress.
 func Committed() Start { return Start{kind: startCommitted} }
 
-// maxClockSkew is how far a broker's clock may be behind the client's clock before the client can miss messages. It
-// applies when a client has started with Latest, and a queue appears in the route later.
+// maxClockSkew is a safety margin for brokers whose clock is behind the client's clock. It is used when a client has
+// started with Latest, and a queue appears in the route later.
 //
 // For example, a client starts at 10:00, and must read everything that the queue has received since then. The
-// timestamps of the messages come from the broker's clock, which may be behind. So the client starts at the first
-// message with a timestamp of 9:00 or later.
+// timestamps of the messages come from the broker's clock, so the client starts at the first message with a timestamp
+// of 9:00 or later. It can miss messages only if the broker's clock is more than an hour behind.
 const maxClockSkew = time.Hour
 
 // ofLaterQueues returns where to start reading a queue that appears in the route while the client is running. s is the

@@ -45,7 +45,7 @@ const (
 	traceGroup = "_INNER_TRACE_PRODUCER"
 	// traceBuffer is the maximum number of waiting events. Further events are dropped.
 	traceBuffer = 2048
-	// traceBatch is the number of waiting events at which they are sent.
+	// traceBatch is the number of waiting trace events that makes the tracer send them at once.
 	traceBatch = 64
 	// traceBytes and traceKeyBytes limit the body and the keys of one trace message. When either is reached, the next
 	// event begins a new message.
