@@ -148,10 +148,12 @@ func (l *Loaded) Lay(layers ...Layer) error {
 		}
 		for _, s := range layer.Settings {
 			hasField, processWide, err := l.applySetting(layer, s)
-			// Remember the setting if it asks for a safety feature that Goddard lacks. The server then refuses to
-			// start, unless the operator gives a flag such as --ignore-setting. Two kinds of settings skip this check:
-			//   - Those from admin requests, because a request must not make the next start fail.
-			//   - Those that Goddard handles in a process-wide Config struct (Target.Extra).
+			// Remember the setting if it asks for a safety feature that Goddard lacks, such as DLedger. The server then
+			// refuses to start, unless the operator gives a flag such as --ignore-setting.
+			//
+			// Skip this check for a setting from an admin request, because a request must not make the next start fail.
+			// Also skip it if the setting was just applied to the whole process (Target.Extra), because Goddard then
+			// handles the setting.
 			isSafetyKey := layer.Source != FromRequest && !processWide && l.trackUnsupported(layer.Source, s)
 			if err == nil && !isSafetyKey && !hasField && !l.warned[s.Key] {
 				l.warned[s.Key] = true
@@ -278,8 +280,9 @@ func (l *Loaded) validate() []error {
 	return faults
 }
 
-// discard resets a setting to its default, with a warning, if the given validation error names that setting. It returns
-// the validation errors that remain, or nil.
+// discard lets a server start despite an invalid value that RocketMQ tolerates too, such as a wrong deleteWhen in a
+// configuration file. If the given validation errors mention the setting, discard resets it to its default and adds a
+// warning. It returns the validation errors that remain, or nil.
 func (l *Loaded) discard(at place, faults error) error {
 	for fault := range strings.Lines(faults.Error()) {
 		if !strings.Contains(fault, at.key) {

@@ -279,8 +279,8 @@ const maxPooledProperties = 1 << 20
 // append from being refused as busy. size is the length of the body in bytes. After the append, the caller must call
 // done to free the reservation.
 //
-// A small message (see waitingAppend in package commitlog) needs no reservation, so AwaitRoom returns at once. If the
-// wait times out, AwaitRoom returns without a reservation, and the append may be refused as busy.
+// A body of at most 32 KiB (waitingAppend in package commitlog) needs no reservation, so AwaitRoom returns at once. If
+// the wait times out, AwaitRoom returns without a reservation, and the append may be refused as busy.
 func (a *appender) AwaitRoom(size int) (done func()) { return a.log.AwaitRoom(size) }
 
 func (b *draftList) release() {
@@ -330,8 +330,8 @@ func (a *appender) draftItem(
 		// the buffer, the earlier records stay valid, because their slices still point to the old array.
 		from := len(b.properties)
 		if _, hasCRC := message.FindProperty(own, commitlog.RecordCRCName); hasCRC {
-			// A copy of a stored message may still have the checksum property of the old record. Leave it out, because
-			// it would be wrong for the new record.
+			// The message already has a checksum property (__CRC32#), for example because it was read from the log and
+			// is now stored again. Remove that property, because the old checksum is wrong for the new record.
 			b.properties = message.NormalizeProperties(b.properties, own, commitlog.RecordCRCName)
 		} else {
 			b.properties = append(b.properties, own...)

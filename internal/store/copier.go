@@ -55,7 +55,7 @@ func (c *Copier) Cut(offset int64) error {
 	if err := c.checkpoints.cutLocked(offset); err != nil {
 		return err
 	}
-	c.log.Drain() // A pending write could add checksums again after they are removed, so finish it first.
+	c.log.Drain() // Finish pending writes first. They would add checksums for records that are about to be removed.
 	if err := c.checksums.Cut(offset); err != nil {
 		return err
 	}
@@ -66,9 +66,9 @@ func (c *Copier) Cut(offset int64) error {
 // larger.
 const replayBytes = 1 << 20
 
-// appendAgain appends the records at the physical offsets [from, end) a second time, after a replicated store has
-// restarted. The purpose is to hide them from consumers, because the followers may not have them yet. The log hides
-// every newly appended record until the followers confirm it.
+// appendAgain hides the records at the physical offsets [from, end) from consumers until the followers confirm them. A
+// store with replication calls it after a restart, because it does not know whether the followers have its newest
+// records. The log hides only newly appended records, so appendAgain appends these records a second time.
 //
 // The store has already moved the log's write position back to the first of these records. So each record overwrites
 // itself with the same bytes, and a crash during the call does no harm.
@@ -80,9 +80,11 @@ func (c *Copier) appendAgain(from, end int64, damagedOffsets []int64) error {
 	limit := int64(replayBytes)
 	for from < end {
 		rest := min(end, files.Start(from)+files.FileSize()) - from
-		// Stop before the next damaged record. AppendReplicated checks only the checksum of the body, so it would
-		// accept a record with damage in another field. That record would be added to a queue. The store would also
-		// recompute its checksum of the other fields from the damaged bytes, and could never detect the damage again.
+		// Read only up to the next damaged record, so that it is not passed to AppendReplicated. That method verifies
+		// only the checksum of the body, and would accept a record whose topic, for example, is damaged. This would
+		// have two bad effects:
+		//   - The damaged record would be added to a queue.
+		//   - The store would compute new checksums from the damaged bytes, and could never detect the damage again.
 		if i, _ := slices.BinarySearch(damagedOffsets, from); i < len(damagedOffsets) {
 			rest = min(rest, damagedOffsets[i]-from)
 		}
@@ -133,9 +135,9 @@ func (c *Copier) appendAgain(from, end int64, damagedOffsets []int64) error {
 func (c *Copier) AppendReplicated(offset int64, data []byte) (size int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// Check the position before parsing, because parsing can remove queues. For example, a piece that arrives twice may
-	// hold a message with queue offset 0. parseCopies would conclude that the master has re-created the queue, and
-	// would remove the local queue.
+	// Check the position before parsing, because parsing data that is already in the log could delete a queue. Suppose
+	// that the master sends the first message of a queue twice. parseCopies sees queue offset 0 for a queue that
+	// already has messages. It concludes that the master has re-created the queue, and deletes the local one.
 	begin, end := c.log.Min(), c.log.Max()
 	startsEmptyLog := begin == end && offset > end
 	if offset != end && !startsEmptyLog {
@@ -179,8 +181,8 @@ func (c *Copier) beginAt(offset int64) error {
 // parseCopies validates the complete records in a piece of the master's log. It describes each record in
 // Copier.entries, and returns the total size of these records.
 //
-// It may stop early, if the records so far must be appended before the next record is handled. The caller appends them,
-// and then calls parseCopies again for the rest.
+// parseCopies stops early before an invalid record, and before a record that may belong to a re-created queue (see
+// mayRecreateQueue). The caller appends the records parsed so far, and then calls parseCopies again for the rest.
 func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 	c.entries = c.entries[:0]
 	fileSize := c.cfg.Load().LogFileBytes
@@ -191,16 +193,15 @@ func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 		n, err := checkCopy(pos, rest, fileSize, &rec)
 		switch {
 		case err != nil && size > 0:
-			// Return only the valid records before the invalid one, so that they are appended. The next call of
-			// parseCopies begins at the invalid record, and returns the error.
+			// This record is invalid, but the records before it are valid. Return them without an error, because the
+			// caller appends nothing after an error. Its next call begins at the invalid record, and gets the error.
 			return size, nil
 		case err != nil || n == 0:
 			return size, err
 		case rec.Size > 0 && size > 0 && c.mayRecreateQueue(&rec):
 			return size, nil
 		case rec.Size > 0:
-			// This is an ordinary record. For the blank record at the end of a log file, rec.Size is 0, and no entry is
-			// added.
+			// Add an entry for every record except the blank one at the end of a log file, for which rec.Size is 0.
 			e, err := c.copiedEntry(&rec, rest[:n])
 			if err != nil {
 				return 0, err
@@ -421,8 +422,9 @@ func (c *Copier) Continue(topic string, queueID int32, next int64) error {
 		if q.End() != have || q.PhysicalEnd() > begin {
 			return nil
 		}
-		// The local queue ends before the requested offset. Remove the queue, and create it again at that offset. This
-		// loses no message, because all entries of the queue point before the start of the log.
+		// The queue's next offset is too low, for example 100 when it must be 500. To raise it, remove the queue and
+		// create it again. This loses no message, because all messages of the queue are already gone from the local
+		// log.
 		if err := c.deleter.removeQueues(q); err != nil {
 			return err
 		}

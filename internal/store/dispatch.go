@@ -21,8 +21,8 @@ type dispatched struct {
 	end        int64 // is a physical offset; all records below it are in their queues, at least in memory
 	lastRecord int64 // is the physical offset of the last dispatched record
 	lastTime   int64 // is the store time of the last dispatched record, in milliseconds
-	// scanStarts lists the physical offsets at which recovery could start to scan the log, in ascending order. Each is
-	// the start of a record. scanFrom picks one of them for each checkpoint.
+	// Each checkpoint tells recovery where to start reading the log, which must be at the start of a record. scanStarts
+	// lists such physical offsets in ascending order, and scanFrom chooses one when a checkpoint is written.
 	scanStarts []int64
 	bits       []byte // is a reusable buffer for the result of Deps.FilterBits
 
@@ -89,10 +89,11 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	}
 	begin := p.end
 	p.end = end
-	// Remember the position and the store time of the batch's last entry. The checkpoint saves them as a pair.
+	// Remember the position and the store time of the newest record, for the next checkpoint.
 	//
-	// Skip this if the entry is a placeholder, which has no store time. A follower adds a placeholder for a message
-	// that was lost in a damaged part of the master's log, so that it never reuses that message's queue offset.
+	// Keep the old values if the batch ends with an entry that has no store time. Such an entry is a placeholder for a
+	// message that was lost in a damaged part of the master's log. A follower adds it so that it never reuses that
+	// message's queue offset.
 	if n := len(entries); n > 0 && entries[n-1].StoreTimestamp > 0 {
 		p.lastRecord = entries[n-1].PhysicalOffset
 		p.lastTime = entries[n-1].StoreTimestamp
@@ -134,8 +135,8 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 // next message of its queue in entries has the same tag, because that message wakes the same consumers. Element i of
 // the result is true if entries[i] is superseded.
 //
-// For example, of the tags A, A, B, A in one queue, only the first A is superseded. The second A causes a needless
-// wake-up, which does no harm.
+// For example, four messages of one queue have the tags A, A, B, A. Only the first is superseded. The second is not,
+// although the fourth has the same tag, because only the next message is compared. The extra wake-up does no harm.
 func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 	d.superseded = slices.Grow(d.superseded[:0], len(entries))[:len(entries)]
 	var following [32]*commitlog.Entry // holds the nearest later entry of each queue, indexed by queue ID % 32
@@ -159,8 +160,9 @@ func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 // offset 8 arrives right after offset 6. putLocked then adds a placeholder for 7, so that each record has the same
 // queue offset as at the master.
 //
-// In an ordinary queue, the gap must be small enough that lost records can explain it. If it is larger, putLocked logs
-// an error and does not add the record. A batch queue accepts a gap of any size.
+// In an ordinary queue, putLocked adds placeholders only if the missing records could have fit into the log between the
+// queue's last record and the new one (isPlausibleGap). Otherwise it logs an error and does not add the record. A batch
+// queue accepts a gap of any size.
 func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	result, pending := q.put(r)
 	if result == consumequeue.Gap &&

@@ -161,8 +161,8 @@
 //	checkpointer.mu, Log.writing, Repairer.restoring > checksums.frame.mu > checksums.Table.mu > segment.Handles.mu
 //	checkpointer.mu, Log.writing > checksums.Table.saving > checksums.frame.mu
 //
-// In addition, releaser.releasing comes directly after Log.writing: take it before all other locks that follow
-// Log.writing in the list, such as dispatched.mu.
+// The lock releaser.releasing has one more rule. A goroutine must take it before any other lock that the list shows
+// after Log.writing. For example, the order is Log.writing > releaser.releasing > dispatched.mu.
 //
 // # Decisions
 //
@@ -170,9 +170,9 @@
 // large sync would keep the disk busy, and would delay the next sync of the commit log. For the same reason, the
 // background sync of the key index pauses between pieces.
 //
-// Syncing a piece of a file costs a system call, even if the piece has not changed. So the frequent syncs of the key
-// index visit only the pieces with new entries (keyindex.Index.SyncEntries). The hash table at the start of the file is
-// included only when it has been written (keyindex.Index.Sync).
+// The key index is synced in small pieces, and each piece costs a system call even if it has not changed. So the
+// frequent syncs (keyindex.Index.SyncEntries) visit only the pieces with new entries. The pieces of the hash table at
+// the start of the file are visited only after that table has been written (keyindex.Index.Sync).
 //
 // One goroutine adds keys to the key index, and another syncs the index to disk, so that indexing continues during a
 // sync. This matters because the store slows down senders when the index falls far behind the log.
@@ -204,9 +204,9 @@
 // exist. The likely cause is a disk that is not mounted, and the broker would otherwise run without the messages on
 // that disk.
 //
-// Deleter.DeleteTopic waits until the topic's pending messages are written, and then writes a checkpoint. After a
-// crash, recovery adds only the records after the last checkpoint to the queues. So the deleted messages cannot get
-// into a new topic with the same name.
+// The messages of a deleted topic must not appear in a new topic with the same name after a crash. Recovery adds only
+// the records after the last checkpoint to the queues. So Deleter.DeleteTopic waits until the topic's pending messages
+// are written, and then writes a checkpoint that lies after them.
 //
 // After a replicated store restarts, it does not know whether the followers have its newest records. So it must hide
 // these records from consumers until the followers confirm them:

@@ -196,9 +196,9 @@ func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, 
 	return properties
 }
 
-// errOwnOffsets is the error for a batch in which the client has set INNER_MULTI_QUEUE_OFFSET. Only the store may set
-// this property, which lists a message's offsets in its light message queues. Recovery rebuilds these queues from the
-// property, so it would trust the client's offsets.
+// errOwnOffsets is the error for a batch in which the client has set INNER_MULTI_QUEUE_OFFSET. This property lists a
+// message's offsets in its light message queues, and only the store may set it. Otherwise recovery, which rebuilds
+// these queues from the property, would add the message at offsets that the client has made up.
 var errOwnOffsets = errors.New(message.PropMultiQueueOffset + " in a batch: only the broker sets this property")
 
 // dispatchLMQsLocked adds a record to each of its light message queues (LMQs). It is called when the record has become
@@ -280,14 +280,15 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 //
 // The check protects against offsets that a sender has made up. The offset comes from a message property, which the
 // store normally sets. But while LMQs are disabled, a sender can set it to any value, such as one billion. If LMQs are
-// enabled later, the queue would need a billion placeholders to reach that offset.
+// enabled later, the store would fill the queue with a billion empty entries to reach that offset.
 func (q *queue) acceptsLMQOffset(physicalOffset, offset int64) bool {
 	// Accept any offset below the start of the queue. Recovery meets such offsets when it rebuilds a lost queue:
 	//  1. Recovery reads the newest part of the log, and rebuilds the queue from, say, offset 100 on.
 	//  2. The queue lacks its earlier entries, so recovery reads the older part of the log.
 	//  3. There it finds the record with offset 3. A result of false would leave this message out of the queue.
 	//
-	// Accept an offset beyond the end of the queue only if lost messages can explain the gap.
+	// An offset beyond the end of the queue means that the messages in between are missing. Accept it only if so many
+	// messages could have fit into the log between the queue's last record and this record.
 	return q.Layout() == consumequeue.Simple && (offset < q.Start() || q.isPlausibleGap(physicalOffset, offset))
 }
 

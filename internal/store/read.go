@@ -86,7 +86,8 @@ type reading struct {
 	maxBytes int
 	reserved int // is the number of bytes that this read has reserved in r.Memory
 	// recentFrom is the physical offset from which records are probably in memory. Older records probably need a disk
-	// read, so other limits on the count and the size of the result apply to them.
+	// read. The limits on the count and size of the result differ between the two, for example
+	// maxTransferBytesOnMessageInMemory and maxTransferBytesOnMessageInDisk.
 	recentFrom int64
 	// skipBelow is a physical offset below which records are skipped. When a log file turns out to be missing,
 	// skipBelow is set to the offset at which the next file starts.
@@ -94,12 +95,12 @@ type reading struct {
 	limit     int64 // is a queue offset; the read returns only messages below it
 	// lastRecordMissing is true if the last record that this read tried to load was missing or damaged.
 	lastRecordMissing bool
-	fault             error          // is a temporary failure to read the unit or the record at res.Next
+	fault             error          // is a temporary error in reading the queue entry or record at res.Next
 	filtering         time.Duration  // is the time spent in the filter; it is measured only if r.FilterTime is set
 	record            message.Record // is the record that the filter examines; as a field, it needs no allocation
 	ahead             readAhead
 	fromFile          bool   // is true if a record had to be read from a file instead of from memory
-	extBlock          []byte // is the block of ConsumeQueueExt that was read last
+	extBlock          []byte // is the block that was read last from the queue's filter data (ConsumeQueueExt)
 	// extStart is the position of extBlock in the queue's extension files (ConsumeQueueExt), which hold extra data for
 	// filtering messages.
 	extStart int64
@@ -219,14 +220,16 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 		}
 		offset, next := u.Offsets(n + int64(done))
 		if next <= x.r.Offset {
-			// Skip a queue entry that lies before the requested offset. In a batch queue, an unreadable entry can make
-			// the search for that offset fail. The read then starts at the beginning of the queue.
+			// Skip an entry that lies before the requested offset. Such entries appear only in a batch queue, where the
+			// first entry to read is found by a search. If that search cannot read an entry, the read starts at the
+			// beginning of the queue instead.
 			done++
 			continue
 		}
 		if offset >= x.limit && res.Next == x.r.Offset {
-			// All offsets that this read covers lie in a gap, which a batch queue (BatchConsumeQueue) can have. Let the
-			// next read start after them. Otherwise the consumer would request the same empty range forever.
+			// A batch queue (BatchConsumeQueue) can have gaps in its offsets, and no message lies between the requested
+			// offset and x.limit. Let the next read start at x.limit. Otherwise the consumer would request the same
+			// empty range forever.
 			res.Next = x.limit
 		}
 		if offset >= x.limit || x.full(u, res.Count, res.Bytes) {
@@ -253,8 +256,9 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 			continue
 		}
 		if x.r.InPlace.Len() > 0 {
-			// This record must be copied, but the result already has references into the log files (InPlace). A result
-			// cannot have both, so stop here. The next read begins with this record.
+			// The earlier records of this result stay in the log files, from where the kernel sends them to the socket
+			// (InPlace). This record must be read into memory instead. One result cannot mix the two kinds, so stop
+			// here. The next read begins with this record.
 			res.Next = max(before, offset)
 			return done - 1, true
 		}
@@ -325,10 +329,11 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, remainingUnits []byte
 			err = checkFromFile(log, x.dst[had:], u)
 		}
 	}
-	// If the record is unreadable or not the expected one, the damage may be in u. repairUnit returns true in two
-	// cases:
-	//   - It has replaced u.
-	//   - It has failed, and has set x.fault. The next read then starts at u.
+	// If the record is unreadable or belongs to another queue position, the queue entry u may be damaged and point to
+	// the wrong place. So try to repair the entry first. Discard the record if repairUnit returns true, which means one
+	// of two things:
+	//   - The entry was wrong and is now repaired. The caller loads it again.
+	//   - The repair has failed, and x.fault is set. This read ends, and the next read starts at the same entry.
 	if (err != nil || (!x.q.isAt(x.dst[had:], n) && x.q.numbersRecords())) && x.repairUnit(u, n) {
 		x.dst = x.dst[:had]
 		return true

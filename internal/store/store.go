@@ -62,9 +62,9 @@ type Store struct {
 	skipped        skippedRecords
 	refusal        *refusal
 	queueSums      *blocksum.Dir // holds the checksums of the consume queues
-	repairs        atomic.Int64  // counts the damaged places that were repaired
+	repairs        atomic.Int64  // counts the repairs of the log, the consume queues and the key index
 
-	cfg      *atomic.Pointer[Config] // holds the current settings, and is shared with the parts
+	cfg      *atomic.Pointer[Config] // holds the current settings; appender and the other parts share this pointer
 	deps     Deps
 	now      func() time.Time // is Deps.Clock.Now, or nil if the caller has set no clock
 	putTimes putTimes

@@ -16,8 +16,9 @@
 // Compact frees the disk space of records that newer ones have replaced. It copies the records that are still valid
 // from the oldest file to the newest file, and then removes the oldest file.
 //
-// Compact does not copy a record that says "this page was removed". That record only cancels the earlier records of the
-// page. They can only be in the same file, the oldest one, so they disappear together with it.
+// Compact does not copy a record that says "this page was removed". The only purpose of that record is to cancel the
+// page's earlier records. Since Compact works on the oldest file, any earlier records are in that same file, and are
+// removed with it. So nothing is left to cancel.
 //
 // Changes become durable at each Sync, and whenever a file becomes full. A crash undoes all changes that have not
 // become durable yet.

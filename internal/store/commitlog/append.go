@@ -232,8 +232,9 @@ func (l *Log) allocateRecordLocked(total int) *chunk {
 
 // chunkLocked returns a chunk of memory that has at least the given number of free bytes.
 //
-// It also makes sure that the last element of l.pending.spans refers to this chunk. That list holds the byte ranges
-// that the next write will cover. The caller extends the last range when it adds records.
+// It also makes sure that the next write to the log file includes the bytes that the caller puts into the chunk. The
+// log writes the byte ranges listed in l.pending.spans, so chunkLocked adds an empty range for this chunk, unless the
+// last range is already in it. The caller extends that last range when it adds records.
 func (l *Log) chunkLocked(need int) *chunk {
 	if l.chunk == nil || len(l.chunk.mem)-l.chunk.used < need {
 		l.chunk = l.tail.grow(l.pos, need, l.delivered.Load())

@@ -42,7 +42,7 @@ func (l *Log) Commit() {
 			return
 		}
 		if g := l.takePending(); g != nil {
-			_ = l.writeAndFinish(g) // writeAndFinish has reported any error to the waiters.
+			_ = l.writeAndFinish(g) // writeAndFinish has reported any error to the senders of the records.
 		}
 		l.writing.Unlock()
 	}
@@ -83,7 +83,8 @@ func (l *Log) deliver(g *group, status Status) {
 	l.recycleGroup(g)
 }
 
-// write writes a batch of records to the files of the log. The error is a prepareError if nothing was written.
+// write writes a batch of records to the files of the log. If it cannot create a file or reserve disk space for the
+// batch, it writes nothing, and the error has the type prepareError.
 func (l *Log) write(g *group) error {
 	l.writeFrom.Store(max(int64(time.Since(l.epoch)), 1))
 	defer func() {
@@ -111,8 +112,10 @@ func (l *Log) write(g *group) error {
 		s.chunk.readable.Store(int64(s.to))
 	}
 	l.written.Store(g.end)
-	// Remember the store time of the batch's last entry. On a follower, that entry may have no store time: it may be a
-	// placeholder for a message that was lost in a damaged part of the master's log.
+	// Remember the store time of the newest written record. Log.Flushed reports that time once the record is synced.
+	//
+	// Ignore an entry without a store time. A follower creates such an entry as a placeholder for a message that was
+	// lost in a damaged part of the master's log.
 	if n := len(g.entries); n > 0 && g.entries[n-1].StoreTimestamp > 0 {
 		l.lastTime.Store(g.entries[n-1].StoreTimestamp)
 	}
@@ -150,14 +153,16 @@ func (l *Log) writeFailed(g *group, err error) {
 	l.pos = g.begin
 	l.chunk = l.tail.rewind(g.begin)
 	l.mu.Unlock()
-	// Erase the bytes that the failed write may have left in the file.
+	// Erase the bytes that the failed write may have left in the file, unless the file already held the same records
+	// before the write.
 	//
-	// There is one exception. After a restart, a replicated store appends its newest records again at the same offsets,
-	// up to l.reappendEnd. These records were on disk before the failed write, so erasing would lose them.
+	// That is the case below l.reappendEnd. After a restart, a store with replication appends its newest records a
+	// second time, at the same offsets, to hide them until the followers confirm them. Erasing that range would lose
+	// messages that were stored before the restart.
 	nothingWritten := errors.As(err, new(prepareError))
 	if !nothingWritten && g.end > l.reappendEnd {
 		l.leftoverEnd = g.end
-		_ = l.eraseLeftover() // If this fails, Retry removes the bytes later.
+		_ = l.eraseLeftover() // If this fails, Log.Retry erases the bytes before the log accepts records again.
 	}
 	l.logSuspended(err)
 	l.notifyWaiters(g, ServiceNotAvailable, suspended)
@@ -166,9 +171,10 @@ func (l *Log) writeFailed(g *group, err error) {
 	}
 }
 
-// eraseLeftover erases the bytes that a failed write has left in the file after the end of the log. Later writes may
-// not cover all of them. For example, if the failed write left 1,000 bytes and the next write has 300, recovery would
-// find 700 old bytes after the new records. The caller holds Log.writing.
+// eraseLeftover erases the bytes that a failed write has left in the file after the end of the log, so that recovery
+// cannot take them for records. The next write may be too short to overwrite them all. For example, if the failed write
+// left 1,000 bytes and the next write has 300, then 700 old bytes would follow the new records. The caller holds
+// Log.writing.
 func (l *Log) eraseLeftover() error {
 	if l.leftoverEnd == 0 {
 		return nil
@@ -315,8 +321,9 @@ func (l *Log) tickLoop() {
 		case <-l.commitNow:
 		case <-timer.C:
 		}
-		// Clear l.ticking before calling Commit, because Append wakes this loop only if l.ticking is false. Each record
-		// is then either covered by this Commit, or wakes the loop for the next one.
+		// Clear l.ticking before calling Commit, so that no record stays unwritten. A record that was appended before
+		// the flag is cleared is written by this Commit. A later Append finds the flag false, and wakes this loop
+		// again.
 		l.ticking.Store(false)
 		l.Commit()
 	}
@@ -340,6 +347,6 @@ func (l *Log) writePending() {
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	if g := l.takePending(); g != nil {
-		_ = l.writeAndFinish(g) // writeAndFinish has reported any error to the waiters.
+		_ = l.writeAndFinish(g) // writeAndFinish has reported any error to the senders of the records.
 	}
 }

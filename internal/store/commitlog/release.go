@@ -35,11 +35,12 @@ type Release struct {
 	// A broker group with automatic failover sets Keep, because a new master may lack the unconfirmed messages. Without
 	// Keep, a consumer could read a message that disappears in a failover.
 	Keep bool
-	// Failed is set when the followers will confirm no more messages, and says why. The senders of all unconfirmed
-	// messages, including future ones, then get ServiceNotAvailable with this error at once.
+	// Failed is the reason why the followers will confirm no more messages. It is normally nil. While it is set, no
+	// sender waits for a confirmation: senders that already wait, and later ones too, get ServiceNotAvailable with this
+	// error at once.
 	//
-	// Set this field only if Release.Keep is true. Otherwise the failed messages could become readable without a
-	// confirmation.
+	// Set Failed only together with Release.Keep. Without Keep, a message could become readable although no follower
+	// has confirmed it and its sender got an error.
 	Failed error
 }
 
@@ -64,12 +65,12 @@ type releaser struct {
 	mu        vsync.Mutex
 	policy    Release
 	closed    bool
-	confirmed int64 // is the highest offset that was passed to Log.Confirm; Log.Cut can lower it
-	// replicatedEnd returns the physical offset up to which records count as replicated right now, and so may become
-	// readable. This offset can decrease, for example when the broker loses its right to act as master. The function is
-	// nil until Log.ConfirmWith sets it.
+	confirmed int64 // is the offset up to which followers have confirmed the log (Log.Confirm); Log.Cut can lower it
+	// replicatedEnd returns the physical offset up to which records may become readable right now, because enough
+	// followers have them. Unlike the offset passed to Log.Confirm, this one can decrease, for example when the broker
+	// loses its right to act as master. The function is nil until Log.ConfirmWith sets it.
 	replicatedEnd func() int64
-	groups        []unconfirmedGroup // is the waiting list, oldest batch first
+	groups        []unconfirmedGroup // holds the batches of records that wait for followers, oldest first
 	alarm         *time.Timer        // calls Log.onTimeout when a batch may have waited for Release.Timeout
 	alarmSet      bool
 }
@@ -410,7 +411,7 @@ func (l *Log) Cut(off int64) error {
 
 // zeroFrom erases the range [off, end) of physical offsets in the log files, in a way that survives a crash.
 func (l *Log) zeroFrom(off, end int64) error {
-	l.reserved.Store(min(l.reserved.Load(), off)) // Zeroing frees the disk blocks, so they must be reserved again.
+	l.reserved.Store(min(l.reserved.Load(), off)) // Erasing frees preallocated disk space, so allocate it again later.
 	if _, err := l.files.RemoveFrom(off); err != nil {
 		return fmt.Errorf("cut the commit log at %d: %w", off, err)
 	}

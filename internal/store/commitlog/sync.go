@@ -49,8 +49,9 @@ func (l *Log) writeLoop() {
 			} else {
 				l.writePending()
 			}
-			// With followers, pause before the next write, so that more records share one write and one round trip.
-			// Package linger computes the length of the pause from these measurements.
+			// With followers, the next call of groups.Wait may pause, so that more records share one write and one
+			// round trip to the followers. groups.Done computes that pause from the duration of the sync and the number
+			// of waiting requests.
 			if l.releaser.waits() {
 				groups.Done(began, took, max(waiting, l.waitingRequests()))
 			}
@@ -89,9 +90,11 @@ func (l *Log) syncGroup(g *group) error {
 	l.notifySome(g, OK, nil, func(e *Entry) bool { return e.noWait })
 	g.notifying.Unlock()
 	if g.requests > 0 && l.releaser.waits() {
-		// Yield, so that other goroutines can send these records to the followers first. The master and the followers
-		// then sync at the same time. Those goroutines may be queued on this goroutine's processor (a P in Go's
-		// scheduler), which the sync would block for a while.
+		// Before the sync, let the goroutines run that send these records to the followers. The master and the
+		// followers then sync at the same time, instead of one after the other.
+		//
+		// Without Gosched, the sending could be delayed: Go's scheduler may have queued those goroutines behind this
+		// one, and they would stay there for a while when this one blocks in the sync.
 		runtime.Gosched()
 	}
 	began := time.Since(l.epoch)
@@ -113,9 +116,9 @@ type delivery struct {
 	reached chan struct{}
 }
 
-// largeGroup is the minimum number of records in a batch that counts as large. After a large batch is synced, notifying
-// all its senders takes longer than a disk sync. So the log may leave that work to a second goroutine, and start the
-// next sync at once.
+// largeGroup is the number of records from which a batch counts as large. Notifying all senders of a large batch takes
+// longer than a disk sync, and would delay the next sync. So if other records are waiting, the goroutine deliverLoop
+// notifies the senders, and the next sync starts at once.
 const largeGroup = 256
 
 // finishSyncedBatch runs Log.finishBatch for a batch of records that has just been synced. That call makes the records
@@ -128,7 +131,8 @@ const largeGroup = 256
 //
 // The caller holds Log.writing, which keeps the batches in log order.
 func (l *Log) finishSyncedBatch(g *group) {
-	// While deliverLoop is busy, it gets all later batches too, so that they cannot overtake the earlier ones.
+	// Batches must become readable in log order. So if the goroutine deliverLoop has not finished an earlier batch yet,
+	// send this batch to deliverLoop too, even if it is small.
 	if l.undelivered.Load() == 0 && (l.waiting.Load() == 0 || len(g.entries) < largeGroup) {
 		l.finishBatch(g)
 		return
@@ -181,8 +185,8 @@ func (l *Log) SyncTo(off int64) error {
 			return err
 		}
 		l.Stats.Syncs.Observe(SyncBounds, int64(time.Since(began)))
-		// Datasync has covered everything that was written to this file before SyncTo began. So l.flushed may advance
-		// beyond the requested offset.
+		// Datasync syncs the whole file, not only the part below the requested offset. So the synced position l.flushed
+		// advances over everything that was written to this file before SyncTo began.
 		next := l.files.Start(at) + l.cfg.FileSize
 		// If the file is full, it needs no more writes or syncs. Unpin it, which allows its file handle to be closed.
 		if next <= end {
@@ -255,8 +259,9 @@ func (l *Log) expire() {
 	}
 }
 
-// With async flush, the log syncs before the end of FlushInterval if flushEarly bytes are not yet synced. It checks for
-// that flushSteps times in each interval. Several short syncs delay senders less than one long sync.
+// With async flush, the log normally syncs at most once per FlushInterval. Under heavy load it syncs more often,
+// because several short syncs delay senders less than one long sync. The log checks flushSteps times per interval how
+// many bytes are not synced yet. If there are at least flushEarly bytes, it syncs at once.
 const (
 	flushEarly = 1 << 20
 	flushSteps = 5
@@ -287,8 +292,8 @@ func (l *Log) flushLoop() {
 			if !due {
 				continue
 			}
-			// A write wakes this loop only if l.flushing is false. So clear l.flushing first, and then read how far to
-			// sync. Each write is then either covered by this sync, or wakes the loop for the next sync.
+			// Clear l.flushing before reading l.written, so that no write stays unsynced. A write that ended before the
+			// flag is cleared is included in this sync. A later write finds the flag false, and wakes this loop again.
 			l.flushing.Store(false)
 			if l.SyncTo(l.written.Load()) != nil {
 				return

@@ -30,7 +30,7 @@ type Cause string
 // These are the causes of a removal.
 const (
 	CauseAge      Cause = "fileReservedTime"  // The log file has expired.
-	CauseTopicAge Cause = "reserve.time"      // The topic has a shorter retention time than the log.
+	CauseTopicAge Cause = "reserve.time"      // The topic's own, shorter retention time has passed.
 	CauseSize     Cause = "fileReservedBytes" // The store was larger than its limit.
 	CauseDisk     Cause = "disk is full"      // The disk usage was above diskSpaceCleanForciblyRatio.
 	CauseTier     Cause = "tiered.local.time" // All messages of the log file are in tiered storage.
@@ -54,8 +54,8 @@ type Options struct {
 	// Undelivered returns the physical offset of the first message that the broker itself still has to deliver, such as
 	// a delayed message. Undelivered may be nil if there are no such messages.
 	//
-	// The file with that message and all later files stay, even when they have expired. Only a lack of space can remove
-	// them, and the callback Free can prevent that too.
+	// The log file with that message and all later files stay, even when they have expired. They are removed only when
+	// space is short. Even then, the cleaner first calls Options.Free, and keeps a file if that callback asks it to.
 	Undelivered func() int64
 	// Free is a callback that asks the broker to copy undelivered messages, such as delayed ones, to the end of the
 	// log. The cleaner calls it before removing a log file that holds such messages. The argument is the physical
@@ -201,9 +201,9 @@ func (c *Cleaner) Now() time.Time {
 	c.clockMu.Unlock()
 	switch event {
 	case clockJumped:
-		// Warn only if the jump is at least fileReservedTime, and so would make all messages expire. Smaller jumps are
-		// normal, because downtime also looks like a jump. For example, a broker that stops at 10:00 and starts at
-		// 10:05 sees a jump of five minutes.
+		// The machine's clock seems to have jumped forward. Small jumps are normal, because downtime looks like a jump
+		// too: a broker that stops at 10:00 and starts at 10:05 sees a jump of five minutes. So log a warning only for
+		// a jump of at least fileReservedTime, which would make all messages expire.
 		level := slog.LevelInfo
 		if ahead >= c.o.Config().Reserved {
 			level = slog.LevelWarn
@@ -232,8 +232,9 @@ func (r *round) removeLogFiles(ctx context.Context) {
 	var oldStarts []queueStart
 	for range int(r.cfg.BatchMax) {
 		starts := c.log.Files().Starts()
-		// Never remove the last file. Also keep a file until all its records are in their queues, because the cleaner
-		// looks at the queues to decide whether a file is still needed.
+		// Never remove the newest file. Also keep a file until all its records have been added to their queues. The
+		// cleaner looks in the queues for messages of topics with a longer retention time, and would overlook a message
+		// that is not in its queue yet.
 		if len(starts) < 2 || starts[1] > c.log.Delivered() {
 			return
 		}
@@ -263,7 +264,7 @@ func (r *round) removeLogFiles(ctx context.Context) {
 			return
 		}
 		var event slog.Attr
-		if why == CauseDisk || why == CauseSize { // The messages of the file had not expired yet.
+		if why == CauseDisk || why == CauseSize { // Report an event, because the messages were removed early.
 			event = events.Deletion.Attr()
 		}
 		c.o.Logger.Info("old log file removed", "file", path, "cause", why, event)
@@ -281,8 +282,9 @@ func (r *round) removeLogFiles(ctx context.Context) {
 //   - The disk is filling up.
 //   - An operator has requested a cleaning (CleanSoon).
 //
-// For an operator's request, mayExpire also sets r.now from the machine's clock. So a forward jump of that clock takes
-// effect at once, although other rounds ignore it for some time (see Cleaner.Now).
+// Normally the cleaner ignores a forward jump of the machine's clock for some time (see Cleaner.Now). A round that an
+// operator has requested trusts that clock instead: mayExpire sets r.now to the machine's time, so messages expire by
+// the new time at once.
 func (r *round) mayExpire() bool {
 	c := r.c
 	day, _ := c.o.Clock()
@@ -325,9 +327,11 @@ func (r *round) cause(fileEnd int64, mayExpire bool) Cause {
 	return r.lackOfSpace(fileEnd)
 }
 
-// lackOfSpace decides whether the oldest log file must be removed to gain space, even if it still holds unexpired or
-// undelivered messages. It returns CauseSize if the store is too large, CauseDisk if the disk is too full, and "" if
-// the file stays. fileEnd is the physical offset at which the file ends.
+// lackOfSpace decides whether the oldest log file must be removed to gain space. That can be necessary even if the file
+// holds unexpired messages, or messages that the broker still has to deliver, such as delayed ones.
+//
+// It returns CauseSize if the store is too large, CauseDisk if the disk is too full, and "" if the file stays. fileEnd
+// is the physical offset at which the file ends.
 func (r *round) lackOfSpace(fileEnd int64) Cause {
 	c := r.c
 	_, clean, _ := r.cfg.DiskLevels()

@@ -6,8 +6,8 @@
 // package virtual).
 //
 // A feature is anything that a simulation run can turn on: a setting, a kind of client traffic, a fault or an
-// operation. An operation is a task of an operator, such as deleting a topic. It can target any topic or consumer
-// group.
+// operation. An operation is a task of an operator, such as deleting a topic. The simulated operator may choose any
+// topic or consumer group for an operation.
 //
 // A run has three steps:
 //  1. A random seed selects the layout of the cluster and the features to test.
@@ -25,8 +25,8 @@
 //   - The offsets of a queue never go back.
 //   - A pull consumer starts at the offset that its group has committed last. The check is in model_commits_test.go.
 //   - A key stays in one queue of its topic, and ordered groups get the messages of a key in order.
-//   - If a canary consumer group takes over some messages of another group, exactly one of the two groups handles each
-//     message. The check is in operation_lanes_test.go.
+//   - In a canary release, a second consumer group (a lane) takes over some messages of a group. Exactly one of the two
+//     groups handles each message. The check is in operation_lanes_test.go.
 //   - No message arrives before it is due.
 //   - Anything that was deleted, purged, recalled or rolled back never reappears.
 //   - An operation that has reported success has had its effect.
