@@ -80,8 +80,10 @@ var (
 //   - Its code maps to nil.
 //   - Its code is not in the map, and the request concerns topics, groups or messages.
 var requests = map[int32]*entry{
-	// These are the requests of producers. The handle for recalling a timed message contains the topic's name with its
-	// namespace. The handle needs no translation, because clients only pass it back to the broker.
+	// These are the requests of producers.
+	//
+	// A producer that sends a timed message gets a recall handle, with which it can cancel the message. The handle
+	// contains the topic's name with its namespace, but needs no translation: clients only pass it back to the broker.
 	protocol.SendMessage:        sendV1,
 	protocol.SendReplyMessage:   sendV1,
 	protocol.SendMessageV2:      sendV2,
@@ -175,8 +177,8 @@ var requests = map[int32]*entry{
 	protocol.QueryConsumeTimeSpan:          {fields: usualFields, response: inResponse(shortTimeSpans)},
 	protocol.InvokeBrokerToResetOffset:     {fields: usualFields, response: inResponse(shortOffsets)},
 
-	// Refuse the following requests if they name a namespace. They show the internals of a broker. Only mqadmin sends
-	// them, and it cannot set a namespace.
+	// Refuse the following requests if they are sent with a namespace, because they show the internals of a broker.
+	// Only mqadmin sends these requests, and mqadmin cannot set a namespace.
 	protocol.GetBrokerConsumeStats: nil,
 	protocol.QueryConsumeQueue:     nil,
 	protocol.GetBrokerLiteInfo:     nil,

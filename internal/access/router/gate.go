@@ -26,8 +26,8 @@ type ClusterKey interface {
 	// In reports whether a peer's TLS certificates prove that it knows the cluster key. Servers and the command-line
 	// tool derive their TLS key pair from the cluster key, so In looks for that pair's public key in certs.
 	In(certs []*x509.Certificate) bool
-	// Retired reports whether the certificates belong to a cluster key that has been replaced since the TLS
-	// handshake.
+	// Retired reports whether a peer's TLS certificates belong to a cluster key that has been replaced since the TLS
+	// handshake. The Gate closes such a connection, so that the peer connects again with the new key.
 	Retired(certs []*x509.Certificate) bool
 	// Missing returns the error with which to refuse a caller that lacks the cluster key. It returns nil if the key is
 	// not required. The arguments are the caller's address and, for the error text, the name of the request.
@@ -63,7 +63,7 @@ type Gate struct {
 	AllowLocalAdmin bool
 	// OnRefusal is called when the Gate refuses a request for one of these reasons:
 	//   - The caller lacks the cluster key.
-	//   - A request that only servers may send has arrived at a listener, a port for clients.
+	//   - A request that only servers may send has arrived at a port that is meant for clients (see package listener).
 	//
 	// It is not called if a user is unknown or lacks a right, because Guard reports those refusals. OnRefusal may be
 	// nil, and must not block.
@@ -154,10 +154,11 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	}
 	k := g.Guard.Begin(auth.Caller(c), r.codeName)
 	k.Signed(fields, req.Body)
-	// A client whose request names no user is identified by its TLS certificate. That works only if the client is
-	// connected directly: a certificate with the cluster key, or that of a forwarding server, identifies no user.
+	// If the request names no user, identify the client by its TLS certificate. Skip that in two cases, in which the
+	// certificate identifies no user: the caller has the cluster key, or another server has forwarded the request.
 	//
-	// The test of k.User() only saves the lookup. Certified never replaces a user that the request has named.
+	// The condition on k.User() only avoids a needless lookup. Certified never replaces a user that the request has
+	// named.
 	if !c.HasKey && !identityInHeader && !forwarded && k.User() == "" {
 		if user, ok := g.certUser(x.Conn); ok {
 			k.Certified(user)
@@ -169,16 +170,18 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	// namespace. Skip this work for an unknown caller, whose request is refused below anyway.
 	if !k.Anonymous() {
 		if err := g.translate(x, r); err != nil {
-			_ = k.End() // ignore the result, because no right has been checked yet
+			_ = k.End() // release k; its result does not matter, because no right has been checked yet
 			return err
 		}
 	}
-	// Any client can set ForwardedMark, so the mark counts only on the kinds of request that replicas forward.
+	// ForwardedMark alone does not prove that a replica has sent the request, because any client can set that remark.
+	// So believe it only for the kinds of request that replicas forward to their master.
 	fromReplica := identityInHeader || (forwarded && r.Access.ServedBy != AnyServer)
 	// Some requests run for a long time, such as a long-polling pull. Tell the Guard to watch their connection. If the
 	// user loses a needed right, the Guard ends the request by closing the connection.
 	//
-	// A request from a replica needs no watching, because it waits at the master for at most one second.
+	// A request that a replica has forwarded needs no watching, because it does not run long: the master lets it wait
+	// for at most one second.
 	if r.Rights.Lasts && !fromReplica {
 		k.Lasts(x.Conn)
 	}

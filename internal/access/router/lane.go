@@ -116,7 +116,8 @@ func (l *Lane) submit(r *Router, route *route, x *remoting.Exchange) error {
 	// refusing the newest requests of the busiest connection. That is the connection with the most waiting requests, or
 	// with the most waiting bytes if only MaxBytes is exceeded.
 	//
-	// popLargest returns nil if the connection of x is itself among the busier ones. Then x is refused.
+	// Refuse x itself if popLargest returns nil. That happens if the connection of x already has at least the average
+	// load of the waiting connections, or almost as much as the busiest one.
 	for !full && l.running >= l.cfg.Workers && (l.queue.n >= l.cfg.Capacity || l.queue.bytes+size > l.cfg.MaxBytes) {
 		if j := l.queue.popLargest(x.Conn.ID(), l.queue.n < l.cfg.Capacity); j != nil {
 			refused = append(refused, j)
