@@ -138,12 +138,13 @@ type needs struct {
 func (n needs) topic(name string) { n.check.Need(n.actions, auth.Topic, []byte(name)) }
 func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(name)) }
 
-// both checks the caller's rights on a topic and on a consumer group. Use it only for a request that cannot return the
-// retry messages of another group, such as an acknowledgement.
+// both checks the caller's rights on a topic and on a consumer group.
 //
-// The reason is that two groups can share a retry topic. For example, %RETRY%a_b holds the retries of group "a_b", and
-// also the POP retries of group "a" in topic "b". Normally, a request for this topic needs rights on both groups. This
-// method requires them only on the given group.
+// If the topic is a retry topic that two groups share, the check is less strict than usual. For example, %RETRY%a_b
+// holds the retries of group "a_b", and also the POP retries of group "a" in topic "b". Normally, a request for this
+// topic needs rights on the two groups. This method requires rights only on the given group.
+//
+// So use it only for a request that cannot return the retry messages of another group, such as an acknowledgement.
 func (n needs) both(topic, group string) {
 	n.check.AsMember([]byte(group))
 	n.topic(topic)
@@ -191,8 +192,9 @@ func needSend(
 		if properties, _ := req.Fields.Get(propertiesField); bytes.Contains(properties, dispatch) {
 			queues(properties)
 		}
-		// A batch is not decoded here, so the names of its LMQs are unknown. If it may list any, require the right to
-		// send to all topics.
+		// The messages in a batch can name light message queues (LMQs) too. This check does not decode the batch, so it
+		// does not know those names. If the name of the property that lists LMQs appears anywhere in the body, require
+		// the right to send to all topics.
 		batch, _ := req.Fields.Get(batchField)
 		if bytes.EqualFold(batch, []byte("true")) && bytes.Contains(req.Body, dispatch) {
 			k.Need(actions, auth.Topic, nil)

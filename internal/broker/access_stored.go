@@ -149,8 +149,9 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	if inline && !c.store.RecordInMemory(offset) {
 		return router.ErrWouldBlock
 	}
-	// An offset below logBegin is read from the tiered store. It needs no proof from a consume queue, because the
-	// tiered store returns data only if a real record starts there.
+	// For a message in the local log, IsQueued below verifies that the offset is the start of a real record, and not a
+	// place inside a message body. An offset below logBegin needs no such check. It is read from the tiered store,
+	// which returns data only if a real record starts there.
 	logBegin, _ := c.store.LogRange()
 	encoded, err := c.store.View(offset)
 	var record message.Record

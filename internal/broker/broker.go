@@ -91,15 +91,15 @@ type Deps struct {
 	Slaves net.Listener
 	// Server is the id of the server that runs this broker. The broker reports it to the controllers when it registers.
 	Server string
-	// Groups is the number of broker groups that this server is configured to run. The broker only reports it to the
-	// controllers when it registers. If servers report different numbers, the highest wins (see
-	// controller.State.GroupCount).
+	// Groups is the number of broker groups that this server is configured to run. The broker does not use the number
+	// itself, but reports it to the controllers when it registers. If servers report different numbers, the controllers
+	// use the highest (see controller.State.GroupCount).
 	Groups int
 	// ClockOffset, if set, returns how far the clock of this machine is ahead of the clocks of most other servers. The
 	// broker reports a large offset to the controllers.
 	ClockOffset func() time.Duration
-	// Copying, if set, reports whether a replica of the broker group is being moved to this server. The result rate
-	// limits how fast that replica may copy the log, in bytes per second. A rate of 0 means no limit.
+	// Copying, if set, reports whether a replica of the broker group is being moved to this server. It also returns the
+	// maximum rate at which that replica may copy the log, in bytes per second. A rate of 0 means no limit.
 	Copying func() (moving bool, rate int64)
 	// Key is the cluster key, with which servers authenticate each other. It is nil if the cluster has no key.
 	Key *clusterkey.Key
@@ -273,8 +273,8 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	// This check cannot be part of Config.Validate. A starting server may call Validate before it has learned the
-	// controllers' addresses from the controller in its own process.
+	// Check the controllers' addresses here, because Config.Validate can run before they are known. A server that runs
+	// a controller itself gets the addresses from that controller, later during its start.
 	if cfg.Replication.Controller && len(cfg.Replication.Controllers) == 0 {
 		return nil, errors.New("enableControllerMode=true needs controllerAddr, the addresses of the controllers")
 	}
@@ -286,12 +286,12 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	for _, step := range []func(context.Context, *Deps) error{
 		// Lock the directory before any file is opened, because another broker may be using it.
 		b.lockDirectory,
-		b.openInventory, // before any state file is read, because it repairs them
+		b.openInventory, // repairs damaged state files, so it must run before any of them is read
 		b.openFormat,
 		b.followSettings,
 		b.inheritSettings,
 		b.createClientTables,
-		b.openTables, // before the store, because recovery needs to know which topics exist
+		b.openTables, // must run before openStore, because log recovery needs to know which topics exist
 		b.createRegistrar,
 		b.addLocalTables,
 		b.openTier,
@@ -367,10 +367,12 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := remoting.DefaultConfig()
 	rc.Logger = b.log
 	rc.Sign = router.Signer(b.gate.Guard.Credentials())
-	// Identify this broker as Goddard. Other servers recognize it by LanguageGo together with the default rc.Version.
+	// Identify this broker as Goddard. Other servers recognize Goddard by LanguageGo together with the default
+	// rc.Version.
 	//
-	// A stopping Goddard server then waits for this broker to close the connection (see remoting.Server.Shutdown). That
-	// wait lets the broker learn whether its last request was executed.
+	// This matters when the other server stops. It does not close the connection of a Goddard peer at once, but asks
+	// the peer to close it (see remoting.Server.Shutdown). So this broker still gets the response to its last request,
+	// and knows whether that request was executed.
 	rc.Language = remoting.LanguageGo
 	b.client = remoting.NewClient(nil, d.Key.Dial, rc)
 	b.registrations = remoting.NewClient(nil, d.Key.Dial, rc)
@@ -390,8 +392,8 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	return nil
 }
 
-// createRole creates b.role, which decides whether the broker is the master. It also adds the callbacks that the store
-// needs from b.role to forStore. So it must run before the store is opened.
+// createRole creates b.role, which decides whether the broker is the master. The store needs some callbacks from
+// b.role, and createRole adds them to forStore. So createRole must run before the store is opened.
 func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 	b.role, err = role.New(role.Deps{
 		Memory:  d.Memory,

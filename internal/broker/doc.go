@@ -35,8 +35,8 @@
 // may have run before the data was stored.
 //
 // To decide whether a send waits for the disk, use store.Message.NoWait, never the message property WAIT. The two
-// differ when the broker copies a delayed or sent-back message. The copy has WAIT=false, as in RocketMQ. It must still
-// wait for the disk, because the original is not delivered again.
+// differ when the broker copies a delayed or sent-back message. The copy has WAIT=false, as in RocketMQ, but the broker
+// must still wait for the disk. The original is not delivered again, so losing the copy would lose the message.
 //
 // Settings can change while the broker runs, so get them from Broker.cfg, a config.Live, each time they are needed. Its
 // method Load returns the values in effect. Its method Configured also includes the changes that take effect only at

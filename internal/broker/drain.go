@@ -53,8 +53,8 @@ func (s *Server) Drain() {
 // own clients that connect directly with the remoting protocol: they refresh their routes only every 30 s, even after
 // an error. Drain gives them time for that refresh.
 //
-// The result is always false if shutdownWaitTimeSeconds is 0. It is also false on a slave. A master that has just
-// handed over its role still counts as a master here.
+// The result is always false if shutdownWaitTimeSeconds is 0, or if the broker is a slave. A stopping master that has
+// handed over its role does not count as a slave, so the result can be true for it.
 //
 // The following clients do not count as slow:
 //   - Goddard's SDK, which finds the new master at once.

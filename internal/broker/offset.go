@@ -65,9 +65,9 @@ func (h *offsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Comm
 		return nil, role.ErrFollower
 	}
 	if group := string(req.ConsumerGroup); h.sides.IsLane(group) {
-		// The group is a consumer lane: it takes some of the messages of another group, to test a new version of an
-		// application. It starts at the position in the commit log that the master saved when the lane was created.
-		// Converting that position to a queue offset may need a read from disk.
+		// The group is a consumer lane: a group that takes some of the messages of another group, to test a new version
+		// of an application. When the lane was created, the master saved a position in the commit log. The lane starts
+		// to read there. Converting that position to a queue offset may need a read from disk.
 		if inline {
 			return nil, router.ErrWouldBlock
 		}
@@ -89,8 +89,10 @@ func (h *offsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Comm
 	//  3. The gateway asks for the end of the queue, and starts there, after the message.
 	emptyLight := end <= 0 && protocol.IsLMQ(name) && x.Request.Version < protocol.V5_0_0
 	// In a new queue, start at offset 0. The group then also gets the messages that were sent just before its first
-	// consumer connected. A queue counts as new if its message at offset 0 still exists and is near the end of the
-	// commit log.
+	// consumer connected.
+	//
+	// A queue counts as new if its message at offset 0 still exists and is recent. A message is recent if the log
+	// written after it is no larger than accessMessageInMemoryMaxRatio percent of the machine's memory.
 	if emptyLight || (first <= 0 && h.store.Recent(name, req.QueueID, 0)) {
 		return offsetAnswer(0), nil
 	}
@@ -118,8 +120,10 @@ var resetPending = &remoting.Command{
 }
 
 // isBrokerGroup reports whether a consumer group is the system group that tracks transactions. Only the broker itself
-// may commit the offset of that group. At its next start, the broker treats all transactions before that offset as
-// ended, so a wrong offset from a client would lose pending transactions.
+// may commit the offset of that group.
+//
+// The offset is a position in the queue of half messages. At its next start, the broker treats all transactions before
+// that position as ended. If a client could move the offset forward, pending transactions would be lost.
 func isBrokerGroup[T string | []byte](group T) bool { return string(group) == protocol.GroupSysTrans }
 
 var errBrokerGroup = protocol.Errorf(protocol.NoPermission,
@@ -140,7 +144,9 @@ func (h *offsetHandler) update(x *remoting.Exchange) (*remoting.Command, error) 
 	case req.Kept && protocol.IsMemberGroup(string(req.ConsumerGroup)):
 		return nil, protocol.CheckGroup(string(req.ConsumerGroup))
 	case req.Kept && h.role.FollowsElectedMaster():
-		return nil, role.ErrFollower // the slave that forwarded this offset keeps it for the real master
+		// A slave has forwarded a consumer's offset to this broker, but this broker is not the master. After the error,
+		// that slave keeps the offset until it can send it to the master.
+		return nil, role.ErrFollower
 	case req.Kept && req.HasQueueID && req.HasOffset:
 		h.state.CommitKept(&offset.Kept{
 			Topic:      string(req.Topic),
@@ -194,8 +200,9 @@ func hasAmbiguousKey(topic string, group []byte) bool {
 // whenCommitted returns nil and sends the response later. A oneway request gets no response.
 func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 	if h.role.FollowsElectedMaster() && !x.ReplyTo().Oneway() {
-		// This slave forwards the offset to its master. Respond only when the master has it, because the next consumer
-		// of the queue asks the master where to begin.
+		// This broker is a slave, and forwards the offset to its master. Respond only when the master has the offset.
+		// If another consumer takes over the queue, it asks the master where to begin, and must not get an older
+		// offset.
 		h.state.WhenMasterHasKept(answerUnless(x, okEmpty))
 		return nil
 	}

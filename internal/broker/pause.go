@@ -43,15 +43,16 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	if !req.Resume {
-		// Refuse the pause until the whole cluster runs a release that supports pausing. h.check rejects group settings
-		// that the cluster does not support yet, so let it check sample settings that have a paused member.
+		// Refuse the pause until the whole cluster runs a release that supports pausing. To find that out, build sample
+		// group settings with a paused member. h.check rejects them if the cluster does not support pausing yet.
 		if err := h.check(protocol.NewSubscriptionGroupConfig(req.Group).WithPausedList(req.Member)); err != nil {
 			return nil, err
 		}
 	}
 	pause := func(before *group.Config) (*group.Config, error) {
-		// One request can change the group on several brokers. For a broker that lacks the group, there are no previous
-		// settings. Start from this broker's settings then.
+		// One request can pause the member on several broker groups, and this function computes the new settings for
+		// each of them. If a broker group does not have the consumer group yet, before is nil. The settings on this
+		// broker are then the starting point.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,
@@ -59,8 +60,8 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	change := h.sharing.define(metadata.Groups, req.Group, settings, func() error { return h.groups.Pause(&req) })
 	decide := change.decide
 	change.decide = func(ctx context.Context, groups []string, all bool) (converge.Decision, error) {
-		// This broker may have auto-created the consumer group a moment ago, so the controllers may not know it yet.
-		// Report this broker's changes to them before asking them to record the pause.
+		// The controllers record the pause, so they must know the consumer group. They may not know it yet if this
+		// broker has auto-created it a moment ago. So first report this broker's changes to them.
 		h.sharing.master.Report(ctx)
 		return decide(ctx, groups, all)
 	}

@@ -118,8 +118,9 @@ func (h *pullHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 // firstBroadcastOffset returns the offset at which a new client in broadcasting mode starts to read a queue. Usually
 // that is the end of the queue.
 //
-// In a new queue, the client starts at 0. A queue counts as new if its message at offset 0 still exists and is near the
-// end of the commit log.
+// In a new queue, the client starts at 0. A queue counts as new if its message at offset 0 still exists and is recent.
+// A message is recent if the log written after it is no larger than accessMessageInMemoryMaxRatio percent of the
+// machine's memory.
 func (b *Broker) firstBroadcastOffset(topic string, queue int32) int64 {
 	first, end := b.store.QueueRange(topic, queue)
 	if first <= 0 && b.store.Recent(topic, queue, 0) {

@@ -100,8 +100,8 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 // serveAfterReconnect postpones a reply while the requester, the client that waits for it, is reconnecting. It does not
 // block: a goroutine serves the reply when the client is back, or at the latest after requesterWait.
 //
-// A client reconnects like this when it has reached the broker through another Goddard server (see package listener),
-// and that server stops.
+// This happens if the requester was connected to the broker through another Goddard server (see package listener). When
+// that server stops, the requester has to connect again through a different one.
 func (h *replyHandler) serveAfterReconnect(x *remoting.Exchange, requester []byte) error {
 	memory, ok := x.ReserveCopy()
 	if !ok {

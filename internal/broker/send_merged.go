@@ -78,7 +78,8 @@ func (h *mergedHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	reply.memory = x.Conn.Account().Reservation()
 	if !reply.memory.GrowExact(len(req.Messages) * produce.MergedBytes) {
 		reply.release()
-		// Make the client send each message separately. For small messages, that works even when memory is short.
+		// There is not enough memory for the merged request. Decline it, so that the client sends each message
+		// separately. A single small message is accepted even when memory is short.
 		return nil, produce.ErrDeclined
 	}
 	if err := h.sender.StartMerged(req, reply); err != nil {

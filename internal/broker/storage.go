@@ -288,8 +288,9 @@ func (c *TopicConfig) traceTopic() string {
 	return ""
 }
 
-// addLocalTables registers with b.state the data that each broker keeps only for itself, such as its statistics. This
-// data is not replicated to the other brokers of the group.
+// addLocalTables registers with b.state the data that is not replicated to the other brokers of the group, such as the
+// statistics. b.state then passes on the events that concern this data. For example, it reports a deleted topic, so
+// that the topic's statistics are removed.
 func (b *Broker) addLocalTables(context.Context, *Deps) error {
 	lost := &unconsumed{
 		logger: b.log,
@@ -364,11 +365,11 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 // startRole brings the broker's tables (topics, offsets and so on) up to date, by replaying the changes that are
 // recorded in the log. It then starts the broker in its initial replication role, such as master or slave.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// When a topic is deleted and created again, its consumer groups must be reset to the new topic's first message. A
-	// hook of the topic table does that. The replay in b.state.Open can create topics before the normal hooks are set,
-	// so set a temporary one.
+	// When a topic is deleted and created again, its consumer groups must be reset to the new topic's first message.
+	// The hook Created of the topic table does that. But b.state.Open below replays topic changes from the log before
+	// the normal hooks are set. So set a temporary hook for the replay.
 	//
-	// Without it, the groups would get messages twice:
+	// Without this hook, the groups would get messages twice:
 	//  1. The replay deletes a topic and creates it again. The offset table still lists the topic as deleted.
 	//  2. The groups read the new topic.
 	//  3. At the next start, openTables finds that the deleted topic exists again, and only now resets the groups.
@@ -378,7 +379,8 @@ func (b *Broker) startRole(context.Context, *Deps) error {
 	if err := b.state.Open(b.store); err != nil {
 		return err
 	}
-	// The replay is over, so remove the temporary hook. createParts later sets the hooks for normal operation.
+	// b.state.Open has replayed the topic changes from the log, so remove the temporary hook that was set above.
+	// createParts later sets the hooks for normal operation.
 	b.topics.SetHooks(topic.Hooks{})
 	return b.role.Start()
 }

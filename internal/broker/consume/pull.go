@@ -24,8 +24,8 @@ import (
 type Request struct {
 	protocol.PullRequest
 	Peer Peer
-	// Account counts the messages that the pull reads towards the server's memory limit, until they have been passed to
-	// the Reply. It may be nil.
+	// Account enforces the server's memory limit. The messages that the pull reads count against that limit until they
+	// have been passed to the Reply. Account may be nil.
 	Account *budget.Account
 	Arrived time.Time
 	Lite    bool // true if the request comes from a lite pull consumer
@@ -207,10 +207,10 @@ func (h *Reader) find(p *attempt) (slow bool, err error) {
 	heldSlow := !first && p.held.Slow
 	peerNotReading := !p.req.Inline && p.req.Peer.Backlogged()
 	if peerNotReading || (heldSlow && h.d.PendingPulls.Closing()) {
-		// A consumer that reads its connection too slowly gets no messages. Its unsent responses already pile up in the
-		// broker's memory, and it may have thousands more pulls waiting.
-		//
-		// A pull with an expensive filter gets none while the broker is stopping, so that it does not delay the stop.
+		// Return no messages in two cases:
+		//   - The consumer reads from its connection too slowly. Its unsent responses already pile up in the broker's
+		//     memory, and it may have thousands more pulls waiting.
+		//   - The broker is stopping, and the pull has an expensive filter. Evaluating the filter would delay the stop.
 		h.setNoMessage(p)
 		return false, nil
 	}

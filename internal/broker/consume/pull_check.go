@@ -173,8 +173,8 @@ func (h *Reader) recheck(p *attempt) *pullRefusal {
 	return nil
 }
 
-// isMember reports whether the client on conn counts as a member of a consumer group, for the setting
-// rejectPullConsumerEnable:
+// isMember reports whether the client on conn counts as a member of a consumer group. With the setting
+// rejectPullConsumerEnable, the broker refuses the pulls of non-members, except in predefined groups. The rules are:
 //   - In a group of pull consumers, the client must have joined with a heartbeat on conn.
 //   - In a group of push consumers, every client counts as a member.
 //   - If nobody has joined the group, consumers is nil and the result is false.
@@ -190,9 +190,9 @@ func groupOffline() *pullRefusal {
 // subscription sets p.filter, or returns a refusal. If the request carries a subscription, the filter comes from the
 // request. Otherwise the filter comes from the heartbeats of the consumer group's members.
 //
-// Members of a group may have different subscriptions for a while, for example during a deployment. A pull is then
-// filtered by the subscription of the member that sent it. With another member's subscription, the pull could skip
-// messages that its sender wants.
+// Members of a group may have different subscriptions for a while, for example during a deployment. Each member's pulls
+// are then filtered by that member's own subscription. With another member's subscription, a consumer could skip
+// messages that it wants.
 func (h *Reader) subscription(p *attempt, consumers *group.Consumers) *pullRefusal {
 	if p.req.SysFlag&protocol.PullSubscription != 0 {
 		var err *protocol.Error
@@ -230,8 +230,8 @@ func (h *Reader) subscription(p *attempt, consumers *group.Consumers) *pullRefus
 		return refusePull(protocol.SubscriptionNotLatest, "the consumer's subscription not latest")
 	}
 	var err *protocol.Error
-	// The broker keeps only one compiled SQL92 expression for each consumer group and topic. If this member has
-	// subscribed with a different expression, parse that one.
+	// The broker keeps only one compiled SQL92 expression for each consumer group and topic. The member that has sent
+	// this pull may have subscribed with a different expression. In that case, parse the member's own expression.
 	if own != nil && own != sub && !protocol.IsTagExpression(own.ExpressionType) {
 		p.filter, err = h.d.Filters.Parse(group, topic, []byte(own.ExpressionType), []byte(own.SubString))
 	} else {

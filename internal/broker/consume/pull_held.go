@@ -33,8 +33,8 @@ type heldPull struct {
 	group    string
 	filter   Filter
 	maxCount int32
-	// largeCount is the request's LargeMessages, with which Goddard's clients ask for more messages per pull than the
-	// broker normally returns. If it is greater than maxCount, it replaces maxCount.
+	// largeCount is the field LargeMessages of the request. Goddard's clients set it to get more messages per pull than
+	// the broker normally returns. If largeCount is greater than maxCount, the pull uses largeCount as its limit.
 	largeCount int32
 	// client is the consumer's client id. It is set only in broadcasting mode.
 	client  string
@@ -45,7 +45,8 @@ type heldPull struct {
 	// requested is the queue offset that the client has asked for. It never changes. In contrast, the embedded
 	// Pull.Offset advances past the messages that the SQL92 filter rejects while the pull is held.
 	requested int64
-	// timeoutAt is when the pull's timeout ends, on the clock of longpoll.Now. Pull.Deadline may be earlier.
+	// timeoutAt is when the pull's timeout ends, on the clock of longpoll.Now. Pull.Deadline, the time at which the
+	// pull is resumed, may be earlier, for example to check a rate limit again.
 	timeoutAt  int64
 	maySuspend bool
 	// waitedForMessages is true once the pull has waited for new messages. A wait for memory, or for a goroutine that
@@ -101,16 +102,18 @@ func (h *Reader) hold(p *attempt, wantsWait bool) (ok bool, err error) {
 	switch {
 	case held == nil && wantsWait:
 		held = h.newHeld(p)
-		// A pull can ask for messages older than this broker's first message, because another replica may still have
-		// them (see Reader.keepOffset). A new message does not help that pull, so resume it only when its timeout ends.
+		// The pull may wait because it asks for messages that are older than this broker's first message. The broker
+		// does not move such a consumer forward if another replica may still have them (see Reader.keepOffset). A new
+		// message does not help this pull, so resume it only when its timeout ends.
 		if p.result.Min > p.read.Offset {
 			held.DeadlineOnly = true
 		}
 	case wantsWait && p.pause > 0 && longpoll.Now() < held.timeoutAt:
-		// The pull has waited before, and must still get no messages. For example, its group has reached its rate
-		// limit, or an operator has paused the consumer. Hold the pull again.
+		// The pull was held before, and is still not allowed to get messages. For example, its group has reached its
+		// rate limit, or an operator has paused the consumer. Hold the pull again.
 	case held == nil || !p.wasRead || !p.filtersRecords() || longpoll.Now() >= held.Deadline:
-		// This is the usual case: a new pull that need not wait, or a pull that has already waited. Answer it.
+		// Answer the pull now. This is the usual case: either the pull is new and need not wait, or it was held and its
+		// wait is over.
 		return false, nil
 	case held.waitedForMessages && p.result.Status == store.NoMatchedMessage:
 		// New messages have arrived, but none is for this pull: its SQL92 filter has rejected them, or a canary release

@@ -76,8 +76,8 @@ type Members struct {
 	// which they reached this broker is stopping. Reply messages for them wait for the new connection (see
 	// ProducerMoves).
 	//
-	// Each reconnect is expected only for a limited time, and these times can overlap. The value counts how many of
-	// them are still running.
+	// Each time a producer loses such a connection, the broker adds 1 to the value and starts a timer that subtracts 1
+	// again. So the producer stays in the map until its last timer has fired.
 	reconnecting map[string]int
 	size         int // the memory that all memberships need, in bytes
 }
@@ -117,6 +117,9 @@ func (m *Members) Join(c Client, ms Membership, now time.Time) (known bool) {
 		}
 		// The connection may have closed just before the client joined this group. Disconnect has then already run, and
 		// has not removed the client from this group. So call Disconnect again.
+		//
+		// If the connection is open, the client may have moved to it from a stopping server. Its old, closed connection
+		// was kept in the group until now (see DisconnectAfter), so remove that connection.
 		if c.Conn.Closed() {
 			m.Disconnect(c.Conn)
 		} else {

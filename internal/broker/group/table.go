@@ -92,7 +92,7 @@ type Table struct {
 	// creations lets Durable check whether a new consumer group is on disk yet. It is changed with mu held.
 	//
 	// The keys are the names of the groups created since Open. Each value is a uint64: the sequence number of the
-	// group's creation in the table's journal.
+	// journal entry that has created the group. The group is on disk once that entry is.
 	creations sync.Map
 }
 

@@ -99,9 +99,9 @@ func (l *PendingPulls) shard(topic string, queueID int32) *shard {
 // Hold adds p to the held pulls. A message that arrives from now on resumes p. A message that arrived just before the
 // call does not. So after Hold, the caller must check the queue again, and call Wake if there is a new message.
 //
-// All connections share Config.Capacity slots for held pulls. To leave room for others, a connection gets another slot
-// only while it has fewer than are still free. So with 1000 slots, a single connection can hold at most 500 pulls.
-// Beyond that, Hold returns ErrFull.
+// All connections share Config.Capacity slots for held pulls. To leave room for other connections, Hold returns ErrFull
+// if the connection of p already uses at least as many slots as are still free. For example, with 1000 slots, a single
+// connection can hold at most 500 pulls.
 func (l *PendingPulls) Hold(p *Pull) error {
 	if !l.held.Take(p.ConnID, l.cfg.Capacity()) {
 		return ErrFull

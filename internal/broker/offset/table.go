@@ -52,9 +52,9 @@ type Options struct {
 
 	// ReadsLite reports whether a consumer group reads lite topics, which are small streams inside a parent topic.
 	//
-	// The clients of these groups keep no offsets of their own. So when a lite topic is deleted, the table need not
-	// remember these groups. It remembers other readers of a deleted topic, to keep their clients from continuing at
-	// old offsets if the topic is created again.
+	// When a topic is deleted, the table normally remembers the groups that have read it. Their clients may still have
+	// old offsets in memory, and must not continue there if the topic is created again. Clients that read lite topics
+	// keep no offsets of their own, so the table need not remember their groups when a lite topic is deleted.
 	//
 	// ReadsLite is called with locks held, and must not block. A nil function means false.
 	ReadsLite func(group string) bool
@@ -79,8 +79,9 @@ type Options struct {
 	// Recorded reports whether the broker writes the changes of this table to the commit log, for the slaves to copy.
 	// If so, the table keeps its changes until the broker fetches them with TakeChanges. A nil function means false.
 	Recorded func() bool
-	// LogOffset returns a physical offset in the commit log. The table contains all changes that were logged before
-	// that position. The position is saved in the offset file, so that the next start can replay the later changes.
+	// LogOffset returns the position in the commit log (a physical offset) up to which the table is current: the table
+	// contains all changes that were logged before it. The position is saved in the offset file. At the next start, the
+	// broker replays the changes that were logged after it.
 	//
 	// If the log has no records for this table, LogOffset returns -1. A nil function means the same.
 	LogOffset func() int64
@@ -102,10 +103,10 @@ type Table struct {
 	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
 	byTopic, byGroup index
 	deleted          deletedTopics
-	// unsavedMarks holds the names of the deleted topics whose mark has changed since it was last saved.
+	// unsavedMarks holds the names of the topics whose entry in t.deleted has changed since it was last saved.
 	//
-	// A mark is an entry in t.deleted. It lists the consumer groups that have read the deleted topic. If the topic is
-	// created again, these groups must start at offset 0, and not at their old offsets.
+	// Such an entry, called a mark, lists the consumer groups that have read a deleted topic. If the topic is created
+	// again, these groups must start at offset 0, and not at their old offsets.
 	unsavedMarks map[string]struct{}
 	version      protocol.DataVersion
 
@@ -131,11 +132,11 @@ type Table struct {
 	file    *statefile.Table
 	// saving holds the changed entries that are being written to the offset file at this moment.
 	saving atomic.Pointer[[]*entry]
-	// savingAt is the position in the commit log that belongs to the write in progress. After that write, the file
-	// contains every change that was logged before this position.
+	// savingAt is the value that logOffset gets if the current write of the offset file succeeds. The file then
+	// contains every change that was logged before this position in the commit log.
 	savingAt int64
-	// logOffset is a position in the commit log. The file on disk contains every change of this table that was logged
-	// before this position.
+	// logOffset is the position in the commit log up to which the offset file on disk is current. The file contains
+	// every change of this table that was logged before this position.
 	logOffset int64
 }
 
@@ -211,7 +212,8 @@ func (e *entry) commitStray(t *Table, queue, queueCount int32, offset int64) (ke
 // the queue id 7 is counted.
 func (e *entry) strayLocked(queueCount int32) (n int) {
 	if len(e.queues) < MaxStray {
-		// The count must be below MaxStray. That is all the caller needs to know, so skip the counting.
+		// The caller only compares the result with MaxStray. With so few queues, that limit cannot be reached, so
+		// return 0 without counting.
 		return 0
 	}
 	for i := range e.queues {
@@ -222,8 +224,8 @@ func (e *entry) strayLocked(queueCount int32) (n int) {
 	return n
 }
 
-// commit sets the committed offset of a queue. With bumpRevision, a change also increases the entry's revision number,
-// by which the POP service notices changes that it has not made itself.
+// commit sets the committed offset of a queue. If bumpRevision is true and the offset changes, commit also increases
+// the entry's revision number. The POP service watches that number to notice when someone else has changed its offsets.
 //
 // If the entry has been removed from the table in the meantime, the method changes nothing and returns false. The
 // caller must then look up the entry again, and repeat the commit.
@@ -365,7 +367,8 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 //  3. The consumers continue at the old offsets, and miss the first messages of the new topic.
 func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 	t.mu.Lock()
-	// restarts lists, by topic, the queues that the group must read from the start because the topic was re-created.
+	// If a topic was deleted and created again, the group must still read its queues from the start, even after the
+	// group's offsets are removed. restarts collects these queues by topic, so that they can be reset again below.
 	restarts := map[string][]int32{}
 	if hasMembers {
 		for _, e := range t.byGroup.with(group) {

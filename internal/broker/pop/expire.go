@@ -83,7 +83,8 @@ type expirer struct {
 	// %RETRY%GROUP is the retry topic of pull consumers. POP consumers do not read it, so the expirer forwards its
 	// messages to the group's POP retry topics (see forward.go). Without a reset, it forwards each message only once.
 	wasReset map[key]bool
-	// unconfirmed keeps the expirer from forwarding messages twice after an error. Its keys are queues of %RETRY%GROUP.
+	// unconfirmed keeps the expirer from forwarding messages twice after an error. Its keys are queues of %RETRY%GROUP,
+	// the retry topic of pull consumers. It is used as follows:
 	//  1. The expirer copies a range of messages from one of these queues to the POP retry topics.
 	//  2. The disk or the replicas fail to confirm the copies. The expirer stores the range here.
 	//  3. On its next attempt, the expirer finds the range here, and only waits for the confirmation again.
@@ -189,9 +190,9 @@ func (e *expirer) round() (removed int, full bool, err error) {
 	list, ordered := e.table.ended(e.d.Now(), expiryBatch, e.retries)
 	e.unlock()
 	if len(list) > 0 {
-		// Before copying the messages, write the current end times of their leases to the log. A new master recognizes
-		// a copy only if it was stored after the end of the lease. With an outdated end time, a message could be
-		// retried twice:
+		// Before copying the messages to the retry or dead-letter topic, write the current end times of their leases to
+		// the log. After a failover, the new master looks for copies that already exist, but only for those that were
+		// stored after the end of the lease. If the log had an outdated end time, a message could be retried twice:
 		//  1. A lease's end moves from 10:05 to 10:01, for example in shortenFutureLeases. The log still says 10:05.
 		//  2. At 10:01, this broker copies the message to the retry topic, and crashes.
 		//  3. The next master ignores that copy, which is older than 10:05, and copies the message again.
@@ -203,8 +204,9 @@ func (e *expirer) round() (removed int, full bool, err error) {
 		removed, err = e.finish(copies)
 		// Wait until the removal of these leases is in the log, before copying the next batch of messages.
 		//
-		// After a crash, at most one batch of messages is then copied but still has its leases. The next master relies
-		// on this: it looks for existing copies only among the last expiryBatch messages of a queue (see copiedBefore).
+		// So a crash leaves at most one batch of messages that were copied but still have their leases. The next master
+		// relies on this limit. To avoid copying these messages again, it searches for their copies, but only among the
+		// last expiryBatch messages of a queue (see copiedBefore).
 		if removed > 0 {
 			err = errors.Join(err, e.commit())
 		}
@@ -293,8 +295,8 @@ func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
 	if c.message, err = e.copyOf(&r, &c.expiry); err != nil {
 		return false, err
 	}
-	// Call isDue again, because the message's topic may have been deleted while copyOf ran. copyOf can take long if it
-	// has to create the retry or dead-letter topic.
+	// Check again that the message still has to be copied (isDue). Its topic may have been deleted while copyOf ran,
+	// which can take long if copyOf has to create the retry or dead-letter topic.
 	return e.isDue(&c.expiry) && !e.copiedBefore(c), nil
 }
 
@@ -353,19 +355,19 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		limit -= maxMemberProperty
 	}
 	if len(m.Properties) > limit {
-		// All properties together are too large. Remove those that were just added: the time of the first pop and the
-		// group's name.
+		// The properties of the copy exceed the size limit. Remove the two that were just added: the time of the first
+		// pop and the group's name.
 		//
-		// Also remove PropRetryTopic, or POP consumers could miss this retry. POP and pull consumers can share a retry
-		// topic. There, a message that has PropRetryTopic but no group name goes to the pull consumers (see
-		// retry.Filter).
+		// Without the group's name, PropRetryTopic must be removed too, or POP consumers could miss this retry. POP and
+		// pull consumers can share a retry topic. In a shared topic, retry.Filter gives a message to the pull consumers
+		// if it has PropRetryTopic but no group name.
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	deadLetter := x.deadLetter
 	if group != x.queue.group && !nameMember(&m, s.d.Broadcast.Label(x.queue.group), b.PropertyLimit) {
-		// In this group, every member gets every message. A retry must name the member that did not acknowledge the
-		// message, or all members would get the retry. The properties have no room for that name, so make the message a
-		// dead letter.
+		// The group has deliver.to=all, so every member gets every message. A retry must name the member that did not
+		// acknowledge the message, or all members would get the retry. Adding that name would make the properties too
+		// large, so make the message a dead letter instead.
 		deadLetter = true
 	}
 	if deadLetter || (!x.uncounted && r.ReconsumeTimes >= s.retries(group)) {

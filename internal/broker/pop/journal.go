@@ -38,9 +38,9 @@ func (waiterFunc) Flush()                {}
 //
 // If a state record cannot be written, its changes stay in table.out, and the next record repeats them. Dropping them
 // could lose a message:
-//  1. The dropped change marks message 5 as unacknowledged.
+//  1. The dropped change gives message 5 a lease, which means that the message waits for its acknowledgement.
 //  2. A later change, which reaches the log, says that all messages before 7 were delivered.
-//  3. After a restart, message 5 counts as acknowledged, and is never retried.
+//  3. After a restart, message 5 is delivered and has no lease. So it counts as acknowledged, and is never retried.
 type journal struct {
 	// waiters holds the callers that wait until all changes made so far are committed to the log.
 	waiters []Waiter

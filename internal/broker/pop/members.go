@@ -39,8 +39,9 @@ func (s *Service) groupExists(n name) bool {
 
 // isPaused reports whether an operator has paused the consumer that sent the request.
 //
-// A notification request without a member id is never paused. It only asks whether there are messages, and a proxy
-// sends one on behalf of many clients. Pausing it because of its IP address would stall all these clients.
+// A NOTIFICATION request, which only asks whether there are messages, is never paused if it has no member id. Such a
+// request could be matched only by its IP address, which may be that of a proxy. A proxy sends one request on behalf of
+// many clients, so pausing that request would stall them all.
 func (s *Service) isPaused(r *request) bool {
 	g := s.d.Groups.Get(r.base())
 	if !g.HasPausedMembers() || (r.member.MemberID == "" && !r.takes) {
@@ -116,10 +117,11 @@ func (s *Service) admitMember(p *poll, c settings) error {
 // startMember sets the offsets at which a new member starts to read a topic and its retry topics. It blocks until they
 // are committed. It is used in groups with deliver.to=all, in which each member has its own offsets.
 //
-// Normally the member starts at the first message that was stored at or after the Unix time sinceMillis.
+// The member starts at the first message that was stored at or after the Unix time sinceMillis. The exception is the
+// first member to read the topic: it continues at the group's own offsets, if there are any.
 func (s *Service) startMember(n name, sinceMillis int64) error {
-	// The group may have read the topic as an ordinary group, before it got deliver.to=all. The first member then
-	// continues at the group's old offsets, so that no unread message is skipped.
+	// The group may have offsets from the time before an operator set deliver.to=all. The first member that reads the
+	// topic continues at these offsets, so that no unread message is skipped.
 	continues := !s.d.Broadcast.HasReader(n.base(), n.topic)
 	starts := map[key]int64{}
 	for _, stored := range n.storedTopics() {
@@ -219,7 +221,8 @@ func groupOfHandle(group string, reviveQueue int32) (string, error) {
 	return group, nil
 }
 
-// maxMemberProperty is an upper bound for the bytes of the property ORIGIN_MEMBER, with its name and separators.
+// maxMemberProperty is the most bytes that the property ORIGIN_MEMBER can take, including its name and separators. In a
+// group with deliver.to=all, this property names the member that must receive a retry.
 const maxMemberProperty = 100
 
 // nameMember records which group member has failed to process m, a retry message or a dead letter. It stores the
@@ -245,7 +248,7 @@ func nameMember(m *store.Message, label string, limit int) bool {
 // has the property ORIGIN_MEMBER, which names the member that must receive it. A message without that property, such as
 // a resent dead letter, goes to all members.
 type memberFilter struct {
-	store.Filter // always a retry.Filter, which makes the store call MatchProperties
+	store.Filter // always a retry.Filter; for such a filter, the store checks each message with MatchProperties
 	label        string
 }
 

@@ -45,8 +45,9 @@ type queue struct {
 	// reading is a mutex that a pop holds while it reads messages from the store and moves the cursor past them. It
 	// keeps two pops from taking the same messages.
 	reading vsync.Mutex
-	// contendedSince keeps pops from piling up behind a slow read from tiered storage. It is the time since which pops
-	// that need tiered storage have been waiting for q.reading. After maxContention, they give up.
+	// contendedSince keeps pops from piling up behind a slow read from tiered storage. When a pop needs tiered storage
+	// and finds q.reading locked, it stores the current time here, unless a time is already set. Once that time is more
+	// than maxContention ago, such pops stop waiting for the lock.
 	//
 	// The pop that holds q.reading resets the time to nil when it has finished reading.
 	contendedSince atomic.Pointer[time.Time]
@@ -81,7 +82,7 @@ type demand struct {
 // exhausted reports whether a message of an ordered queue has used up its retries, so that it must not be delivered
 // again. maxRetries is the consumer group's limit.
 //
-// If the next delivery is free and does not count as a retry (l.uncounted), the result is false.
+// The result is false if the next delivery does not count as a retry (l.uncounted).
 func (l *lease) exhausted(maxRetries int32) bool { return !l.uncounted && l.redeliveries >= maxRetries }
 
 // nextRedeliveries returns the redelivery count that the message would have if it were delivered again now. Normally
@@ -131,8 +132,8 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 			// If the oldest unacknowledged message has no retries left, it blocks the queue until a background task
 			// moves it to the dead-letter topic. Make that task check the queue now.
 			//
-			// Usually the check is already scheduled. It is missing if an operator has just lowered the group's retry
-			// limit.
+			// Usually the task has planned to check the queue anyway. But it has not if the message has no retries left
+			// only because an operator has just lowered the group's retry limit.
 			if l.visibleAt <= now && l.exhausted(d.retries) {
 				t.checkBy(q, now)
 			}
@@ -142,11 +143,11 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 	}
 	for l := range q.leases.from(0) {
 		if len(again) > 0 && l.visibleAt <= now && l.nextRedeliveries(now) >= d.retries {
-			// This message has only one attempt left. Hold it back until it can be the first message of a response.
-			// Otherwise this could happen:
+			// This message has only one delivery attempt left. Hold it back until it is the first message of a
+			// response, because an ordered consumer may never get to the later ones. For example:
 			//  1. The pop returns the messages A and B, which uses up the last attempt of B.
-			//  2. The ordered consumer fails on A, and so does not process B.
-			//  3. B becomes a dead letter.
+			//  2. The consumer fails on A, and so does not process B.
+			//  3. B becomes a dead letter, although the consumer has skipped its last attempt.
 			break
 		}
 		again = append(again, l)
@@ -286,8 +287,9 @@ func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (le
 type expiry struct {
 	queue *queue
 	lease
-	// deadLetter is true if the message must go to the dead-letter topic, whatever its ReconsumeTimes. Ordered queues,
-	// for example, need this: they redeliver a message unchanged, so its ReconsumeTimes never reaches the retry limit.
+	// deadLetter is true if the message must go to the dead-letter topic, even if its retry count (ReconsumeTimes) is
+	// below the limit. Ordered queues, for example, need this. They count redeliveries in the lease and deliver the
+	// same stored record again, so the record's ReconsumeTimes never rises.
 	deadLetter bool
 }
 
@@ -318,8 +320,8 @@ func (t *table) ended(now int64, limit int, maxRetries func(group string) int32)
 	return list, ordered
 }
 
-// finish removes the lease l after its message has been copied to another topic, or has left the store. It does nothing
-// if the lease has changed since the caller got l.
+// finish removes the lease l, because its message was copied to another topic or is no longer in the store. It does
+// nothing if the lease has changed since the caller got l.
 func (t *table) finish(q *queue, l lease) {
 	if q.has(l) {
 		t.do(q, atOffset(opRemove, l.offset))

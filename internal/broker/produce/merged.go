@@ -139,7 +139,9 @@ func (h *Sender) startSlot(
 		collector.add(&s.message, slot)
 		return false
 	}
-	collector.appendAll() // the messages of a queue must be stored in the order of the request
+	// This message is appended on its own. Append the collected messages first, because they come earlier in the
+	// request, and the messages of a queue must keep their order.
+	collector.appendAll()
 	slot.owner.waiting.Add(1)
 	refused, err := h.appendPrepared(s, &slot.pending, slot)
 	switch {
@@ -227,9 +229,9 @@ func (a *appendCollector) appendAll() {
 //
 // The indexes refer to a.messages, and are sorted by queue.
 func (a *appendCollector) runLength(indexes []int) int {
-	// All records of one append must go into the same log file, so limit the append to 1/16 of a file. A larger append
-	// could leave much of the current file unused, because it does not fit into the rest. With small files, it could
-	// even be refused for being larger than a file.
+	// Limit the append to 1/16 of a log file, because all its records must go into the same file. If they do not fit
+	// into the free space of the current file, that space stays unused, so a large append could waste much of a file.
+	// With small files, a large append could even exceed the file size and be refused.
 	room := a.sender.d.Settings().Store.LogFileBytes / 16
 	queueID := a.messages[indexes[0]].QueueID
 	for n, i := range indexes {

@@ -21,11 +21,11 @@ type Request struct {
 	Origin
 	Body   []byte
 	Oneway bool // the client wants no response, so the result has no message ids
-	// MayWait lets Start block until the log has free buffer memory, which slows down a client that sends large
-	// messages. Set it only if the calling goroutine serves a single connection, so that the wait delays no others.
+	// MayWait allows one kind of wait in a request with Origin.Inline, which otherwise must never block: Start may wait
+	// until the log has free buffer memory. That wait slows down a client that sends large messages. Other waits, such
+	// as the wait for a new topic, stay forbidden. Without Origin.Inline, MayWait has no effect.
 	//
-	// MayWait matters only together with Origin.Inline, which otherwise forbids all blocking. It allows no other wait,
-	// such as the wait for a new topic.
+	// Set MayWait only if the calling goroutine serves a single connection, so that the wait delays no other clients.
 	MayWait bool
 }
 

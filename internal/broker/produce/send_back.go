@@ -32,7 +32,7 @@ type SendBackRequest struct {
 // queue of a delay level, and then goes to the group's retry topic. If the message has used up its retries, the copy
 // goes to the group's dead-letter topic.
 //
-// The first result says who responds to the client:
+// The result "taken" says who responds to the client:
 //   - If it is true, the caller must not respond. The response is sent through the given redelivery.Reply.
 //   - If it is false, the caller must respond with the returned error, or with success if the error is nil.
 //
@@ -105,8 +105,9 @@ func (h *Sender) repeatWindow(to redelivery.Target) time.Duration {
 	if to.Level == 0 {
 		return deadLetterRepeatWindow
 	}
-	// For a retry, ignore repeats until the stored copy is due. Until then, that copy still provides the retry. After
-	// that, a repeat may report a new failure, for example if a rebalance has delivered the original message twice.
+	// The first send-back request has stored a copy of the message, which waits for the retry delay. Until that copy is
+	// due, it provides the retry, so ignore further send-back requests for the same message. A later request may report
+	// a new failure, for example if a rebalance has delivered the original message twice.
 	//
 	// Subtract 1 ms, because a copy can be due that much early: store times are rounded down to whole milliseconds.
 	return h.d.Levels().Delay(to.Level) - time.Millisecond

@@ -67,8 +67,8 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	}
 	switch message.Transaction(s.message.SysFlag) {
 	case message.TransactionPrepared, message.TransactionRollback:
-		// Consumers never get a message that is flagged as prepared or rolled back, so ignore any delay. Half messages
-		// do not reach this point.
+		// The message is not a half message, but its system flag says "prepared" or "rolled back". Consumers never get
+		// such a message, so ignore any delay that it asks for.
 		return nil
 	}
 	s.level = max(h.d.Levels().Clamp(level), 0)
@@ -115,7 +115,8 @@ var errNoKey = &protocol.Error{Code: protocol.MessageIllegal, Remark: "Required 
 // topic. The broker refuses all other messages without a body.
 func (h *Sender) isTombstone(s *sending, t *topic.Config) bool {
 	if t.IsRetry() || s.dead {
-		// The retry or dead letter of a tombstone has no body either. So check the topic of the original message.
+		// A consumer can fail to process a tombstone. The retry or dead letter then has no body either, and must be
+		// accepted. So check whether the topic of the original message is compacted.
 		origin, _ := message.FindProperty(s.req.Properties, message.PropRetryTopic)
 		t = h.d.Topics.GetBytes(origin)
 	}
@@ -128,9 +129,10 @@ func (h *Sender) deadLettered(group, topic string) {
 	h.d.Stats.Dead(group, topic)
 }
 
-// checkLimits checks a message that was not sent in a batch. It returns an error if the body is too large, or if the
-// message claims to be an inner batch (a batch that is stored as one record). If the message names light message queues
-// and these are enabled, it also calls checkLMQs.
+// checkLimits checks a message that was not sent in a batch. It returns an error in these cases:
+//   - The body is too large.
+//   - The message is marked as an inner batch, which is a whole batch stored as one record.
+//   - Light message queues are enabled, the message names some, and checkLMQs refuses it.
 func (h *Sender) checkLimits(s *sending) error {
 	m := &s.message
 	if len(m.Body) > int(s.cfg.Store.MaxMessageBytes) || s.sent.innerNum || m.SysFlag&message.FlagInnerBatch != 0 {

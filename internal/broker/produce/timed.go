@@ -31,7 +31,7 @@ func (p *sentProperties) deliverAt(now int64) (int64, error) {
 	if err != nil || unit == 0 {
 		return n, err
 	}
-	const longest = 1 << 50 // the longest delay in milliseconds, so that the sum cannot overflow
+	const longest = 1 << 50 // the longest delay in milliseconds, so that now + delay cannot overflow
 	return now + max(min(n, longest/unit), -longest/unit)*unit, nil
 }
 

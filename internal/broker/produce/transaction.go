@@ -22,7 +22,7 @@ var errNoHalf = &protocol.Error{Code: protocol.SystemError, Remark: string(proto
 
 // End commits or rolls back a transaction, or records that its producer does not know the outcome yet.
 //
-// The first result says who responds to the client:
+// The result "taken" says who responds to the client:
 //   - If it is true, End takes care of the response, which it sends through the given Reply.
 //   - If it is false, the caller must respond: with the returned error, or with success if the error is nil.
 //
@@ -98,9 +98,10 @@ func (h *Sender) endAt(
 	}
 	taken, err = e.begin(&half, decision)
 	if err != nil {
-		// The request may have failed because its half message has a new position. That happens if a Java broker used
-		// this store earlier: when it checks a transaction, it replaces the half message with a copy. The producer
-		// knows only the old position. So if there is such a copy, repeat the request with the copy's position.
+		// The request may have failed because its half message has a new position. That can happen if a Java broker has
+		// used this store earlier. When a Java broker checks a transaction, it replaces the half message with a copy,
+		// but the producer knows only the old position. So if there is such a copy, repeat the request with the copy's
+		// position.
 		if queueOffset, physicalOffset, ok := h.d.Transactions.JavaCopy(&half); ok {
 			ofCopy := *req
 			ofCopy.TranStateTableOffset = queueOffset
