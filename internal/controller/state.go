@@ -42,8 +42,8 @@ type State struct {
 
 	// Placement assigns the broker groups to servers. If it is nil, every server has every group.
 	Placement *Placement `json:"placement,omitempty"`
-	// Released lists the brokers whose stores may be deleted, because their group has moved away from their server.
-	// Each entry is the Replica.Instance of a broker, and the newest entry is last.
+	// Released tells servers which broker stores they may delete. When a replica has been moved to another server, the
+	// broker on the old server is removed from its group, and its Replica.Instance is appended to this list.
 	Released []string `json:"released,omitempty"`
 
 	// Mirror is set if this cluster was created as a mirror, a cluster that copies another one. It holds the state of
@@ -62,16 +62,16 @@ type State struct {
 	RefuseOlder string `json:"GroupCount,omitempty"`
 
 	// Format is the highest version of the data format that the servers of the cluster may write. It is set when an
-	// empty cluster is created, and when an operator declares an upgrade finished.
+	// empty cluster is created, and when an upgrade is finished, by an operator or automatically after a delay.
 	//
 	// If Format is 0, the limit is version 4 (dataformat.LastAutomatic). Up to that version, a server begins to write a
 	// newer format as soon as a feature needs it, without waiting for an operator.
 	Format int `json:"dataFormat,omitempty"`
-	// RefuseFormat4 keeps versions of Goddard that lack the field Format from loading this state. It is set whenever
-	// Format is set.
+	// RefuseFormat4 makes old versions of Goddard fail when they load this state. It stops the versions that lack the
+	// field Format, and so know only the data formats up to 4. It is set whenever Format is set.
 	//
-	// It works through its JSON key. Go's JSON decoder ignores case, so an old version takes "DefaultGroup" for its own
-	// key "defaultGroup". It expects a string, finds a number, and fails.
+	// The JSON key causes the failure. Go's JSON decoder ignores case, so an old version mistakes "DefaultGroup" for
+	// its own key "defaultGroup". It expects a string, finds a number, and fails.
 	RefuseFormat4 int `json:"DefaultGroup,omitempty"`
 }
 
@@ -120,8 +120,8 @@ type Replica struct {
 	// Server is the id of the server on which the broker runs, written in base 36, or "" if that is unknown. A server
 	// with a controller uses the controller's id (Node.ID). A server without a controller uses a random number.
 	Server string `json:"server"`
-	// Suspect is the reason why the broker may have lost messages, or "" if there is none. Only members of the in-sync
-	// set can be suspect.
+	// Suspect is the reason why the broker may have lost messages, or "" if there is none. A broker with such a reason
+	// is not normally elected. The field is cleared when the broker is outside the in-sync set (see clearSuspects).
 	Suspect string `json:"suspect"`
 	// Epoch is the newest epoch that the broker had on its disk when it registered.
 	Epoch int32 `json:"epoch"`
@@ -130,11 +130,11 @@ type Replica struct {
 	// Lease is true if the broker, as master, needs a lease: a permission from the controllers to acknowledge messages
 	// for a limited time. Brokers that run with allAckInSyncStateSet=false need a lease.
 	Lease bool `json:"lease"`
-	// Since is the last epoch in which this broker must not be the master. For example, with the value 5, it may be a
-	// follower in epoch 5, and the master from epoch 6 on.
-	//
-	// The reason is that the broker may have been the master of epoch 5 before, and have lost messages that it wrote
-	// then. If it continued as master in epoch 5, it would write different messages with the same epoch and offsets.
+	// Since keeps a broker that may have lost messages from being the master twice in the same epoch. The broker may be
+	// the master only in epochs higher than Since. For example, Since = 5 prevents this sequence:
+	//  1. The broker is the master of epoch 5, and writes a message at offset 100. A follower copies it.
+	//  2. The broker loses that message, but continues as the master of epoch 5.
+	//  3. It writes another message at offset 100. The two logs now differ, although epoch and offset are the same.
 	//
 	// Since is set to the group's present epoch in two cases:
 	//   - The broker is added to the group. It could be a former member that has lost its disk.
@@ -173,9 +173,9 @@ func (s *State) setNode(n Node) {
 
 // removeNode removes a server from the cluster, and adds its id to State.Removed.
 //
-// removeNode also deletes the server from Group.Origin and Group.Holders. These fields name the servers that brought
-// messages into the new cluster, for example from their time as a single server. A group's first election waits for
-// these servers, so it would wait forever for a removed server.
+// removeNode also deletes the server from Group.Origin and Group.Holders, so that no group waits forever for it. These
+// fields name the servers that already had messages when the cluster was created, for example because they ran alone
+// before. A group's first election waits until the brokers of these servers have registered.
 func (s *State) removeNode(id uint64) {
 	s.Nodes = slices.DeleteFunc(s.Nodes, func(n Node) bool { return n.ID == id })
 	for _, g := range s.Groups {
@@ -347,7 +347,8 @@ func (s *State) hasRoom() error {
 // maxEpoch limits the epoch that a broker may report in its registration. The next election must use a higher epoch, so
 // a reported epoch near the maximum of int32 would leave no room for further elections.
 //
-// Elections can still raise a group's epoch above maxEpoch. The limit is then the group's present epoch.
+// Elections can raise a group's epoch above maxEpoch. The brokers of that group must still be able to register, so they
+// may report any epoch up to the group's present one.
 const maxEpoch = 1 << 30
 
 // Register is the event that a broker process has started (request CONTROLLER_REGISTER_BROKER, 1003). Most fields
@@ -426,10 +427,10 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	case r.Instance == e.Instance: // This process is already registered, and has only repeated its request.
 		return g, r, nil
 	case r.Registration > 0 && !slices.Contains(e.Previous, r.Instance):
-		// The sender does not know of the broker's last registered start (r.Instance). Refuse the request and change
-		// nothing. There are two possible causes:
-		//   - The broker runs on a copy or an old backup of its store. The response tells it the missing string. The
-		//     broker then registers again with that string, and reports that it may have lost messages.
+		// r.Instance identifies the broker's last registered start, but the sender does not list it among its earlier
+		// starts. Refuse the request and change nothing. There are two possible causes:
+		//   - The broker runs on a copy or an old backup of its store. The response contains r.Instance. The broker
+		//     adds that value to Previous, registers again, and reports that it may have lost messages.
 		//   - An earlier process of the broker sent the request, and the network delayed it. Accepting the request
 		//     would overwrite the registration of the process that runs now.
 		return g, r, protocol.Errorf(protocol.ControllerBrokerIDInvalid, "broker %d has an old copy of its data", r.ID)
@@ -547,9 +548,9 @@ type Alter struct {
 // alter replaces the in-sync set of a broker group. The request must come from the present master, and must name the
 // present version of the set.
 //
-// A request that was refused as outdated must never succeed later. Otherwise a delayed duplicate could change the
-// in-sync set without the master's knowledge. To ensure this, alter compares e.Epoch, e.SetEpoch and e.Registrations
-// with counters that only grow.
+// The network can deliver a duplicate of a request late. If alter refused the original as outdated, it must refuse the
+// duplicate too, or the set would change without the master's knowledge. This is guaranteed because alter compares
+// e.Epoch, e.SetEpoch and e.Registrations with counters that only grow: an outdated value stays outdated.
 func (s *State) alter(e *Alter) (*Group, error) {
 	g := s.Group(e.Group)
 	if g == nil {
@@ -588,8 +589,8 @@ func (s *State) alter(e *Alter) (*Group, error) {
 
 // clearSuspects clears Replica.Suspect ("may have lost messages") for each broker outside the in-sync set.
 //
-// These brokers no longer need the mark, which only serves to prevent their election. They cannot be elected until they
-// rejoin the set, and for that they must copy all missing messages from the master.
+// The only purpose of Suspect is to prevent the broker's election, and a broker outside the set cannot be elected
+// anyway. Before it can rejoin the set, it must copy all missing messages from the master.
 func (g *Group) clearSuspects() {
 	for _, r := range g.Replicas {
 		if r.Suspect != "" && !g.IsInSync(r.ID) {

@@ -55,12 +55,14 @@ type loneMaster struct {
 	// logEnds maps each broker id to the end offset of that broker's log. It is updated at each request of the master.
 	// A higher offset at the next request shows that a follower is still copying.
 	logEnds map[int64]int64
-	// copyingUntil is the time until which the followers are assumed to be copying. Any time after it counts as a
-	// stall.
+	// copyingUntil is the start of the followers' stall: the time after which they count as copying nothing (see
+	// stalled). The controller postpones it in two cases:
+	//   - A follower's log has grown.
+	//   - An in-sync follower reports a hung disk operation. That follower waits for its own disk, so its lack of
+	//     progress does not show that the master is unreachable.
 	//
-	// It moves forward when a follower's log grows, or when an in-sync follower reports a hung disk operation. The new
-	// value includes a margin of twice that follower's disk sync time, so that a slow disk can finish its next write.
-	// For example, if a sync takes 300 ms, the value becomes now + 600 ms.
+	// The new value is the present time plus twice that follower's disk sync time, so that a slow disk can finish its
+	// next write. For example, if a sync takes 300 ms, the value becomes now + 600 ms.
 	copyingUntil time.Time
 	// replacedEpoch is the epoch of the master that the controller has decided to replace, or 0 before that decision.
 	// The controller replaces only one master per outage. If the followers receive nothing from the next master either,
@@ -172,11 +174,13 @@ func (reg *registry) proposeSet(e *Alter, arrived time.Time, done func(Result)) 
 		time.AfterFunc(pause, func() { reg.consensus.call(func() { reg.proposeSet(e, arrived, done) }) })
 		return
 	}
-	// Keep the running followers in the set, and let the request succeed. This is safe, because a master uses the
-	// in-sync set in the response, and not the set that it asked for.
+	// If followers must stay in the in-sync set (kept), do not refuse the master's request to remove them. Add them to
+	// the requested set, and let the request succeed. This is safe, because the master uses the set in the response,
+	// and not the set that it asked for.
 	//
-	// A success increases the version of the set (SetEpoch), which makes duplicates of the request invalid. After a
-	// refusal, a delayed duplicate could still remove the followers without the master's knowledge.
+	// A refusal would leave the version of the set (SetEpoch) unchanged. A delayed duplicate of the request would then
+	// still be valid, and could remove the followers without the master's knowledge. A success increases the version,
+	// which makes all duplicates invalid.
 	e.InSync = append(e.InSync, kept...)
 	reg.proposer.propose(Event{Alter: e}, func(r Result) {
 		if r.Err == nil {

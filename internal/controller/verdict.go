@@ -20,8 +20,8 @@ import (
 const (
 	// reportLifetime is how long the controller uses the health report from a broker's last heartbeat.
 	//
-	// The value is longer than the heartbeat timeout (masterTimeout), because a slow server's heartbeats are often
-	// late. The health check needs that server's last report to see that the server is slow.
+	// A slow server's heartbeats often arrive late, and the health check can detect that server only while it has a
+	// report from it. So the value is longer than the heartbeat timeout (masterTimeout).
 	reportLifetime = 3 * time.Second
 	// verdictLifetime is how long the result of a health check stays valid. An older result is not sent to brokers.
 	//
@@ -55,8 +55,9 @@ func (l *Liveness) Judge(now time.Time, s *State) bool {
 			}
 			b := health.Broker{ID: r.ID, Server: serverOf(r), Master: r.ID == g.Master, Report: new(c.Health)}
 			if b.Master {
-				// Count the time for which the followers have been cut off as lag. The master's own measurement can
-				// miss this outage: it times new messages on their way to a follower, and there may be none.
+				// If the followers cannot copy from this master, count the length of that outage as their lag. The lag
+				// that the master reports may not show the outage. The master measures how long new messages take to
+				// reach a follower, so without new messages it measures nothing.
 				stalled := l.stalled(now, g).Milliseconds()
 				b.LagMillis = max(b.LagMillis, stalled)
 				b.LagFloorMillis = max(b.LagFloorMillis, stalled)

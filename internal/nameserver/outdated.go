@@ -121,7 +121,7 @@ func (m *masterCheck) compare() (wait bool, outdated error) {
 	// Let route queries wait if brokers are likely to register soon. This is the case after each of these events:
 	//   - A master has failed or has been elected, and the route table does not have the new master yet.
 	//   - A whole broker group is newly missing from the route table.
-	//   - This server's controller has regained contact with the raft leader.
+	//   - This server's controller has regained contact with the raft leader. It may have missed an election meanwhile.
 	//
 	// No wait begins when this server's controller loses contact with the raft leader. That event changes no route, so
 	// there is no registration to wait for.
@@ -161,8 +161,9 @@ type comparison struct {
 	absent int
 }
 
-// initialTopics is the number of topics in a new master's first registration: one named after the cluster, and one
-// named after the broker group. A master that has finished registering has more, because it adds the system topics.
+// initialTopics is used to recognize a master that has not finished registering its topics. A new master's first
+// registration has only this many topics: one named after the cluster, and one named after the broker group. A master
+// that has finished registering has more, because it adds the system topics.
 const initialTopics = 2
 
 // compare returns the difference between the route table and the elected masters. The given map holds the address of
@@ -188,7 +189,8 @@ func (t *routeTable) compare(masters map[string]string) (c comparison) {
 //   - It adds protocol.OutdatedField to the response if the routes are outdated. The field tells the client that
 //     another name server may have newer routes.
 //
-// If the handler returns router.ErrWouldBlock, the wrapper keeps calling it until it returns something else.
+// The wrapped handler can delay a request too, by returning router.ErrWouldBlock. The wrapper then calls it again at
+// intervals of pollEvery, until it returns a response or another error.
 func (m *masterCheck) query(
 	code int32, name string, access router.Access, handle router.HandlerFunc, lane *router.Lane,
 ) router.Route {
@@ -290,13 +292,13 @@ func (s *Server) watchRoutes(ctx context.Context) {
 // closeClients closes the connections of clients, so that they send their next route query to another name server. It
 // skips registered brokers. It also skips Go clients, which switch to another name server by themselves.
 //
-// Call closeClients repeatedly while the routes are outdated. It closes a connection once it has seen it for 500 ms
-// (clientTime), and all requests on it are answered. To measure that time, it returns when it first saw each
-// connection, by connection id. Pass this map to the next call as firstSeen.
+// Call closeClients repeatedly while the routes are outdated. It closes a connection only if all its requests are
+// answered, and an earlier call saw the connection at least 500 ms ago (clientTime). The result maps each connection id
+// to the time when the connection was first seen. Pass this map to the next call as firstSeen.
 //
-// If closeUnused is true, it also closes connections on which nothing was ever sent. A Java client of version 5 opens
-// such a connection every 3 s to each name server that it has lost. It could use that connection for its next query,
-// and get the outdated routes again.
+// If closeUnused is true, closeClients also closes connections on which nothing was ever sent. Java clients of version
+// 5 open such connections: after a name server has disconnected them, they reconnect to it every 3 s. If that
+// connection stayed open, the client could use it for its next query, and get the outdated routes again.
 func (s *Server) closeClients(firstSeen map[uint64]time.Time, closeUnused bool) map[uint64]time.Time {
 	now := time.Now()
 	open := map[uint64]time.Time{}

@@ -269,7 +269,8 @@ func (t *routeTable) wipeWritePerm(brokerName string) int {
 }
 
 // addWritePerm sets the permission of all topics of a broker to read and write, and returns the number of these topics.
-// As in RocketMQ, this clears the permission bit "inherit".
+// As in RocketMQ, it replaces the whole permission. So a topic loses the bit "inherit", which marks it as a template
+// for auto-created topics.
 func (t *routeTable) addWritePerm(brokerName string) int {
 	t.lock()
 	defer t.unlock()
@@ -279,11 +280,13 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 // deleteTopic removes a topic's queues in the given cluster from the route table. The cluster name "" means all
 // clusters. If a broker still has the topic, the broker's next registration adds it again.
 //
-// A request is abandoned if its sender no longer waits for the response. It may then be old, for example because this
-// process was paused, and the topic may have been created again since.
+// abandoned is true if the sender of the delete request has already disconnected. The request may then be old, for
+// example because this process was paused. The topic may have been created again since, and deleting its route would be
+// wrong.
 //
-// So an abandoned request does not affect the broker groups that list all their topics in each registration
-// (brokerGroup.complete). If the topic is really gone, the next registration of such a group removes its queues.
+// So if abandoned is true, deleteTopic skips each broker group whose registrations list all its topics
+// (brokerGroup.complete). Such a group does not need the request: if the topic is really gone, the group's next
+// registration lacks it, which removes its queues.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()

@@ -57,8 +57,9 @@
 // members are left out, so that they cannot keep the group's offsets from advancing.
 //
 // A group may have unread messages in a topic when an operator sets deliver.to=all. Only the first member that reads
-// the topic gets these messages: it starts at the group's offsets, which do not move until then. So the broker needs no
-// extra state to remember the messages.
+// the topic gets these messages. As long as no member reads the topic, the group's offsets in it stay at the first
+// unread messages. The first member then starts at these offsets, so the broker needs no extra state to remember the
+// messages.
 //
 // # Failover
 //

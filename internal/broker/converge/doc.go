@@ -25,7 +25,8 @@
 //     the cluster's metadata had the same settings. Every broker of the broker group stores the agreements.
 //   - In an import, the controllers take a broker group's existing topics and consumer groups into the metadata. The
 //     master starts an import when its broker group first joins a cluster with controllers. It starts another whenever
-//     the cluster's id changes. An import changes nothing that the broker group already has.
+//     the cluster's id changes. If the metadata already has different settings under the same name, the import does not
+//     overwrite the broker group's own settings.
 //   - A marker is a log position that tells the master which messages of a deleted topic it can safely remove (see
 //     below). Markers are stored with the agreements.
 //

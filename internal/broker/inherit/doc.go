@@ -42,7 +42,7 @@
 // If enableLmq or enableMultiDispatch is on at the master, the replica switches it on too, even against its own
 // setting. The replica needs it to build its queues from the copied log.
 //
-// A master cannot push a replica's storage limits, such as the retention time, below their defaults
-// (config.StorageLimits). An operator who shortens the retention of one broker has not agreed to delete messages on the
-// others. A mirror does inherit such a limit.
+// If the master has a storage limit (config.StorageLimits) that is lower than the default, such as a shorter retention
+// time, a replica lowers its own limit only as far as the default. The lower limit would delete messages on the
+// replica, and an operator who has set it on one broker has not agreed to that. A mirror does inherit the lower limit.
 package inherit

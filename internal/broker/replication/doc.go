@@ -42,9 +42,9 @@
 //     replica's lag shrinks, not how many bytes it receives. For example, with a limit of 10 MB/s and producers that
 //     send 20 MB/s, the replica receives 30 MB/s. Reason: at 10 MB/s in total, it would never catch up.
 //
-//   - To find out whether it is cut off from the cluster, a master does not rely on heartbeats (Replica.Isolated).
-//     Reason: every controller answers heartbeats, even one that cannot reach the others. The master uses its request
-//     to remove a silent follower from the in-sync set, which only the controllers' leader can answer. If that request
-//     gets no answer, and the master's lease (its time-limited right to act as master) has expired, the master is cut
-//     off.
+//   - A master concludes that it is cut off from the cluster (Replica.Isolated) when three conditions hold. A follower
+//     does not respond. The master's request to remove that follower from the in-sync set gets no answer. And the
+//     master's lease, its time-limited right to act as master, has expired. Reason for relying on this request, and not
+//     on heartbeats: only the controllers' leader can answer the request. Any controller answers heartbeats, even one
+//     that is itself cut off from the others.
 package replication

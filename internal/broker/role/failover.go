@@ -42,7 +42,8 @@ type failover struct {
 	lostLog  *replication.LostParts
 	damage   logRepair
 	vitals   vitals
-	// instance is the id of this start of the broker. The broker chooses it at random, and saves it on its disk.
+	// instance is a random id that tells the current run of the broker from its earlier runs. The broker chooses it
+	// when it starts, and saves it on its disk.
 	instance string
 	// previous holds the ids of the broker's earlier starts, separated by commas. The broker reads them from its disk.
 	//
@@ -63,8 +64,8 @@ type failover struct {
 	// savedLog is a copy of identity.Log, the id of the commit log, that any goroutine may read. All replicas of one
 	// log have the same id, and unrelated logs have different ids.
 	savedLog atomic.Pointer[string]
-	// noRoom is true if the broker is being moved to this server, and the disk here has too little space for the
-	// group's log. roomFor sets it, and heartbeats then report the disk as full.
+	// noRoom is true if this broker is a replica that is being moved here from another server, and the master's log
+	// does not fit on the local disk. The method roomFor sets it. The broker's heartbeats then report the disk as full.
 	noRoom atomic.Bool
 
 	// Each field below limits how often one kind of fault is logged.
@@ -86,8 +87,9 @@ type failover struct {
 	// handOver receives a value when the controllers want this master to hand over to another broker.
 	handOver chan struct{}
 	// fullSince is the time at which this master found its disk full. A master with a full disk may delete messages
-	// before they expire. If it has no health advice from the controllers, it first waits for handOverWait, so that a
-	// broker with free space can take over.
+	// before they expire, but it is better that a broker with free space takes over. The controllers' health advice
+	// normally says whether there is such a broker. Without that advice, the master deletes nothing early until
+	// handOverWait has passed since fullSince.
 	//
 	// Only the store's cleaner uses the field, in mayRemoveEarly, so it needs no lock.
 	fullSince time.Time
@@ -124,9 +126,10 @@ type failover struct {
 	// registrations maps the id of each broker in the group to its newest registration number, as reported by the
 	// controllers. A broker gets a new number at each start.
 	//
-	// To join the in-sync set, a follower must send this number in its reports. For example, if the map has 5, a report
-	// with 4 is from before the follower's restart, when it may have had other data. The controllers would refuse the
-	// number 4 too.
+	// The master uses the map to keep a follower from joining the in-sync set because of an outdated progress report.
+	// For example, the map has 5, and a report carries the number 4. The follower sent that report before its restart,
+	// and may have had other data then, so the report does not count. The controllers check the number as well, and
+	// would not add the follower to the set with the number 4.
 	registrations map[int64]int64
 
 	// stops is true once the broker has begun a planned stop. The broker's heartbeats pass this flag to the
@@ -213,8 +216,9 @@ func (f *failover) open(
 	st.SameBoot = f.identity.Boot == d.Boot.ID()
 	st.End = max(f.identity.End, 0)
 	st.Group = storeGroup{f}
-	// Hide each message from consumers until the replicas have confirmed it (Wait), even if its send has timed out
-	// (Keep). A consumer must not read a message that later disappears in a failover.
+	// A consumer must not read a message that later disappears in a failover. So the option Wait hides each message
+	// from consumers until the replicas have confirmed it. With the option Keep, the message stays hidden even after
+	// its send has timed out.
 	f.replicas.release = store.Release{Wait: true, Keep: true}
 	master.Group = f
 	master.Timing = groupTiming
@@ -383,10 +387,11 @@ func (f *failover) masterAddr() string {
 // while it is still in the in-sync set, because it copies nothing until it has been reopened as a follower. The result
 // is false if the broker is about to stop.
 //
-// While the result is true, this broker should not forward sends. The client would never get the response:
-//  1. The new master waits for this broker to copy the message.
+// While the result is true, this broker should not forward a client's send to the new master, because the client would
+// never get the response:
+//  1. The new master does not respond until this broker has copied the message.
 //  2. To start copying, this broker must close and open again.
-//  3. Closing the broker also closes the client's connection.
+//  3. Closing the broker closes the client's connection, before the response has arrived.
 func (f *failover) delaysMaster() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -531,9 +536,11 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	// Refuse to become the master if this broker has failed to apply a change to its tables (topics, offsets and so
 	// on). The other brokers copy the master's tables, so the whole group would lose that change.
 	//
-	// The exception is a loss that the controllers knew of when they elected this broker, for example at an operator's
-	// demand. They knew of it if the broker registered as suspect. But a full copy of the tables (WasComplete) repairs
-	// that old loss, so a change that is missing after the copy is a new loss.
+	// The broker may become the master despite a missing change if the controllers elected it knowingly, for example
+	// because an operator forced the election. The broker assumes this if both conditions hold:
+	//   - It registered as suspect, so the controllers knew that it may have lost data.
+	//   - It has not had a complete copy of a master's tables since it was opened (WasComplete). Such a copy repairs
+	//     the reported loss, so a change that is missing afterwards is a new loss.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}
@@ -592,8 +599,9 @@ func (f *failover) unready() string {
 	return ""
 }
 
-// refusalOfGroup returns nil if this broker can accept a message now, or can forward it to the master. Otherwise it
-// returns the reason for the refusal. It implements store.Group.Refusal.
+// refusalOfGroup tells the store's metrics whether the broker is writable. It returns nil if this broker can accept a
+// message now, or can forward it to the master. Otherwise it returns the reason for the refusal. It implements
+// store.Group.Refusal.
 func (f *failover) refusalOfGroup() error {
 	if f.mirroring.Load() {
 		// This broker is a mirror: it copies a broker of another cluster, and refuses all sends from clients. That is

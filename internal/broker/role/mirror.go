@@ -50,8 +50,9 @@ func (f *failover) runMirror(ctx context.Context) error {
 	return f.epochs.Begin(replication.Epoch{Number: protocol.MirrorEpoch})
 }
 
-// endsInMirror reports whether protocol.MirrorEpoch is the only epoch of the log. All messages in such a log were
-// copied from another cluster. The result changes over time:
+// endsInMirror reports whether the log comes from a promoted mirror, and no elected master has continued it yet. All
+// messages in such a log were copied from another cluster, and protocol.MirrorEpoch is its only epoch. The result
+// changes over time:
 //  1. It is false while the mirror copies, because the copied messages have no epoch yet.
 //  2. It becomes true at the promotion, which puts these messages into protocol.MirrorEpoch.
 //  3. It becomes false again when the log gets the epoch of an elected master.
@@ -98,11 +99,11 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// Have the request signed with the mirror's credentials for the source cluster. For that, the remark must be
-		// cleared, because router.Signer skips requests that are marked as forwarded.
+		// The caller has the cluster key, so it is one of the mirror's own servers, such as the gRPC endpoint. It has
+		// already checked its client's rights. Only for such a caller may the request be signed with the mirror's
+		// credentials for the source cluster.
 		//
-		// Only a caller with the cluster key may use these credentials. Such a caller is one of the mirror's own
-		// servers, such as the gRPC endpoint, and has already checked its client's rights.
+		// router.Signer does not sign a request whose remark is ForwardedMark, so clear the remark.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

@@ -56,11 +56,12 @@ type Deps struct {
 	// groups, and all of them report this id to the controllers.
 	Server string
 	// Groups is the number of broker groups that this server is configured to run. The broker reports it to the
-	// controllers. If the cluster has fewer groups per server, they raise its number to this value.
+	// controllers, which keep one such number for the whole cluster (controller.State.GroupCount). They raise that
+	// number if Groups is higher.
 	Groups int
-	// Copying reports whether this broker is a replica that is being moved to this server, and so must first copy the
-	// master's log. The rate limits the speed of that copy, in bytes per second, and 0 means no limit. The function may
-	// be nil.
+	// Copying describes the move of a replica from another server to this one. The function may be nil. Its results:
+	//   - moving is true if this broker is such a replica, and so must first copy the master's log.
+	//   - rate limits the speed of that copy, in bytes per second. 0 means no limit.
 	Copying func() (moving bool, rate int64)
 	// ClockOffset returns how far the clock of this machine is ahead of the clocks of most other servers. The function
 	// may be nil.
@@ -81,9 +82,9 @@ type Deps struct {
 	State      *state.State
 	Inventory  *inventory.Inventory
 	Background *background.Group
-	// Isolated wakes the broker's pending pulls. It is called repeatedly while this master is cut off from the cluster,
-	// because another master may be receiving the new messages by now. The broker refuses the woken pulls, which makes
-	// the consumers look up the master again.
+	// Isolated is called repeatedly while this master is cut off from the cluster. By then, another broker may be the
+	// master and receive the new messages, so consumers should stop waiting here. The function wakes all pending pulls.
+	// The broker then refuses them, which makes the consumers look up the master again.
 	Isolated func()
 	// Subscription returns a client's subscription to a topic. The client is identified by the id of its connection.
 	// The result is nil if the broker knows no such subscription, or if the consumer group must not read the topic.
@@ -129,8 +130,8 @@ type member struct {
 	// forwarded is the number of client requests that this broker is forwarding to its master at the moment.
 	forwarded atomic.Int64
 	// dismissing is the set of client connections (*remoting.Conn) that Role.dismissLater will close after a delay.
-	// These clients need the master, but an outdated DNS entry may have led them to this broker. When they reconnect,
-	// they look up the master's host name again.
+	// Closing helps a client that wanted the master, but reached this broker because DNS still had an old address for
+	// the master's host name. When the client reconnects, it looks up that name again.
 	dismissing sync.Map
 
 	slave    slave
@@ -279,10 +280,12 @@ func (r *Role) Run(ctx context.Context) error {
 // Clients stay connected during the promotion. The slave may still hold client requests that it could not forward to
 // the old master. It serves these requests itself as soon as it is the master.
 //
-// When the broker's tables (topics, offsets and so on) are complete, promote calls checkReady, which has two results:
-//   - A refusal, for example because too few replicas are in sync. The broker still becomes the master, but refuses
-//     sends with that error. A background task checks regularly whether the refusal can end.
-//   - An error, which makes the promotion fail.
+// When the broker's tables (topics, offsets and so on) are complete, promote calls checkReady. That function can report
+// two kinds of problem:
+//   - Its first result is a reason to refuse sends, for example that too few replicas are in sync. The broker still
+//     becomes the master, but answers sends with that error. A background task checks regularly whether the broker can
+//     accept sends again.
+//   - Its second result is an error that makes the promotion fail.
 func (m *member) promote(kind Kind, checkReady func() (*protocol.Error, error)) error {
 	m.advance(following, promoting, ErrFollower)
 	if err := m.d.Assign(Identity{kind, protocol.MasterID}); err != nil {
@@ -300,8 +303,8 @@ func (m *member) promote(kind Kind, checkReady func() (*protocol.Error, error)) 
 	return nil
 }
 
-// settlePause is how often a new master checks whether the other replicas have confirmed the messages of the old
-// master, which makes these messages readable.
+// settlePause is how often a new master checks whether the old master's messages have become readable in its log. They
+// become readable when the other replicas have confirmed them.
 const settlePause = 10 * time.Millisecond
 
 // masterTasks returns the background tasks of a master.
@@ -417,13 +420,16 @@ func (r *Role) Leave() { r.mode.leave() }
 // log.
 type ReopenError struct {
 	Reason string
-	// UseEdits tells the reopened broker to load state files that an operator has edited. One broker cannot tell an
-	// edit from damage, so it first asks the other brokers of its group:
+	// UseEdits tells the reopened broker to load state files, such as topics.json, that an operator has edited. A
+	// single broker cannot tell an edit from damage. So it accepts a changed file only if that file has changed on the
+	// other brokers of its group too:
 	//  1. An operator stops the brokers of a group, and edits a state file on each of them.
-	//  2. Each broker starts with its second, unchanged copy of that file.
+	//  2. Each broker notices the change when it starts. At first, it loads its own duplicate of the file, which still
+	//     has the old content.
 	//  3. The broker asks the others whether their file has changed too. The changes need not be the same.
 	//  4. If any of them reports an unchanged file, the broker rejects the edit.
-	//  5. If a majority of the group, including this broker, has a changed file, the broker reopens with UseEdits.
+	//  5. Otherwise, once a majority of the group (including this broker) has a changed file, the broker reopens with
+	//     UseEdits.
 	//
 	// See inventory.Options.UseEdits.
 	UseEdits bool

@@ -13,7 +13,7 @@
 // Before it returns the snapshot, the master waits until all messages in the snapshot are committed (stored on enough
 // replicas). Otherwise the backup could contain messages that the cluster later drops in a failover.
 //
-// The log of a snapshot may record changes, such as a new topic, that its state files do not contain yet. A restored
-// broker reads these changes from the log and applies them, so they are not lost. A slave that has lost its master
-// recovers in the same way.
+// The log of a snapshot may record changes, such as a new topic, that its state files do not contain yet. These changes
+// are not lost: a restored broker reads them from the log, and applies them to its state. A slave that has lost its
+// master applies the changes in its own log in the same way.
 package snapshot

@@ -119,9 +119,9 @@ func (t *Table) EnsureRetry(group string, queues int32, order bool, sysFlag int3
 	return t.EnsureRetryIf(func(string) bool { return true }, group, queues, order, sysFlag)
 }
 
-// EnsureRetryIf is like EnsureRetry, but first checks that the consumer group still exists. Before it creates the
-// topic, it calls exists(group) with the lock of the topic table held. If the group is gone, it creates nothing and
-// returns nil.
+// EnsureRetryIf is like EnsureRetry, but creates no retry topic for a consumer group that has just been deleted. If the
+// topic is missing, it calls exists(group) with the lock of the topic table held. If the group is gone, it creates
+// nothing and returns nil.
 //
 // EnsureRetry and EnsureRetryIf both return nil for a group whose name contains "/", because the name of a retry topic
 // must not contain that character.

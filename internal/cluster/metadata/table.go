@@ -110,17 +110,15 @@ func (t *Table) accepts(e *Entry) bool {
 	return sameSource && old.Origin.Revision < e.Origin.Revision
 }
 
-// SetOrigin records in each entry's Origin where the entry comes from: the given cluster id, and the entry's present
-// revision. If keep is true, entries that already have an Origin stay unchanged.
-//
-// The Origin is needed when a lost cluster is rebuilt. For example:
+// SetOrigin prepares the table for the recovery of a lost cluster, in which servers may offer different versions of an
+// entry. It sets each entry's Origin to the given cluster id and the entry's present revision, so that an import can
+// tell which version is newer. If keep is true, entries that already have an Origin stay unchanged. For example:
 //  1. The cluster is rebuilt from server A's copy of the table. A topic in that copy gets the Origin.Revision 7.
 //  2. Server B joins later with a newer copy. B offers the same topic for import, with the Origin.Revision 9.
 //  3. Both numbers are revisions of the lost cluster, so they can be compared. B's version replaces A's.
 //
-// An Origin makes an entry larger, so some entries may get none. SetOrigin handles topics and consumer groups last, and
-// skips the rest of them once the table's size exceeds MaxTable. All other entries, such as users and settings, always
-// get an Origin.
+// Each Origin adds to the table's size. Once that size exceeds MaxTable, the remaining topics and consumer groups get
+// no Origin. All other entries, such as users and settings, are handled first and always get one.
 //
 // An import never replaces an entry that has no Origin, because the table cannot tell which version is newer.
 func (t *Table) SetOrigin(source string, keep bool) {
