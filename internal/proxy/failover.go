@@ -42,8 +42,9 @@ type masterCalls struct {
 	// lastTarget holds the broker name, address and topic of the latest request. checkMaster looks up the route of that
 	// topic to learn whether the master is still at that address.
 	lastTarget atomic.Pointer[remote]
-	// closeCount is how often the proxy has closed its connections to this master because the master hung and was
-	// replaced. A failed request compares the count before and after, to learn whether that is why it failed.
+	// closeCount is the number of times that the proxy has closed its connections to this master, because the master
+	// hung and was replaced. When a request fails, the proxy checks whether the count has changed since the request
+	// began. If so, it treats the closed connection as the cause of the failure.
 	closeCount atomic.Uint32
 	// wake is signaled when this master gets a request after being idle. The goroutine in followMasters then starts to
 	// check whether the master hangs. All masters share this channel.
@@ -65,11 +66,10 @@ func (m *masterCalls) begin(r *remote) (closesBefore uint32) {
 	return m.closeCount.Load()
 }
 
-// end counts a request to this master as finished. closesBefore is the result of m.begin for that request. m may be
-// nil.
+// end counts a request to this master as finished. It reports whether the proxy has closed its connections to the
+// master during the request, because the master hung and was replaced.
 //
-// end reports whether the proxy has closed the connections during the request, because the master hung and was
-// replaced.
+// closesBefore is the value of m.closeCount at the start of the request, which m.begin has returned. m may be nil.
 func (m *masterCalls) end(closesBefore uint32) bool {
 	if m == nil {
 		return false

@@ -48,7 +48,8 @@ func withNamespace(ctx context.Context, headers metadata.MD) context.Context {
 //   - The call's header. The Node client sometimes sets only this header.
 //   - The field ResourceNamespace of each topic and group in the request. The Rust client sets only this field.
 //
-// If the request names two different namespaces, the second one is returned as conflicting, which is otherwise "".
+// If the request names two different namespaces, the result name holds the first, and the result conflicting holds the
+// other. Otherwise conflicting is "".
 func namespaceOf(ctx context.Context, req any) (name, conflicting string) {
 	name, _ = ctx.Value(namespaceKey{}).(string)
 	eachResource(req, func(r **pb.Resource, _ resourceKind) {
@@ -125,8 +126,9 @@ func leaveNamespace(name string, resp any) any {
 		return resp
 	}
 	if command, ok := resp.(*pb.TelemetryCommand); ok {
-		// Change a copy, because the size of the original must stay the same. The stream's send queue (outbox) adds
-		// that size to its byte count before the send, and subtracts the size again afterwards.
+		// Change a copy, because the original command is still in the stream's send queue (outbox). That queue counts
+		// its bytes: it adds the command's size before the send, and subtracts the size afterwards. If the size changed
+		// in between, the count would be wrong.
 		resp = proto.CloneOf(command)
 	}
 	eachResource(resp, func(r **pb.Resource, _ resourceKind) {
@@ -239,11 +241,14 @@ func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d deliver
 	if err != nil {
 		return err
 	}
-	// Accept a message that is stored exactly where the handle says: in the topic that the client consumes, or in the
-	// group's retry topic for it. Accept any other message only if its topic is in the namespace.
+	// Accept the stored message if one of these conditions holds:
+	//   - It is in the topic that the handle refers to: the topic that the client consumes, or the group's retry topic
+	//     for it.
+	//   - Its topic belongs to the client's namespace.
 	//
-	// The namespace test alone could refuse a valid handle, because the name of a retry topic is ambiguous. For
-	// example, %RETRY%a_b%c can mean group c in namespace a_b, or group a with topic c in namespace b.
+	// The second condition alone could refuse a valid handle, because the name of a retry topic does not always show
+	// its namespace. For example, %RETRY%a_b%c can mean group c in namespace a_b, or group a with topic c in namespace
+	// b.
 	if string(record.Topic) != d.StoredTopic(d.group, d.topic) && !namespace.Holds(name, record) {
 		return errHandleSyntax
 	}

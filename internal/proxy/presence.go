@@ -20,11 +20,11 @@ import (
 
 // presence tells the masters which clients are connected to this proxy.
 //
-// The masters need this information to check transactions:
-//  1. To learn the outcome of an open transaction, a broker asks a member of the message's producer group.
-//  2. For a message from a gRPC client, that group is named after the topic. The proxy joins this group for each topic
-//     that its clients send to.
-//  3. So the broker asks the proxy, which passes the question on to a client.
+// The masters need this information for transaction checks, in which a broker asks a member of a message's producer
+// group for the outcome of an open transaction. For a gRPC client, this works as follows:
+//  1. The producer group of the client's message has the same name as the topic.
+//  2. The proxy itself joins that producer group, for each topic that its clients send to.
+//  3. So the broker sends the check to the proxy, which passes it on to a client.
 //
 // The proxy also sends the masters a list of its individual clients, in the request protocol.RelayConsumers. A Goddard
 // broker uses the list to show each client as a member of its producer or consumer group. A Java broker does not
@@ -179,8 +179,8 @@ func (p *presence) announceAll(ctx context.Context) {
 	p.reported = wanted
 }
 
-// announce sends one broker the current list a of the proxy's topics and clients. old is the list that the broker got
-// last, or nil.
+// announce tells one broker about the proxy's topics and clients. The argument a holds the current list. The argument
+// old holds the list that the broker got last, or nil.
 //
 // Normally, announce sends only the differences. It sends the whole list in these cases:
 //   - The connection is new. The broker forgets the list when a connection closes.

@@ -99,11 +99,12 @@ func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {
 // renewInherited extends the invisible time of inherited messages. These are messages that a client of this proxy
 // received through another proxy, or before this proxy restarted.
 //
-// This proxy has no receipt handles for inherited messages. So it sends the ids of its clients to the brokers, and
-// each broker looks up these clients' messages and renews them.
+// This proxy has no receipt handles for inherited messages. So it sends the ids of its clients to the brokers, and each
+// broker looks up these clients' messages and extends their invisible time.
 //
-// The request does not affect messages that some proxy renews by receipt handle. With the default invisible time of 60
-// s, a proxy renews by handle when 30 s are left. This request covers only messages with at most 20 s left.
+// The brokers extend only messages that will soon become visible: by default, those with at most 20 s of their 60 s
+// left. This leaves out the messages for which some proxy has the receipt handle. That proxy extends them when 30 s are
+// left, so they do not get down to 20 s.
 //
 // Errors are ignored, because this method is called again periodically.
 func (s *service) renewInherited(ctx context.Context) {

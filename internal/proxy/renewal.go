@@ -131,9 +131,9 @@ func (s *service) renewAll(ctx context.Context, now time.Time) {
 	s.renewDelivered(ctx, alive, now.Add(-s.cfg.Timings.Renewal/60), s.cfg.Timings.Renewal/2)
 }
 
-// renewDelivered extends the invisible time of the messages that the given clients are processing. It considers the
-// messages that were delivered at or before deliveredBy. For each of them, service.renew decides whether an extension
-// is due, which is normally when at most maxLeft of the invisible time remains.
+// renewDelivered extends the invisible time of the messages that the given clients are processing. It skips messages
+// that were delivered after the time deliveredBy. Normally it also skips messages that will stay invisible for longer
+// than maxLeft; service.renew has the exact rule.
 func (s *service) renewDelivered(
 	ctx context.Context, clients []*session, deliveredBy time.Time, maxLeft time.Duration,
 ) {
@@ -169,7 +169,8 @@ func (s *service) renew(ctx context.Context, from caller, r *renewal, maxLeft ti
 	// An ordered message gets its first extension early, because each extension tells the broker the consumer's client
 	// id. Without that id, a crash could break the order:
 	//  1. This proxy crashes while the consumer processes message A. The consumer connects to another proxy.
-	//  2. That proxy can extend the time of A neither by receipt handle nor by client id (reconnect.go).
+	//  2. The new proxy cannot keep A invisible. It has no receipt handle for A, and the broker cannot find A by the
+	//     consumer's client id (reconnect.go).
 	//  3. A becomes visible. A second consumer processes A, and then the next message, B.
 	//  4. The first consumer finishes A after B.
 	//
@@ -219,7 +220,8 @@ func (s *service) releaseAll(session *session) {
 // release ends the invisible time of delivered messages early, so that other consumers get them soon. Errors are
 // ignored, because the messages become visible anyway when their invisible time ends.
 //
-// undelivered means that the client never got the messages. This delivery then does not count against their retries.
+// Set undelivered if the client never got the messages. The broker then does not count this delivery as an attempt, so
+// the messages keep all their remaining retries.
 func (s *service) release(ctx context.Context, from caller, deliveries []delivery, undelivered bool) {
 	change := protocol.ChangeInvisibleHeader{InvisibleTime: s.cfg.Timings.Release.Milliseconds(), Suspend: undelivered}
 	parallel.For(maxParallel, len(deliveries), func(i int) {

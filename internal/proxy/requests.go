@@ -24,8 +24,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/proxy/intake"
 )
 
-// description returns the gRPC service description, with handlers that authenticate, read and check each request. A
-// grpc.Server normally does this work in interceptors. The proxy cannot, for two reasons:
+// description returns the gRPC service description, with handlers that authenticate, read and check each request. Most
+// gRPC servers register interceptors with the grpc.Server for this work. The proxy wraps the handlers instead, for two
+// reasons:
 //   - An interceptor runs after the request is decoded, which is too late to limit the request's memory.
 //   - An interceptor would also apply to the gRPC health service, whose callers need no credentials.
 func (s *service) description(c *calls) *grpc.ServiceDesc {
@@ -110,10 +111,10 @@ func (s *service) serveUnary(ctx context.Context, method string, handle grpc.Met
 		// Authenticate the caller before decoding the request, so that an unknown caller cannot make the server spend
 		// memory.
 		//
-		// A small ChangeInvisibleDuration request (uncompressed, up to 2 KiB) is the exception. It is decoded first,
-		// and guardUnary authenticates the caller afterwards. The reason is that even a refusal must contain the
-		// request's receipt handle: clients replace their handle with the one in the response, and an empty handle
-		// cannot acknowledge the message.
+		// The exception is a small ChangeInvisibleDuration request (uncompressed, up to 2 KiB). Decode it first, so
+		// that a refusal can repeat the request's receipt handle. Clients replace their handle with the one in the
+		// response, even after a refusal. With an empty handle, they could no longer acknowledge the message.
+		// guardUnary authenticates the caller of this request later.
 		if _, isChange := req.(*pb.ChangeInvisibleDurationRequest); !isChange || !reader.Small() {
 			if err := s.authenticate(ctx, method); err != nil {
 				return err

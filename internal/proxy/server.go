@@ -41,7 +41,7 @@ type Server struct {
 type service struct {
 	pb.UnimplementedMessagingServiceServer
 	cfg       Config
-	now       func() time.Time // returns the time of day
+	now       func() time.Time // returns the current wall-clock time
 	guard     *auth.Guard      // nil if access control is off
 	limits    limits
 	requests  *intake.Limits
@@ -56,8 +56,9 @@ type service struct {
 	namespaces namespace.Edge // used only to log a warning if a client names a namespace while namespaces are off
 }
 
-// streamWorkers is the number of goroutines that package grpc reuses for calls, which saves growing a new stack for
-// each call. If all of them are busy, a call gets a new goroutine.
+// streamWorkers is the number of goroutines that package grpc keeps and reuses for calls. Reuse saves time, because a
+// new goroutine starts with a small stack that has to grow during the call. If all these goroutines are busy, a call
+// gets a new one.
 const streamWorkers = 128
 
 // windowBytes is the size of a connection's HTTP/2 flow control window. By default, package grpc adapts the window to

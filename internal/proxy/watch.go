@@ -24,8 +24,9 @@ import (
 const (
 	maxWatches = 100_000
 	maxCredit  = 256
-	// watchUnused is how long the proxy keeps a watch after the last ReceiveMessage call began to use it. Every call is
-	// shorter than this, so a watch in use is never removed.
+	// watchUnused is how long the proxy keeps a watch, the state that ReceiveMessage calls share while they wait for
+	// the same messages. The time counts from when the last call began to use the watch. Every call is shorter than
+	// watchUnused, so a watch in use is never removed.
 	watchUnused = time.Minute
 )
 
@@ -35,8 +36,8 @@ type watchKey struct {
 	// liteClient is the client id if the ReceiveMessage calls read lite topics, otherwise "". Each client subscribes to
 	// its own set of lite topics, so such clients cannot share their long polls.
 	liteClient string
-	// member is normally the zero value. If it names a client, that client gets a watch of its own and shares no long
-	// polls. This is needed in two cases:
+	// member is normally the zero value, so that the clients of a consumer group share their long polls. If member
+	// names a client, that client gets long polls of its own. This is needed in two cases:
 	//   - The consumer group's settings pause delivery to this client, while other clients may still get messages.
 	//   - The consumer group delivers every message to all its clients (the group attribute deliver.to=all).
 	member caller
@@ -46,8 +47,9 @@ type watchKey struct {
 	since time.Time
 	// filter is a checksum of the filter expression, or 0 if all messages match.
 	//
-	// Consumers with different filters must not share a watch, because all calls on a watch can get the error of a
-	// rejected request. One consumer's invalid filter would then make the calls of other consumers fail.
+	// Consumers with different filters must not share their requests to a broker. If the broker rejects a shared
+	// request, every call that shares it can get the error. One consumer's invalid filter would then make the calls of
+	// other consumers fail.
 	filter  uint32
 	ordered bool
 }
@@ -74,19 +76,22 @@ type watch struct {
 	turn    int
 }
 
-// notifier is a function that sends a notification request to a master in the background, and calls w.notified when the
-// request has ended.
+// notifier is a function that asks a master whether it has messages. It sends that notification request in the
+// background, and calls w.notified when the request has ended.
 //
-// If longPoll is true, the master responds when it has a message. If it is false, the master responds at once. That
-// tests whether the master is alive, and makes it set the start offsets of a new consumer group.
+// If longPoll is true, the master responds when it has a message. If longPoll is false, the master responds at once.
+// The proxy sends this second kind to test whether the master is alive, and to make the master set the start offsets of
+// a new consumer group.
 //
 // minDuration slows down retries. For example, if it is 8 ms and the master responds after 1 ms, the notifier waits
 // another 7 ms before it calls w.notified.
 type notifier func(w *watch, from *source, longPoll bool, minDuration time.Duration)
 
-// source is what a watch knows about one master: whether the master may have messages, and which requests to it are in
-// progress. A watch has one source for each master from which its topic can be read. watch.mu guards all fields except
-// master, which never changes.
+// source describes one master from which ReceiveMessage calls can read a topic: whether the master may have messages,
+// and which requests to it are in progress. Calls that wait for the same messages share one source for each master, in
+// watch.sources.
+//
+// watch.mu guards all fields except master, which never changes.
 type source struct {
 	master *remote
 	// credit is the number of pop requests that may be sent to this master now. Without this limit, one new message
@@ -101,9 +106,9 @@ type source struct {
 	pops   int // the number of pops in progress
 	// contacted is true if at least one request has been sent to this master.
 	contacted bool
-	polling   bool // a notification request is in progress
-	// slow is true if a pop at this master has had no response for 300 ms (Timings.Stall). The watch then avoids the
-	// master until one of its pops there has ended.
+	polling   bool // a request that asks whether this master has messages is in progress
+	// slow is true if a pop at this master has had no response for 300 ms (Timings.Stall). The waiting ReceiveMessage
+	// calls then avoid this master until one of the pops in progress there has ended.
 	slow bool
 	// misses counts the failed requests and empty pops since the last pop that found messages.
 	misses   int
@@ -117,8 +122,9 @@ type visit struct {
 	// mayBeRetry is true if this call may repeat an earlier call whose response was lost. That applies to every call
 	// that asks for ordered messages and has an attempt id.
 	//
-	// The call must get the messages of the lost response again, but no master reports those as new. So it sends one
-	// pop to each healthy master without waiting for a report.
+	// A repeated call must get the same messages as the lost response. Normally a call pops only after a master has
+	// reported new messages. But the lost messages were already popped, so no master reports them. The call therefore
+	// sends one pop to each healthy master without waiting for a report.
 	mayBeRetry bool
 	tried      []*source
 }
@@ -176,8 +182,8 @@ func (w *watch) signal() {
 
 // followLocked updates w.sources, the list of masters that are asked for messages, to match the given route.
 //
-// A newly added master gets a credit of one pop, although it has not reported a message yet. If the consumer group is
-// new, that pop also makes the master set the group's start offsets.
+// Normally a master must report a message before it gets a pop. A newly added master may get one pop at once (its
+// credit starts at 1). If the consumer group is new, that pop also makes the master set the group's start offsets.
 func (w *watch) followLocked(route *topicRoute) {
 	if route == w.route {
 		return
@@ -249,19 +255,21 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 	return claimed, nil
 }
 
-// pause returns the minimum time between a notification request to the given master and the pop that follows it. The
-// pause prevents a busy loop if the master keeps failing, or keeps reporting messages that a pop does not find.
+// pause returns the backoff time for a master whose recent requests have brought no messages. After the proxy has asked
+// that master whether it has messages, at least this time passes before the next pop. The backoff prevents a busy loop
+// if the master keeps failing, or keeps reporting messages that a pop does not find.
 //
-// The pause is 0 for up to 4 unsuccessful requests in a row, and 2 ms after the fifth. It then doubles with each
-// further one, up to 256 ms.
+// The time is 0 for up to 4 unsuccessful requests in a row, and 2 ms after the fifth. It then doubles with each further
+// one, up to 256 ms.
 func (w *watch) pause(s *source) time.Duration {
 	const usualMisses = 4
 	switch {
 	case s.misses <= usualMisses:
 		return 0
 	case w.filter != 0 && s.err == nil:
-		// Stop doubling at 8 ms. Empty pops are normal for a consumer with a filter, because new messages often do not
-		// match. A longer pause would delay the next matching message.
+		// For a consumer with a filter, limit the backoff after empty pops to 8 ms. Empty pops are normal for this
+		// consumer, because new messages often do not match its filter. A longer backoff would delay the next matching
+		// message.
 		return time.Millisecond << min(s.misses-usualMisses, 3)
 	}
 	return time.Millisecond << min(s.misses-usualMisses, 8)
@@ -323,8 +331,8 @@ func (s *source) missed(err error) {
 	s.failedAt = time.Now()
 }
 
-// stalled is called when a pop at the given master takes too long. The watch then sends no new pop to that master until
-// one of the running pops there has ended.
+// stalled is called when a pop at the given master takes too long. The ReceiveMessage calls that share w then send no
+// new pop to that master, until one of the running pops there has ended.
 func (w *watch) stalled(s *source) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -337,8 +345,9 @@ func (w *watch) stalled(s *source) {
 // notified is called when a notification request to the given master has ended. That request is a long poll that asks
 // whether the master has messages.
 //
-// err is non-nil only if no response arrived, for example after a timeout. Any response allows a pop, even a response
-// with an error code. That pop gets the messages, or the master's reason for refusing.
+// err is non-nil only if no response arrived, for example after a timeout. After any response, even one with an error
+// code, a waiting ReceiveMessage call may send a pop to the master. The pop then returns either the messages or the
+// master's reason for refusing.
 func (w *watch) notified(s *source, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

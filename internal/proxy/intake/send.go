@@ -208,8 +208,8 @@ func decodeTimestamp(encoded []byte, t *timestamppb.Timestamp) bool {
 // no meaning.
 type fields struct {
 	rest   []byte
-	kind   protowire.Type // the wire type of the field that next has found
-	failed bool           // whether the message must be left to the generated decoder
+	kind   protowire.Type // the wire type of the current field; the method next sets it
+	failed bool           // the input is malformed or unsupported, so protobuf's own decoder must read it
 }
 
 // more returns true if another field can be read.
