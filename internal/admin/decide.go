@@ -97,9 +97,9 @@ func (a *Conn) Decide(
 	})
 	hasMaster := slices.ContainsFunc(brokers, func(b Broker) bool { return b.Addr != "" })
 	if req.Code == protocol.UpdateAndCreateTopic && len(brokers) > 0 && !hasMaster {
-		// Only a master can pass a request on to the controllers, and none of the groups that should get the topic has
-		// a master now. So use the master of another broker group. That master only forwards the request, and does not
-		// get the topic.
+		// The request creates or changes a topic, but none of the broker groups that should get the topic has a master
+		// now. Only a master can pass a request on to the controllers. So use the master of another broker group. That
+		// master only forwards the request, and does not get the topic.
 		masters, _ := a.Masters(ctx, AllClusters)
 		if _, other := a.topicDefinition(ctx, masters, scoped.Fields.Text("topic")); other != nil {
 			brokers = []Broker{*other}
@@ -112,8 +112,9 @@ func (a *Conn) Decide(
 			if !mustRecord || answered || i < len(brokers)-1 {
 				continue
 			}
-			// The change must be recorded, but no broker has answered as a master, and b was the last one to try. Wait
-			// until b's group has a master, and send the request there.
+			// The change must be recorded by the controllers, and only a master can pass it on to them. But every
+			// broker in the list was unreachable, stopping or not a master. Wait until the group of the last broker has
+			// a master, and send the request there.
 			resp, err = a.ChangeMaster(ctx, &b, scoped)
 		}
 		answered = true
@@ -141,9 +142,11 @@ func (a *Conn) Decide(
 }
 
 // isNoLongerMaster reports whether the name servers have stopped listing b as the master of its broker group. Decide
-// calls it after req has failed at b, to see whether another broker is worth trying.
+// calls it after req has failed at b. If b is no longer the master, that may be why req has failed, and Decide tries
+// another broker.
 //
-// For a request that changes broker settings, the result is always false, because slaves accept that request too.
+// For a request that changes broker settings, the result is always false. Slaves accept that request too, so a change
+// of the master cannot be why it has failed.
 func (a *Conn) isNoLongerMaster(ctx context.Context, b Broker, req *remoting.Command) bool {
 	return req.Code != protocol.UpdateBrokerConfig && a.masterOf(ctx, &b) != b.Addr
 }
@@ -165,8 +168,8 @@ const applyGap = 10 * time.Millisecond
 // ChangeAll makes the change in req, such as the creation of a topic, on the given masters. It returns the masters that
 // have applied the change.
 //
-// An entry of masters with an empty Addr stands for a broker group that has no master now. ChangeAll still succeeds if
-// the controllers have recorded the change. The group's next master will apply it.
+// An entry of masters with an empty Addr stands for a broker group that has no master now. If the controllers have
+// recorded the change, a missing master is not an error, because the group's next master will apply the change.
 //
 // With includeAbsent, the recorded change also applies to broker groups that the name servers do not list at the
 // moment.
@@ -224,8 +227,9 @@ func (a *Conn) Confirm(
 		}
 		if err != nil && ctx.Err() == nil && d.Covers(b.Name) && NeedsOtherMaster(err) {
 			later <- b.Name
-			// Leave b out of the result, because its group has not applied the change yet. changeMasters drops every
-			// broker whose name is empty.
+			// This broker group has no master now, and its next master will apply the change. Leave the broker out of
+			// the result, which lists only those that have applied it. To do so, clear the name: changeMasters drops
+			// every broker whose name is empty.
 			b.Name = ""
 			return nil
 		}

@@ -63,8 +63,9 @@ type CutoverOptions struct {
 	//   - "settings": a setting that affects messages has another value at the mirror. For example, another value of
 	//     orderMessageEnable can move the keys of ordered messages to other queues.
 	Accepted []string
-	// Allow decides whether the cut-over may lose the data and features that its argument lists. If it returns an
-	// error, the cut-over stops. Allow is called only if the source is a Java cluster.
+	// Allow decides whether the cut-over may continue although the move to the mirror would lose data or features of
+	// the source. Its argument lists these losses. If Allow returns an error, the cut-over stops. Allow is called only
+	// if the source is a Java cluster.
 	Allow func(migration.Findings) error
 	// Report receives the messages for the operator: steps, warnings and instructions. It is not called
 	// concurrently.
@@ -125,8 +126,9 @@ func (c *Cutover) Run(ctx context.Context) error {
 	}
 	var steps []func(context.Context) error
 	if !c.redirect.Settled {
-		// Test the permission to redirect clients now, before the mirror starts to accept them. The test is a redirect
-		// request that changes nothing.
+		// A later step changes the name servers, so that they redirect clients to the mirror. Check now that the
+		// operator has the right to do that, so that a missing right stops the command before the mirror accepts
+		// clients. The check is a redirect request that changes nothing.
 		if err := c.save(ctx, func(*protocol.Redirect) {}); admin.IsCode(err, protocol.NoPermission) {
 			return fmt.Errorf("%w (--source-context gives the keys of the source)", err)
 		} else if err != nil {
@@ -148,9 +150,9 @@ func (c *Cutover) Run(ctx context.Context) error {
 	groups := c.Mirror.Groups
 	failures := make([]error, len(groups))
 	var running sync.WaitGroup
-	// Promote the groups in parallel. A group with a Java source may have to wait until the operator has stopped its
-	// controllers or DLedger members, because they could elect a new master that accepts writes again. While all groups
-	// wait at once, the operator can stop these servers in any order.
+	// Promote the groups in parallel, because promote may wait for the operator. At a Java source, the operator must
+	// stop the controllers or DLedger members, which could otherwise elect a new master that accepts writes again. If
+	// the groups were promoted one after another, the operator would have to stop these servers in the same order.
 	for i, g := range groups {
 		running.Go(func() {
 			if err := c.promote(ctx, g); err != nil {
@@ -168,8 +170,9 @@ func (c *Cutover) Run(ctx context.Context) error {
 // checkNotUndone returns an error if an operator has run 'goddard mirror promote --undo' since this cut-over began. The
 // cut-over must then stop changing the source.
 //
-// If the mirror does not respond, checkNotUndone returns nil and the cut-over continues. That is safe, because after an
-// undo the mirror's controllers refuse the promotion.
+// If the mirror does not respond, checkNotUndone returns nil and the cut-over continues, so it may miss an undo. Even
+// then, the two clusters cannot both store messages, because after an undo the mirror's controllers refuse the
+// promotion.
 func (c *Cutover) checkNotUndone(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -337,7 +340,7 @@ func (c *Cutover) Undo(ctx context.Context) error {
 	// running. Without this record, that command could promote the mirror during the undo, and both clusters would
 	// store messages.
 	//
-	// If the promotion comes first, the controllers refuse the undo instead.
+	// If the controllers have already recorded a promotion when this request arrives, they refuse the undo.
 	c.undoID = rand.Text()
 	request := protocol.LeadMirrorHeader{Group: c.Mirror.Groups[0].Name, Phase: protocol.MirrorUndoing, Undo: c.undoID}
 	if err := c.Mirror.change(ctx, request); err != nil {
@@ -352,8 +355,9 @@ func (c *Cutover) Undo(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	// Always call unfence here, even if it was called before the wait. A 'goddard mirror promote' that still runs in
-	// another process may have fenced the source or redirected the clients again in the meantime.
+	// Let the source store messages and serve its clients again, even if the call of unfence above has already done so.
+	// A 'goddard mirror promote' may still be running in another process. During the wait for the clients, it may have
+	// made the source read-only again, or redirected the clients again.
 	if err := c.unfence(ctx); err != nil {
 		return err
 	}
