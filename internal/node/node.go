@@ -145,8 +145,8 @@ type node struct {
 	// clusterChanges wakes followChanges when a server has joined or left the cluster, or the broker groups have
 	// changed.
 	clusterChanges chan struct{}
-	// joinRequests passes the join requests of other servers to followChanges, while this server runs alone. On such a
-	// request, followChanges turns this server into a member of a cluster.
+	// joinRequests carries the requests of other servers that want to join this server while it runs alone. The node's
+	// main loop, followChanges, receives such a request and turns this server into a member of a cluster.
 	joinRequests chan protocol.ControllerJoinRequest
 	// controllerHandlers is used by a server that has started alone. Its controller starts only when a second server
 	// asks to join, and by then its name server is already running. The name server finds the controller's request
@@ -156,11 +156,11 @@ type node struct {
 	// controller, it is a random number.
 	ownID         int64
 	memberAtStart bool // the server already belonged to a cluster when it started
-	// joinedEarlier is true if the server had joined a cluster before this start. Damaged metadata files then do not
-	// prevent the start, because the cluster has a copy of the metadata.
+	// joinedEarlier is true if the controller's files show that the server belonged to a cluster before this start. The
+	// server can then start even if its metadata files are damaged, because the cluster has a copy of the metadata.
 	//
-	// Unlike memberAtStart, it is also true if the controller has to join the cluster again, for example because its
-	// state file is damaged.
+	// joinedEarlier and memberAtStart differ if the controller has to join its cluster again, for example because its
+	// state file is damaged. joinedEarlier is then true, and memberAtStart is false.
 	joinedEarlier bool
 	// joinFailures limits the rate of the log lines about servers that could not join this one.
 	joinFailures faultlog.Fault
@@ -169,7 +169,7 @@ type node struct {
 	diagnostics *diagnostics.Service
 	scrubbing   vsync.Mutex // prevents two checks for damaged files (scrubFiles) from running at once
 
-	stopFollowing func() // stops copying the controller's metadata into the field metadata; see followMetadata
+	stopFollowing func() // stops the goroutine that keeps n.metadata a copy of the controller's metadata
 
 	roles map[string]role // the running roles, by name
 	// brokers holds the running brokers, one for each broker group on this server. The broker of the server's first
@@ -179,8 +179,9 @@ type node struct {
 	// entrances holds the parts that pass the requests of clients on to the brokers: the gRPC endpoint, and the
 	// listeners of package listener. These parts are stopped together.
 	entrances []*part
-	// restored is the name of the broker group whose backup was restored into the directory storePathRootDir. Normally
-	// it is "", and that directory belongs to the cluster's first broker group.
+	// restored names the broker group whose backup was restored into the directory storePathRootDir. That directory
+	// then holds the store of the restored group. Normally restored is "", and the directory holds the store of the
+	// cluster's first broker group.
 	restored       string
 	brokerPort     int32          // the configured main port of the first broker
 	slavesPort     int32          // the configured replication port of the first broker
@@ -213,7 +214,7 @@ const (
 //
 // When ctx ends, Run first gives clients time to move to other servers, and then stops the roles.
 //
-// Run modifies the configurations of the roles: it stores the numbers of the ports that it has opened.
+// Run writes the numbers of the ports that it has opened into the configurations of the roles, to which cfg points.
 func Run(ctx context.Context, cfg Config) (err error) {
 	if limit := vfs.OpenFileLimit(); limit < MinFiles {
 		return fmt.Errorf("this process may open %d files, and needs at least %d: %s",

@@ -78,8 +78,10 @@ func (n *node) serverReport(group string) protocol.ServerReport {
 }
 
 // assigned reports whether the controllers choose the brokers that this server runs. That is the normal case for a
-// server with a controller and a broker. But if the server's brokerName is not the name of the cluster's first broker
-// group, the server runs a group of its own, and the result is false.
+// server with a controller and a broker.
+//
+// The exception is a server whose brokerName differs from the name of the cluster's first broker group. That server
+// runs only the broker group that its brokerName names, and the result is false.
 func (n *node) assigned() bool {
 	return n.controller != nil && n.cfg.Broker != nil && n.inServerGroup()
 }
@@ -95,7 +97,8 @@ func (n *node) waitForAssignment(ctx context.Context) (a controller.Assignment, 
 		case <-n.failed:
 			return a, false
 		case <-n.clusterChanges:
-			// followChanges needs this signal too, so send it again when this function returns.
+			// This receive has consumed a signal that the cluster has changed. The node's main loop, followChanges,
+			// must learn of the change too, so send the signal again when this function returns.
 			defer n.clusterChanged()
 		}
 	}
@@ -155,14 +158,14 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 		return groups
 	}
-	// Stop each broker whose store will be deleted, even if its group is assigned to this server. That can happen as
-	// follows:
+	// Stop each broker whose store will be deleted. A store can be due for deletion even though its broker group is
+	// assigned to this server:
 	//  1. The group moves away. The controllers remove this server's broker from the group, and no longer need its
 	//     store.
 	//  2. The group moves back before the store is deleted.
 	//
-	// The broker must then join the group as a new member, which needs an empty log. followAssignment starts the broker
-	// again after the store is deleted.
+	// The broker was removed in step 1, so it must join the group as a new member, and a new member must have an empty
+	// log. followAssignment starts the broker again after the store is deleted.
 	toDelete := deletableGroups()
 	for _, b := range slices.Clone(n.brokers) {
 		assigned := slices.ContainsFunc(a.Groups, func(g controller.AssignedGroup) bool { return g.Name == b.group })
@@ -175,15 +178,16 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 	}
 	undeleted := map[string]error{}
-	// Look at the stores again, now that their brokers are stopped. A broker may have rejoined its group since toDelete
-	// was computed, and its store must then be kept.
+	// Decide again which stores to delete, now that their brokers are stopped. A broker may have rejoined its group
+	// since toDelete was computed, and its store must then be kept.
 	//
-	// A store may be deleted if it holds an id from a.Released. A broker adds a new id to its store at each start, and
-	// removes the older ones when it has registered with the controllers. For example:
+	// The controllers identify a store by its instance ids, and a.Released lists the ids of the stores that they no
+	// longer need. A broker adds a new id to its store at each start. It removes the older ids when it has registered
+	// with the controllers. So the decision can change:
 	//  1. A broker restarts. Its store now holds the old id X and the new id Y.
 	//  2. a.Released contains X, so the group is in toDelete.
 	//  3. Before the broker is stopped, it registers with Y, and so rejoins its group. It removes X from its store.
-	//  4. The second look finds only Y, so the store is kept.
+	//  4. The store now holds only Y, which is not in a.Released, so the store is kept.
 	for _, group := range deletableGroups() {
 		// Load the broker's settings to find its store. The first argument of ownSettings only selects the broker's
 		// ports, which do not matter here, so pass 0.

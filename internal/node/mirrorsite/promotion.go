@@ -90,17 +90,20 @@ func (p *promotion) leads(ctx context.Context) bool {
 }
 
 // lastServerWait limits how long slow servers can delay the choice of a mirror's first master. Once one server has
-// finished copying the source cluster, the others get this much time to finish too. If the local server is not the best
-// candidate by then, it is asked once more, with the same timeout.
+// finished copying the source cluster, the others get this much time to finish too.
+//
+// The server that runs the promotion prefers itself as the master. If another server is ahead when the time ends, the
+// promoting server gets the same time again to finish its own copy.
 //
 // 'goddard mirror promote --force' does not use this limit. It waits up to 3 s (reportTimeout) for all servers.
 const lastServerWait = 300 * time.Millisecond
 
-// chooseFirst returns the server of the mirror that will become the group's first master. Without --force, it asks all
-// servers to finish copying the source, and chooses one that has finished.
+// chooseFirst returns the server of the mirror that will become the group's first master. Normally it asks all servers
+// to finish copying the source, and chooses one that has finished.
 //
-// With --force, the chosen server may lack some of the source's data. chooseFirst prefers servers that have copied the
-// source's topics, consumer groups and offsets. Among those, it takes the one with the longest log.
+// With 'goddard mirror promote --force', the chosen server may lack some of the source's data. chooseFirst then prefers
+// servers that have copied the source's topics, consumer groups and offsets. Among those, it takes the one with the
+// longest log.
 func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 	timeout := finishTimeout + reportTimeout
 	if p.request.Force {
@@ -149,12 +152,14 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 			rank[a.Server == self]-rank[b.Server == self],
 		)
 	})
-	// Without --force, prefer the local server as the first master, because the clients are already connected to it.
-	// Before a promotion, clients are routed to the leader of the mirror's controllers, which runs here.
+	// Without --force, prefer this server as the first master, because the clients are already connected to it. A
+	// promotion runs at the leader of the mirror's controllers, and until the promotion, the routes send clients to
+	// that same leader.
 	//
-	// This loses nothing, even if another server has a longer log. A successful response to FinishMirror proves that
-	// the local server has all messages, topics, consumer groups and offsets of the source. The extra records in a
-	// longer log only describe topics, offsets and other state that the local server already has.
+	// Choosing this server loses nothing, even if another server has a longer log. A successful response to
+	// FinishMirror proves that this server has all messages, topics, consumer groups and offsets of the source. So the
+	// additional records in a longer log are not messages. They only describe topics, offsets and other state that this
+	// server already has.
 	if first.Server != self && !p.request.Force {
 		again, cancel := context.WithTimeout(ctx, lastServerWait)
 		defer cancel()
