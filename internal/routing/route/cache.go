@@ -272,7 +272,7 @@ func (c *Cache) refreshAll(ctx context.Context) {
 		case err == nil || ctx.Err() != nil:
 		case errors.Is(err, ErrNoNameServer):
 			c.cfg.Logger.Warn("cannot refresh routes, cached routes stay in use", "topic", topic, "err", err)
-			return // requests for the other topics would fail, too
+			return // no name server responds, so the requests for the other topics would fail too
 		default:
 			c.cfg.Logger.Debug("cannot refresh route, cached route stays in use", "topic", topic, "err", err)
 		}

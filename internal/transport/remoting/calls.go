@@ -24,9 +24,11 @@ type callTable struct {
 
 	retired bool // new calls are refused, and the connection closes when the pending calls have ended
 
-	// sequential counts the calls in a row that have ended while no other call was pending. A high count shows that the
-	// client sends one request at a time. From 8 such calls on (callsBeforePause), each caller may read its own
-	// response, which saves waking the reader goroutine; readTurn explains how.
+	// sequential detects a client that sends one request at a time. It counts the calls in a row that have ended while
+	// no other call was pending.
+	//
+	// When the count has reached 8 (callsBeforePause), each caller may read its own response from the socket; see
+	// readTurn. That saves CPU time, because the connection's reader goroutine does not have to wake up.
 	//
 	// The counter is written under mu, and read without the lock.
 	sequential atomic.Int64

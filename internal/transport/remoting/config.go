@@ -103,19 +103,21 @@ type Config struct {
 	// To make an old client stop sending, the server holds back its responses. When all threads of the client wait for
 	// a response, the server can respond and close the connection with no request in transit.
 	//
-	// By default, the server assumes that all threads wait when no request has arrived for 30 ms. A thread that pauses
-	// for 100 ms may then send just as the connection closes, and that send fails. With a FullHold of 1 s, the server
-	// holds back the responses for the whole second, so this thread's send succeeds.
+	// Without FullHold, the server assumes that all threads wait once no request has arrived for 30 ms. That is wrong
+	// for a thread that sleeps for 100 ms between its sends. This thread may send just as the connection closes, and
+	// its send then fails. With a FullHold of 1 s, the server holds back the responses for the whole second. The
+	// thread's request arrives within that time, and succeeds.
 	//
 	// FullHold applies only to clients that have sent a request in the last 5 s.
 	FullHold time.Duration
 
-	// callGap decides whether a client's calls follow each other quickly enough for a fast path, on which each caller
-	// reads its own response from the socket (see readTurn). If the gap between two responses is longer than callGap,
-	// the connection's reader goroutine reads them as usual.
+	// callGap controls a fast path for clients that send one request at a time. On that path, each caller reads its own
+	// response from the socket (see readTurn). The path is used only while responses arrive at most callGap apart. At a
+	// slower pace, the connection's reader goroutine reads the responses as usual.
 	callGap time.Duration
 	// holdLimit is the longest time that a stopping server delays its responses to make a client stop sending. Zero
-	// means 200 ms, and only tests set another value. Where FullHold applies, it takes precedence.
+	// means 200 ms, and only tests set another value. If FullHold is set, it replaces holdLimit for clients that have
+	// sent a request in the last 5 s.
 	holdLimit time.Duration
 }
 

@@ -147,9 +147,9 @@ func (c *Conn) handle(frame []byte) error {
 		return err
 	}
 	if cmd.IsResponse() {
-		// Only a client learns the peer's language, version and header format from a response. A server learns them
-		// from requests alone: a client responds in the format of the server's request, so its response does not show
-		// which format it prefers.
+		// Record the peer's language, version and header format from this response, but only on the client side. A
+		// server takes them from the client's requests instead. The reason is that a client responds in whatever format
+		// the server's request had, so its response does not show which format it prefers.
 		if !c.accepted {
 			c.notePeer(cmd)
 		}
@@ -294,14 +294,15 @@ func (c *Conn) drain() error {
 	}
 }
 
-// readUntilQuiet handles requests until the client has stopped sending: all its requests are answered, and nothing has
-// arrived for the duration quiet.
+// readUntilQuiet lets a stopping server handle requests until the client has stopped sending. It returns when all
+// requests are answered and nothing has arrived for the time given in the argument quiet.
 //
-// A busy client may never pause for that long. So after the duration limit, the rule changes:
-//   - If the caller is delaying all responses (holdsResponses), the client needs them soon. The method returns even if
-//     requests are unanswered or still arriving.
-//   - If not, the method returns as soon as all requests are answered and one read finds the socket empty. Only the end
-//     of the connection cuts this wait short.
+// A busy client may never pause for that long. So once the time in the argument limit has passed, the method returns
+// sooner:
+//   - If holdsResponses is true, the server is delaying all responses, and the client needs them soon. The method
+//     returns even if requests are unanswered or still arriving.
+//   - If holdsResponses is false, the method returns as soon as all requests are answered and one read finds the socket
+//     empty. It waits for that without a time limit, unless the connection ends.
 func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holdsResponses bool) error {
 	began := time.Now()
 	for {
@@ -310,8 +311,9 @@ func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holdsResponses bool) e
 		}
 		answered := c.Unanswered() <= 0
 		late := time.Since(began) > limit
-		// Wait for the next request, normally not beyond the limit. But always allow 30 ms (quietTime), because a
-		// client needs a moment after a response to send its next request.
+		// Wait for the next request until the time quiet has passed or the total time limit is used up, whichever comes
+		// first. But wait at least 30 ms (quietTime), because a client needs a moment after a response to send its next
+		// request.
 		wait := max(min(quiet, limit-time.Since(began)), quietTime)
 		if late && answered && !holdsResponses {
 			wait = 0
