@@ -8,8 +8,8 @@
 //   - ReadContexts reads the user's contexts. A context holds the address and the credentials of a cluster, saved under
 //     a name.
 //   - Confirmation and Watching implement the flags --yes and --watch.
-//   - Settling implements the flag --settle. It sets how long a command that takes queues away from producers waits for
-//     them to refresh their routes.
+//   - Settling implements the flag --settle. Some commands take queues away from producers, and then wait for the
+//     producers to refresh their routes. The flag sets the length of that wait.
 //   - CheckArgs sets up argument checks and shell completion for a whole command tree.
 //   - ParseValues makes all flags of a command tree parse durations and numbers with package textvalue.
 //   - Attempt decides whether a command has failed because of invalid arguments. If so, the program exits with

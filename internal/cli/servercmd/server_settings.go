@@ -39,8 +39,8 @@ type settings struct {
 	warnings []string
 	data     string // data is the absolute path of the data directory.
 
-	// firstKey is true if the server must create the first administrator, with a secret key. The server skips this if
-	// it already has an administrator.
+	// firstKey is true if the server must make sure that an administrator exists. If there is none yet, the server
+	// creates the first one, with a secret key.
 	firstKey bool
 	// accessFault is the reason why access control cannot be enforced, or nil.
 	//
@@ -158,9 +158,12 @@ func (f *serverFlags) setRoleDefaults(s *settings, r roles) {
 }
 
 // layers returns one config.Layer for each source of settings, except for the changes that admin requests have made at
-// run time. The caller applies those changes between the two results:
-//   - below has a lower priority than the changes. It includes the configuration file.
-//   - above has a higher priority. It holds the environment, the flags and finally the overrides.
+// run time. The layers come in two lists:
+//   - below has a lower priority than the run-time changes. It includes the configuration file.
+//   - above has a higher priority than the run-time changes. It holds the environment, the flags and finally the
+//     overrides.
+//
+// So the caller must apply below first, then the run-time changes, and then above.
 //
 // overrides holds the settings in which an additional broker differs from the server's first broker, such as the port.
 func (f *serverFlags) layers(
@@ -249,8 +252,8 @@ func (f *serverFlags) completeNode(s *settings, flags *pflag.FlagSet, r roles, e
 //     its master.
 func (s *settings) completeBroker() {
 	b := s.node.Broker
-	// The type of the metrics exporter is loaded into two structs, the broker's and the exporter's. Use the broker's
-	// value, because it includes any change that was made at run time.
+	// Both the broker's configuration and the metrics exporter's configuration have a field for the exporter's type.
+	// Make them agree. The broker's value wins, because it includes any change that was made at run time.
 	s.extras.exporter.Type = b.Metrics.Exporter
 	for _, kv := range config.List(b) {
 		source, _ := s.loaded.Source(config.Target{Config: b}, kv.Key)
@@ -263,8 +266,9 @@ func (s *settings) completeBroker() {
 	}
 	source, _ := s.loaded.Source(config.Target{Config: b}, "mappedHost")
 	if source == config.FromRequest && slices.Contains(s.node.Pinned, "brokerIP1") {
-		// Ignore the mappedHost that an admin request has set. It would replace the address that clients get, but the
-		// operator has fixed that address (brokerIP1) with a flag or in the environment.
+		// The setting mappedHost replaces brokerIP1 as the address that clients get. Here an admin request has set
+		// mappedHost, but the operator has set brokerIP1 with a flag or in the environment. Flags and the environment
+		// have priority over admin requests, so ignore mappedHost.
 		b.Identity.MappedHost = ""
 	}
 	s.node.MetadataDir = filepath.Join(s.data, "metadata")
@@ -431,11 +435,12 @@ func (f *serverFlags) layersAbove(
 
 // setHTTP sets the address of the HTTP port, which serves the console, the health checks and the metrics.
 //
-// Whether the port is required depends on whether the user has asked for it, with --http-listen or by explicitly asking
-// for the console:
-//   - If so, the start fails when the port is in use.
-//   - If not, the server starts without HTTP when the port is in use, because other programs often use 8080. A server
-//     that runs in place of a RocketMQ script, such as mqbroker, does not open the port at all.
+// If the user has asked for the port, with --http-listen or by explicitly asking for the console, the start fails when
+// the port is in use.
+//
+// If the user has not asked for it, the port is optional. When it is in use, the server starts without HTTP, because
+// other programs often use 8080. A server that runs in place of a RocketMQ script, such as mqbroker, opens the port
+// only if the user has asked for it.
 func (f *serverFlags) setHTTP(s *settings, flags *pflag.FlagSet) error {
 	askedForConsole := s.node.Console != nil && (s.node.Broker == nil || flags.Changed("console"))
 	asked := flags.Changed("http-listen") || askedForConsole
@@ -482,8 +487,8 @@ func (s *settings) checkReach() error {
 		return nil
 	}
 	source, where := s.loaded.Source(target, "namesrvAddr")
-	// Accept any value of namesrvAddr that an operator has set while the broker was running. The broker accepted the
-	// value then, so it would be a surprise if the same value made the next start fail.
+	// Skip the check if an operator has set namesrvAddr while the broker was running. The running broker accepted that
+	// value, so it would be a surprise if the same value made the next start fail.
 	if source == config.FromRequest {
 		return nil
 	}
