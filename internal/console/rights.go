@@ -35,8 +35,10 @@ type names struct {
 	// ToTopic is true if the operation resends dead letters to their original topics.
 	ToTopic bool `json:"toTopic"`
 
-	// everyTopic is the name that stands for "all topics" in an access check. Normally it is "". For a user who is
-	// confined to the namespace "test", it can be "test%", which stands for all topics of that namespace.
+	// everyTopic is the topic name to check if an operation can reach any topic. Normally it is "", which stands for
+	// all topics. If the user is confined to the namespace "test" and the operation reaches only that namespace, it is
+	// "test%", which stands for all topics there. But if an ACL entry may deny the user one of these topics, it is ""
+	// again.
 	everyTopic string
 	confinedTo string // the namespace to which the user is confined, or ""
 }
@@ -78,7 +80,7 @@ func (o *operation) require(k *auth.Check, n names) {
 		if protocol.IsRetryTopic(n.Topic) || protocol.IsDeadLetterTopic(n.Topic) || protocol.IsSystemTopic(n.Topic) {
 			// A message in a retry, dead-letter or system topic may be a copy of a message from another topic.
 			// Resending puts the message into that original topic, which can be any topic. So require the right to send
-			// (Pub) to all topics.
+			// (Pub) to all topics, which the empty name stands for.
 			n.Topic = ""
 		}
 		topic(auth.Pub, n.Topic)
@@ -131,10 +133,11 @@ func (o *operation) require(k *auth.Check, n names) {
 
 // caller returns the guard that checks the user's ACL entries, and the user's name and address for that check.
 //
-// Normally the user's console role alone decides what the user may do, and restricted is false. restricted is true, and
-// the ACL entries must be checked too, in two cases:
-//   - The user has authenticated with a secret key.
-//   - Access control is on, and the user has a "deny" entry.
+// Normally the user's console role alone decides what the user may do, and restricted is false. In two cases,
+// restricted is true, and the ACL entries must be checked:
+//   - The user has authenticated with a secret key. The console checks no role for this user, so the ACL entries alone
+//     decide.
+//   - Access control is on, and the user has a "deny" entry, which can forbid something that the role allows.
 func (c *call) caller() (guard *auth.Guard, caller auth.Caller, restricted bool) {
 	stored, _ := c.users.directory.Find(c.user.Name)
 	guard = c.users.directory.Guard()
