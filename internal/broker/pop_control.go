@@ -130,16 +130,12 @@ func (h popControlHandler) renewHeld(x *remoting.Exchange) (*remoting.Command, e
 	return nil, h.view.Pop.StartRenewHeld(&req, &committedReply{x.ReplyTo(), okAnswer})
 }
 
-// pullerMark follows the client id of an HTTP program in the id under which a server pulls for that program.
-// The rest of that id is random. See package httpconsumer.
-const pullerMark = "@goddard-http#"
-
 // pausesProgram reports whether a group has paused the sender of a request, under its own id or that of a puller.
 func pausesProgram(g *group.Config, req *protocol.ConsumeModeHeader) bool {
 	if req.MemberID == "" {
 		return false
 	}
-	isPuller := func(entry string) bool { return strings.HasPrefix(entry, req.MemberID+pullerMark) }
+	isPuller := func(entry string) bool { return protocol.IsPullerOf(entry, req.MemberID) }
 	return g.Pauses(req.MemberID, req.ClientAddr) || slices.ContainsFunc(g.PausedMembers(), isPuller)
 }
 

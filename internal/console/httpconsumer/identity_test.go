@@ -124,28 +124,31 @@ func TestUnnamedProgramKeepsTheBacklogAtTheSwitch(t *testing.T) {
 }
 
 func TestPausedProgramInAGroupThatPulls(t *testing.T) {
-	virtual.Test(t, func(t *testing.T) {
-		r := start(t, false)
-		worker := Program{Name: "worker-1", Addr: "10.0.0.1:1"}
-		r.send(0, "forgotten")
-		r.programGets(r.a, worker, "forgotten#1")
-		time.Sleep(ackTime + time.Second) // now it is in the retry topic of POP
-		r.pull(func(string) error { return nil })
-		r.programGets(r.a, worker, "forgotten#2")
-		r.programGets(r.a, worker, "")
+	t.Parallel()
+	for _, name := range []string{"worker-1", "worker@east"} {
+		virtual.Run(t, name, func(t *testing.T) {
+			r := start(t, false)
+			worker := Program{Name: name, Addr: "10.0.0.1:1"}
+			r.send(0, "forgotten")
+			r.programGets(r.a, worker, "forgotten#1")
+			time.Sleep(ackTime + time.Second) // now it is in the retry topic of POP
+			r.pull(func(string) error { return nil })
+			r.programGets(r.a, worker, "forgotten#2")
+			r.programGets(r.a, worker, "")
 
-		byName, err := groupadmin.PauseMember(r.Context(), r.a.admin, admin.Target{}, "G", worker.Name)
-		r.must(err)
-		if len(byName.Clients) != 1 || !strings.Contains(byName.Clients[0], pullerInstance) {
-			t.Fatalf("the name matches the members %q", byName.Clients)
-		}
-		listed := byName.Clients[0]
-		r.ask(request(protocol.PauseMember, &protocol.PauseMemberHeader{Group: "G", Member: listed}))
-		r.ask(request(protocol.PauseMember, &protocol.PauseMemberHeader{Group: "G", Member: worker.Name, Resume: true}))
-		time.Sleep(idleTime + ackTime) // the puller stops, and the retry is due again
-		r.programGets(r.a, worker, "")
-		r.programGets(r.b, worker, "")
-		r.ask(request(protocol.PauseMember, &protocol.PauseMemberHeader{Group: "G", Member: listed, Resume: true}))
-		r.programGets(r.a, worker, "forgotten#3")
-	})
+			byName, err := groupadmin.PauseMember(r.Context(), r.a.admin, admin.Target{}, "G", worker.Name)
+			r.must(err)
+			if len(byName.Clients) != 1 || !strings.Contains(byName.Clients[0], protocol.PullerInstance) {
+				t.Fatalf("the name matches the members %q", byName.Clients)
+			}
+			listed := byName.Clients[0]
+			r.ask(request(protocol.PauseMember, &protocol.PauseMemberHeader{Group: "G", Member: listed}))
+			r.ask(request(protocol.PauseMember, &protocol.PauseMemberHeader{Group: "G", Member: worker.Name, Resume: true}))
+			time.Sleep(idleTime + ackTime) // the puller stops, and the retry is due again
+			r.programGets(r.a, worker, "")
+			r.programGets(r.b, worker, "")
+			r.ask(request(protocol.PauseMember, &protocol.PauseMemberHeader{Group: "G", Member: listed, Resume: true}))
+			r.programGets(r.a, worker, "forgotten#3")
+		})
+	}
 }

@@ -190,7 +190,9 @@ func (m *member) join(ctx context.Context, sources []source) (p *puller, pops bo
 			m.pullUntil = time.Time{}
 		}
 		pulled = pulled || len(s.PullMembers) > 0
-		if !s.Poppable || slices.ContainsFunc(s.PullMembers, func(id string) bool { return !strings.Contains(id, "@"+pullerInstance) }) {
+		// Only the pull consumers of applications are a reason to pull. The pullers of other HTTP consumers are not.
+		isApplication := func(id string) bool { return !strings.Contains(id, "@"+protocol.PullerInstance) }
+		if !s.Poppable || slices.ContainsFunc(s.PullMembers, isApplication) {
 			m.pullUntil = time.Now().Add(pullGrace)
 		}
 	}

@@ -33,9 +33,6 @@ type handled struct {
 }
 
 const (
-	// pullerInstance follows the id of the member and an @ in a puller's client id. Pullers alone are no reason to pull.
-	// Brokers apply the pause of a puller's id to the member, and so also to its retries and to its later pullers.
-	pullerInstance = "goddard-http#"
 	// noTimeout is for handlers: a message waits there until somebody asks for it, however long that takes.
 	noTimeout = 10 * 365 * 24 * time.Hour
 	// gatherTime is how long a receive waits for further messages after one has arrived.
@@ -47,7 +44,7 @@ var errNotAcknowledged = errors.New("the message was not acknowledged in time")
 func (s *Service) startPuller(sub Subscription, memberID string, mode protocol.ConsumeMode) (_ *puller, err error) {
 	p := &puller{messages: make(chan *handled), pending: map[string]*handled{}}
 	options := []client.ConsumerOption{
-		s.servers, client.ClientIP(memberID), client.Instance(pullerInstance + rand.Text()[:12]),
+		s.servers, client.ClientIP(memberID), client.Instance(protocol.PullerInstance + rand.Text()[:12]),
 		client.Concurrency(MaxMessages), client.StartAt(client.Beginning()),
 		client.CachedBytes(pulledPerQueue, pulledInTotal),
 		client.DrainTimeout(time.Second), client.HandlerTimeout(noTimeout), client.Subscribe(sub.Topic, client.Tags(sub.Tag), p.handle),

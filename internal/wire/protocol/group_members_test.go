@@ -23,6 +23,9 @@ func TestNamesClient(t *testing.T) {
 		"beginning of a host name":     {"lap", "laptop@1@0@x", "10.0.0.1:1", false},
 		"address of the connection":    {"10.0.0.1", "laptop@1", "[::ffff:10.0.0.1]:1", true},
 		"IPv6 in another spelling":     {"2001:db8:0::1", "laptop@1", "[2001:db8::1]:1", true},
+		"HTTP consumer with an @":      {"worker@east", "worker@east@goddard-http#x", "10.0.0.1:1", true},
+		"another HTTP consumer":        {"worker@east", "worker@eastern@goddard-http#x", "10.0.0.1:1", false},
+		"beginning of a client id":     {"laptop@1", "laptop@1@0@x", "10.0.0.1:1", false},
 		"no heartbeat yet":             {"10.0.0.1@7", "", "10.0.0.1:1", true},
 		"no heartbeat at another host": {"10.0.0.1@7", "", "10.0.0.2:1", false},
 	} {

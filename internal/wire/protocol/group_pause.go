@@ -50,7 +50,7 @@ func (c *SubscriptionGroupConfig) Pauses(clientID, addr string) bool {
 }
 
 // NamesClient reports whether an entry of AttrPausedMembers names a client: by its client id, by the host in that id,
-// or by the IP address in addr (ip:port).
+// or by the IP address in addr (ip:port). The name of an HTTP consumer also names the puller that acts for it.
 //
 // clientID is "" for a connection that has sent no heartbeat yet. Such a connection matches the client ids that begin
 // with its IP address, so that a paused client gets no messages between a reconnect and its next heartbeat.
@@ -58,7 +58,7 @@ func NamesClient(entry, clientID, addr string) bool {
 	host := entry
 	if clientID == "" {
 		host = HostOfClient(entry)
-	} else if entry == clientID || strings.EqualFold(entry, HostOfClient(clientID)) {
+	} else if entry == clientID || IsPullerOf(clientID, entry) || strings.EqualFold(entry, HostOfClient(clientID)) {
 		return true
 	}
 	ip, err := netip.ParseAddr(host)
@@ -67,6 +67,16 @@ func NamesClient(entry, clientID, addr string) bool {
 	}
 	from, err := netip.ParseAddrPort(addr)
 	return err == nil && from.Addr().Unmap().WithZone("") == ip.Unmap().WithZone("")
+}
+
+// PullerInstance marks the client id of a puller, which is a consumer that a server runs on behalf of an HTTP consumer.
+// The id consists of the name of the HTTP consumer, an @, this text and a random part.
+const PullerInstance = "goddard-http#"
+
+// IsPullerOf reports whether clientID belongs to a puller of the HTTP consumer with the given name.
+func IsPullerOf(clientID, name string) bool {
+	rest, found := strings.CutPrefix(clientID, name)
+	return found && strings.HasPrefix(rest, "@"+PullerInstance)
 }
 
 // HostOfClient returns the part of a client id before the first @. gRPC clients put their host name there, and classic
