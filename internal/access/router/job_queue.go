@@ -57,8 +57,11 @@ func (q *jobQueue) pop() *job {
 // popOldest removes the job that has waited longest. The queue must not be empty.
 func (q *jobQueue) popOldest() *job { return q.remove(q.conns[q.oldest.conn], 0) }
 
-// popLargest removes the newest job of the connection that has the most jobs, or with byBytes the largest ones. It returns nil
-// if the connection with the given id has as many already.
+// popLargest makes room for a job of the connection with the given id. It removes and returns the newest job of the
+// connection with the highest load. The load is the number of jobs, or with byBytes their total size.
+//
+// popLargest returns nil if the given connection is itself heavily loaded: it has at least the average load, or nearly
+// the highest.
 func (q *jobQueue) popLargest(id uint64, byBytes bool) *job {
 	size, all := func(c *connJobs) int { return len(c.jobs) }, q.n
 	if byBytes {
