@@ -3,13 +3,21 @@
 
 // Sends a message to the topic orders and receives it. Usage: node hello.js [ENDPOINT]
 // For a server with access control, set GODDARD_ACCESS_KEY and GODDARD_SECRET_KEY.
+// For TLS, set GODDARD_TLS=true. With a private CA, also set GRPC_DEFAULT_SSL_ROOTS_FILE_PATH.
 const { Producer, SimpleConsumer } = require("rocketmq-client-nodejs");
 
 // With its default logger, the client prints an error at each shutdown, because it writes to the log file after closing it.
 const logger = { info() {}, warn: console.warn, error: console.error };
 const { GODDARD_ACCESS_KEY: accessKey, GODDARD_SECRET_KEY: accessSecret } = process.env;
 const sessionCredentials = accessKey ? { accessKey, accessSecret } : undefined;
-const config = { endpoints: process.argv[2] ?? "127.0.0.1:8081", namespace: "", requestTimeout: 10_000, sessionCredentials, logger };
+const config = {
+  endpoints: process.argv[2] ?? "127.0.0.1:8081",
+  sslEnabled: process.env.GODDARD_TLS === "true",
+  namespace: "",
+  requestTimeout: 10_000,
+  sessionCredentials,
+  logger,
+};
 
 /** @returns {Promise<void>} */
 async function send() {

@@ -3,6 +3,7 @@
 """Sends a message to the topic orders and receives it. Usage: hello.py [ENDPOINT]
 
 For a server with access control, set GODDARD_ACCESS_KEY and GODDARD_SECRET_KEY.
+For TLS, set GODDARD_TLS=true. With a private CA, also set GRPC_DEFAULT_SSL_ROOTS_FILE_PATH.
 """
 
 import os
@@ -10,9 +11,11 @@ import sys
 
 import rocketmq
 
+TLS: bool = os.getenv("GODDARD_TLS") == "true"
+
 
 def send(config: rocketmq.ClientConfiguration) -> None:
-    producer = rocketmq.Producer(config, ("orders",))
+    producer = rocketmq.Producer(config, ("orders",), tls_enable=TLS)
     producer.startup()
     try:
         message = rocketmq.Message()
@@ -26,7 +29,7 @@ def send(config: rocketmq.ClientConfiguration) -> None:
 
 def receive(config: rocketmq.ClientConfiguration) -> None:
     subscriptions = {"orders": rocketmq.FilterExpression("python")}
-    consumer = rocketmq.SimpleConsumer(config, "hello-python", subscriptions, await_duration=5)
+    consumer = rocketmq.SimpleConsumer(config, "hello-python", subscriptions, await_duration=5, tls_enable=TLS)
     consumer.startup()
     try:
         messages = None

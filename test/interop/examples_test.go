@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/testcluster/testcert"
 	"github.com/goddard-mq/goddard/test/interop/rig"
 )
 
@@ -60,6 +61,9 @@ func TestExamples(t *testing.T) {
 			}
 			t.Run("open", func(t *testing.T) { e.run(t, false) })
 			t.Run("keys", func(t *testing.T) { e.run(t, true) })
+			if e.language == "Python" || e.language == "Node" { // the other clients use TLS by default, or are not gRPC clients
+				t.Run("tls", e.runWithTLS)
+			}
 		})
 	}
 }
@@ -97,6 +101,34 @@ func (e *example) run(t *testing.T, withKeys bool) {
 		if refused := goddard("audit --refused --via grpc -o json"); strings.Contains(refused, "{") {
 			t.Errorf("calls were refused:\n%s", refused)
 		}
+	}
+}
+
+// With GODDARD_TLS=true, an example works only if it trusts the server's certificate. The server also accepts plain
+// text, so the run that fails shows that the example really uses TLS.
+func (e *example) runWithTLS(t *testing.T) {
+	t.Parallel()
+	authority := testcert.Authority(t)
+	cert := authority.Server(t, "server")
+	nameServer, grpc := rig.StartSingle(t, "--grpc-cert-file", cert.CertFile, "--grpc-key-file", cert.KeyFile)
+	rig.GoddardWith(t, nil, "topic", "create", "orders", "-n", nameServer)
+	trusting := func(ca *testcert.Pair) []string {
+		return []string{
+			"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir(),
+			"GODDARD_TLS=true", "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=" + ca.CertFile,
+		}
+	}
+	command := append(slices.Clip(e.command), grpc)
+
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	distrustful := exec.CommandContext(ctx, command[0], command[1:]...)
+	distrustful.Dir, distrustful.Env = e.dir, trusting(testcert.Authority(t))
+	if out, err := distrustful.CombinedOutput(); err == nil || strings.Contains(string(out), "hello from") {
+		t.Errorf("the example has accepted a certificate of an unknown authority:\n%s", out)
+	}
+	if out := runInExample(t, e.dir, trusting(authority), command...); !strings.Contains(out, "hello from "+e.language) {
+		t.Errorf("the example has not received its message:\n%s", out)
 	}
 }
 
