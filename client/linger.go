@@ -85,7 +85,13 @@ func (l *lingering) release() {
 	if cap(l.bodies) > maxPooledBytes {
 		return
 	}
-	*l = lingering{copies: emptied(l.copies), bodies: l.bodies[:0], messages: emptied(l.messages), calls: emptied(l.calls), resultBuffer: emptied(l.resultBuffer)}
+	*l = lingering{
+		copies:       emptied(l.copies),
+		bodies:       l.bodies[:0],
+		messages:     emptied(l.messages),
+		calls:        emptied(l.calls),
+		resultBuffer: emptied(l.resultBuffer),
+	}
 	lingerings.Put(l)
 }
 

@@ -29,7 +29,9 @@ func (c *SimpleConsumer) master(broker string) string {
 // brokerWait is how long the broker may delay its response, and is added to CallTimeout.
 //
 // A retryable error triggers a route refresh, because the broker group may have a new master.
-func (c *SimpleConsumer) call(ctx context.Context, op, broker string, code int32, h header.Encoder, brokerWait time.Duration, alsoOK ...int32) (*remoting.Command, error) {
+func (c *SimpleConsumer) call(
+	ctx context.Context, op, broker string, code int32, h header.Encoder, brokerWait time.Duration, alsoOK ...int32,
+) (*remoting.Command, error) {
 	if c.ctx.Err() != nil {
 		return nil, wrap(op, "", ErrClosed)
 	}

@@ -319,7 +319,9 @@ func (c *Consumer) handOver(q *groupQueue) {
 // for example because that offset could not be fetched or stored.
 //
 // For an orderly consumer, lockedAt is the time when it asked the broker to lock q.
-func (c *Consumer) addQueue(ctx context.Context, q Queue, subscription *protocol.SubscriptionData, mayHavePreviousOwner bool, lockedAt time.Time) bool {
+func (c *Consumer) addQueue(
+	ctx context.Context, q Queue, subscription *protocol.SubscriptionData, mayHavePreviousOwner bool, lockedAt time.Time,
+) bool {
 	offset, found, err := c.groupStart(ctx, q)
 	if ctx.Err() != nil {
 		return false

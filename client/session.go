@@ -180,7 +180,9 @@ func (s *session) callWithTimeout(ctx context.Context, op, addr string, req *rem
 	return s.callUntil(ctx, time.Now().Add(s.cfg.callTimeout), op, addr, req, alsoOK...)
 }
 
-func (s *session) callUntil(ctx context.Context, deadline time.Time, op, addr string, req *remoting.Command, alsoOK ...int32) (*remoting.Command, error) {
+func (s *session) callUntil(
+	ctx context.Context, deadline time.Time, op, addr string, req *remoting.Command, alsoOK ...int32,
+) (*remoting.Command, error) {
 	if addr == "" {
 		return nil, &Error{Code: CodeNoBroker, Op: op}
 	}

@@ -126,7 +126,9 @@ func (n *node) becomeCluster(ctx context.Context, q protocol.ControllerJoinReque
 	}
 	addr := q.ToAddr
 	if !n.reachesItself(ctx, addr) {
-		n.joinFailures.Failed(n.log, slog.LevelWarn, "another server wants to join, but this one does not reach itself at the address that the other one uses: use one that works on all machines", "addr", addr)
+		n.joinFailures.Failed(n.log, slog.LevelWarn,
+			"another server wants to join, but this one does not reach itself at the address that the other one uses: "+
+				"use one that works on all machines", "addr", addr)
 		return
 	}
 	b := n.cfg.Broker

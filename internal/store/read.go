@@ -329,11 +329,9 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, remainingUnits []byte
 			err = checkFromFile(log, x.dst[had:], u)
 		}
 	}
-	// If the record is unreadable or belongs to another queue position, the queue entry u may be damaged and point to
-	// the wrong place. So try to repair the entry first. Discard the record if repairUnit returns true, which means one
-	// of two things:
-	//   - The entry was wrong and is now repaired. The caller loads it again.
-	//   - The repair has failed, and x.fault is set. This read ends, and the next read starts at the same entry.
+	// A record that is unreadable, or is not the queue's message number n, suggests that u is damaged and points to the
+	// wrong place in the log. So try to repair u. If repairUnit returns true, u cannot be trusted: discard the record.
+	// The caller then loads the repaired u, or stops if the repair has failed and set x.fault.
 	if (err != nil || (!x.q.isAt(x.dst[had:], n) && x.q.numbersRecords())) && x.repairUnit(u, n) {
 		x.dst = x.dst[:had]
 		return true

@@ -123,7 +123,9 @@ func (f *failover) register(ctx context.Context) error {
 		resp, err := f.callControllersWithin(ctx, timeout, &remoting.Command{Code: protocol.ControllerRegisterBroker, Header: header.Of(&protocol.RegisterReplicaRequest{
 			Formats:     f.formats(),
 			ClusterName: self.Cluster, BrokerName: self.Name, BrokerID: id.ID, BrokerAddr: f.addr(), InvokeTime: time.Now().UnixMilli(),
-			Instance: f.instance, PreviousInstances: f.previous, Suspect: f.suspect, Epoch: id.Epoch, LogEnd: end, Server: f.d.Server, Groups: int32(f.d.Groups), Lease: f.partialAcks,
+			Instance: f.instance, PreviousInstances: f.previous, Suspect: f.suspect,
+			Epoch: id.Epoch, LogEnd: end,
+			Server: f.d.Server, Groups: int32(f.d.Groups), Lease: f.partialAcks,
 		})})
 		if err == nil {
 			admitted, refused := f.registered(resp)

@@ -137,9 +137,9 @@ func (c *Cache) fetchOrTemplate(ctx context.Context, topic, template string, que
 	if templateErr != nil {
 		return nil, templateErr
 	}
-	// Before using the template's route, check that the topic is still missing. A broker that has the topic may have
-	// registered since the first request. The real topic may have fewer queues than the template's route lists, and
-	// sends to the extra queues would fail until the next route refresh.
+	// Ask for the topic once more, because a broker that has the topic may have registered in the meantime. The route
+	// of the template topic (normally TBW102) is only a substitute. It may list more queues than the real topic has,
+	// and sends to these queues would fail until the next route refresh.
 	if r, err := c.fetch(ctx, topic); protocol.CodeOf(err) != protocol.TopicNotExist {
 		return r, err
 	}
