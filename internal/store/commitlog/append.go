@@ -126,9 +126,7 @@ func (l *Log) Append(c *Counter, drafts []Draft, w Waiter, noWait bool) (Status,
 	l.requests.Store(g.requests)
 	l.mu.Unlock()
 
-	if !l.ticking.Load() && l.ticking.CompareAndSwap(false, true) {
-		wake(l.wakeTicker)
-	}
+	l.scheduleCommit()
 	return OK, nil
 }
 

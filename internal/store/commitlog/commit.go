@@ -20,7 +20,7 @@ const commitRounds = 8
 // Commit starts the writing of the records that were appended so far.
 //
 // With async flush, Commit normally writes them itself. If another goroutine is already writing, Commit returns at
-// once, and that goroutine writes them next.
+// once, and the records are written after that goroutine has finished.
 //
 // With sync flush, or if messages must wait for followers, Commit only wakes the background goroutine writeLoop.
 func (l *Log) Commit() {
@@ -31,14 +31,15 @@ func (l *Log) Commit() {
 		wake(l.wakeWriter)
 		return
 	}
-	// Only one goroutine writes at a time. If TryLock fails, Commit can return without leaving records behind: the
-	// goroutine that holds the lock checks for pending records after it unlocks, and writes them.
 	for round := 0; l.waiting.Load() > 0; round++ {
 		if round == commitRounds {
 			wake(l.commitNow)
 			return
 		}
 		if !l.writing.TryLock() {
+			// Usually another Commit holds the lock, and writes these records in its next round. Other holders of the
+			// lock, such as Drain, do not. So tickLoop must try again.
+			l.scheduleCommit()
 			return
 		}
 		if g := l.takePending(); g != nil {
@@ -299,6 +300,13 @@ func (g *group) bytes(i, count int) int64 {
 
 // tickEvery is the longest time that a record waits to be written if its sender never calls Commit.
 const tickEvery = 5 * time.Millisecond
+
+// scheduleCommit makes tickLoop call Commit within tickEvery.
+func (l *Log) scheduleCommit() {
+	if !l.ticking.Load() && l.ticking.CompareAndSwap(false, true) {
+		wake(l.wakeTicker)
+	}
+}
 
 // tickLoop calls Commit shortly after records were appended, so that they are written even if their sender never calls
 // Commit. It sleeps while nothing is appended.
