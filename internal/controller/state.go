@@ -313,8 +313,11 @@ func (s *State) check() error {
 				return fmt.Errorf("a broker of group %.100q is invalid", g.Name)
 			}
 		}
-		for _, id := range append([]int64{cmp.Or(g.Master, g.NextID)}, g.InSync...) {
-			if id != g.NextID && g.Replica(id) == nil {
+		if g.Master != 0 && g.Replica(g.Master) == nil {
+			return fmt.Errorf("the master %d of group %.100q does not exist", g.Master, g.Name)
+		}
+		for _, id := range g.InSync {
+			if g.Replica(id) == nil {
 				return fmt.Errorf("broker %d of group %.100q does not exist", id, g.Name)
 			}
 		}
@@ -509,19 +512,21 @@ func (s *State) applyID(e *ApplyID) error {
 		return protocol.Errorf(protocol.ControllerInvalidRequest,
 			"the name of the broker or its check code is empty or too long")
 	}
+	if g := s.Group(e.Group); g != nil {
+		r := g.Replica(e.ID)
+		if r != nil && r.Instance == e.CheckCode && r.Registration == 0 {
+			return nil // The broker has repeated a request that had already succeeded.
+		}
+	}
 	if err := s.hasRoom(); err != nil {
 		return err
 	}
 	g := s.addGroup(e.Cluster, e.Group)
-	r := g.Replica(e.ID)
-	switch {
-	case r != nil && r.Instance == e.CheckCode && r.Registration == 0:
-		return nil
-	case e.ID != g.NextID:
+	if e.ID != g.NextID {
 		return protocol.Errorf(protocol.ControllerBrokerIDInvalid,
 			"Fail to apply brokerId: %d in broker-set: %s, the next one is %d", e.ID, e.Group, g.NextID)
 	}
-	r = g.addReplica()
+	r := g.addReplica()
 	r.Instance = e.CheckCode
 	r.Addr, _, _ = strings.Cut(e.CheckCode, ";")
 	return nil

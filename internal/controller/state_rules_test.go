@@ -181,6 +181,8 @@ func TestImpossibleStatesAreRefused(t *testing.T) {
 		"the last registration":   func(_ *State, g *Group) { g.Replicas[3].Registration = math.MaxInt64 },
 		"an unknown master":       func(_ *State, g *Group) { g.Master = 9 },
 		"an unknown member":       func(_ *State, g *Group) { g.InSync = []int64{9} },
+		"a master with a free id": func(_ *State, g *Group) { g.Master = g.NextID },
+		"a member with a free id": func(_ *State, g *Group) { g.InSync = []int64{g.NextID} },
 		"too many brokers":        func(_ *State, g *Group) { g.Replicas = slices.Repeat(g.Replicas, maxReplicas) },
 		"too many groups":         func(s *State, _ *Group) { s.GroupCount = MaxGroups + 1 },
 		"a negative group count":  func(s *State, _ *Group) { s.GroupCount = -1 },
@@ -213,6 +215,22 @@ func TestNoBrokerBeyondTheLimit(t *testing.T) {
 		again := &Register{Group: "g", ID: 3, Addr: "c:1", Instance: "c2", Previous: []string{"c"}}
 		if r := s.Apply(Event{Register: again}); r.Err != nil {
 			t.Errorf("a known broker cannot start again: %v", r.Err)
+		}
+	}
+}
+
+// A RocketMQ broker repeats its request for an id if the response was lost.
+func TestLastBrokerMayRepeatItsRequestForAnID(t *testing.T) {
+	t.Parallel()
+	s := settledState()
+	g := s.Group("g")
+	for len(g.Replicas) < maxReplicas-1 {
+		g.addReplica()
+	}
+	request := Event{ApplyID: &ApplyID{Group: "g", ID: g.NextID, CheckCode: "e:1;code"}}
+	for attempt := range 2 {
+		if r := s.Apply(request); r.Err != nil || len(s.Group("g").Replicas) != maxReplicas {
+			t.Errorf("attempt %d: %d brokers, error %v", attempt, len(s.Group("g").Replicas), r.Err)
 		}
 	}
 }
