@@ -185,8 +185,8 @@ type Progress struct {
 	Committed int64
 	// End is the offset after the newest message in the queue.
 	End int64
-	// Finished is the number of messages between Committed and End that no longer count as lag, because simple
-	// consumers have acknowledged them or retention has removed them.
+	// Finished is the number of messages between Committed and End that the group does not need to consume any more.
+	// Either a [SimpleConsumer] has acknowledged them, or retention has removed them. [Progress.Lag] leaves them out.
 	Finished int64
 }
 

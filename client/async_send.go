@@ -109,18 +109,20 @@ type asyncSend struct {
 	noWait          bool // a copy of Message.NoWait
 	alone           bool // whether the message must not be merged with others
 	declined        bool // whether the broker has declined the message as part of a merged request
-	// timer makes the attempt fail at attemptDeadline. It is usually nil, because the request has its own timeout. It
-	// is set for a message that must time out earlier than the merged request that carries it.
+	// timer makes the attempt fail at attemptDeadline. Only a message in a merged request can have a timer, and only if
+	// the request times out too late for this message (see deadlineSlack). All other messages rely on the timeout of
+	// their request.
 	timer *time.Timer
 	// unwatch cancels the context.AfterFunc that fails this send when the caller's context ends. It is nil if that
 	// context can never be canceled.
 	unwatch func() bool
 
-	// refs is a reference count that keeps the send from completing while the message body is being copied. A timeout
-	// can arrive during the copy, and the application may overwrite the body as soon as the send completes.
+	// refs keeps the send from completing too early. Once the send completes, the application may overwrite the message
+	// body. But a timeout can arrive while the body is still being copied to the connection's write buffer.
 	//
-	// The count starts at 2. Each of these events subtracts 1, in either order:
-	//   - The message has been copied to the connection's write buffer.
+	// So the send goes on only after both of these events, which may happen in either order. refs starts at 2, and each
+	// event subtracts 1:
+	//   - The message has been copied to the write buffer.
 	//   - The response or an error has arrived.
 	refs atomic.Int32
 	// onAnswer caches a method value (asyncSend.answered). Creating a method value allocates memory, so the value is
@@ -254,8 +256,8 @@ func (a *asyncSend) answered(resp *remoting.Command, err error) {
 	if err != nil {
 		return
 	}
-	// Handle only a plain success here. For any other response, keep a copy. asyncSend.resume reads the copy on another
-	// goroutine, and retries the send or reports the error.
+	// This callback must not block, so it processes only a successful response. It saves a copy of any other response
+	// for asyncSend.resume, which retries the send or reports the error on another goroutine.
 	var h protocol.SendResponse
 	if resp.Code != protocol.Success || h.Decode(resp.Fields) != nil || !a.setResult(resp, &h, time.Now()) {
 		a.trip.resp = resp.Clone()
@@ -281,11 +283,11 @@ func (a *asyncSend) setResult(resp *remoting.Command, h *protocol.SendResponse, 
 	return true
 }
 
-// decline is called if the broker does not accept this message as part of a merged request. The message is then sent
-// again in a request of its own. That does not count as a retry.
+// decline sends the message again in a request of its own, after the broker has refused it as part of a merged request.
+// This does not use up a retry.
 //
-// decline ends the attempt, as asyncSend.answered does. Call only one of the two methods, because each releases the
-// same reference in a.refs.
+// Call either decline or asyncSend.answered for a request, never both. Each of them calls dropRef to mark the arrival
+// of the response.
 func (a *asyncSend) decline() {
 	a.declined = true
 	a.dropRef()

@@ -20,12 +20,13 @@ import (
 // returns one result per message, in the same order. It refuses delayed messages.
 //
 // Messages with the same topic and sharding key are sent in one request and stored consecutively in one queue. The
-// messages of a topic that have no sharding key also share a request. A request is split in these cases:
-//   - It would exceed [MaxMessageBytes].
-//   - Its messages have no sharding key, the topic deduplicates by [Message.Keys], and different broker groups are
-//     responsible for their keys.
+// messages of a topic that have no sharding key also share a request. A request that would exceed [MaxMessageBytes] is
+// split into several.
 //
-// The smaller requests may go to different queues if their messages have no sharding key.
+// If a topic deduplicates by [Message.Keys], the keys of a message determine its broker group. Messages without a
+// sharding key then need a separate request for each broker group.
+//
+// If messages without a sharding key need several requests, each request may go to a different queue.
 //
 // [Message.NoWait] takes effect only if all messages of a request set it.
 //
@@ -88,11 +89,14 @@ func (p *Producer) sendBatch(ctx context.Context, batch []*Message) ([]SendResul
 	return results, joinBatchErrors(errs)
 }
 
-// joinBatchErrors combines the errors of a batch that was sent in several requests. It follows two rules:
-//   - If any request has failed with an error other than ErrNotDurable, the result leaves out ErrNotDurable. An
-//     application takes ErrNotDurable to mean that all messages are stored, and would not resend the failed ones.
-//   - Errors with MaybeStored come first, because errors.As finds only the first *Error. The application must learn
-//     that some of the failed messages may be stored.
+// joinBatchErrors combines the errors of a batch that was sent in several requests.
+//
+// If some request has really failed, the result leaves out the ErrNotDurable errors of the other requests.
+// ErrNotDurable tells the application that all messages are stored, so the application would not resend the failed
+// ones.
+//
+// Errors with MaybeStored come first in the result, because errors.As finds only the first *Error. The application then
+// sees that resending may create duplicates.
 func joinBatchErrors(parts []*Error) error {
 	var failed, notDurable []error
 	for _, err := range parts {
@@ -116,16 +120,16 @@ func joinBatchErrors(parts []*Error) error {
 type batchPart struct {
 	batchKey
 	messages []int  // indexes in the batch
-	home     string // the broker group that must check these messages for duplicates, or "" if not chosen yet
+	home     string // in a topic with deduplication, the broker group to send to; "" if not chosen yet
 }
 
 // batchKey is what messages must have in common to be sent in one request.
 type batchKey struct {
 	topic string
 	queue Queue // the zero Queue if the messages may go to any queue
-	// noWait keeps messages with and without Message.NoWait in separate batches when the option Linger combines
-	// independent sends. Otherwise a send with NoWait would wait for the disk because of another send. For SendBatch,
-	// the field is always false.
+	// noWait is the Message.NoWait of the messages. The option Linger combines the messages of independent sends, and
+	// uses this field to keep the two kinds apart. In a mixed batch, a send with NoWait would have to wait for the disk
+	// too. SendBatch always leaves the field false.
 	noWait bool
 }
 
@@ -185,10 +189,10 @@ func (p *Producer) sendPart(ctx context.Context, deadline time.Time, part batchP
 	return notDurable
 }
 
-// sendRequests sends messages of a batch that can all go to the same queue. They share one request, or several
-// consecutive requests if together they exceed MaxMessageBytes. The result for batch[i] is stored in results[i].
+// sendRequests sends the messages that part lists, in one request if they fit into MaxMessageBytes, and otherwise in
+// several consecutive requests. It stores the result for batch[i] in results[i].
 //
-// Sending stops at the first error other than ErrNotDurable.
+// It stops at the first request that fails. ErrNotDurable does not stop it, because those messages are stored.
 func (p *Producer) sendRequests(ctx context.Context, deadline time.Time, part batchPart, batch []*Message, results []SendResult) *Error {
 	var notDurable *Error
 	for left := part.messages; len(left) > 0; {

@@ -8,18 +8,18 @@ import "sync"
 // callbackQueue runs the callbacks that the application has passed to SendAsync. A callback that blocks does not delay
 // the other callbacks, yet the queue usually needs only a few goroutines.
 //
-// Each goroutine runs one callback after another until the queue is empty. Any callback may block, so whenever
-// callbacks are waiting, one spare goroutine is started for them. For example:
-//  1. Goroutine A takes a callback. More are waiting, so A starts the spare goroutine B, and then runs the callback.
-//  2. The Go scheduler needs a moment to run B. If A has emptied the queue by then, B ends.
-//  3. If callbacks are still waiting, B takes the next one, and acts like A in step 1.
+// A goroutine runs one callback after another until the queue is empty. Before each callback, it makes sure that a
+// spare goroutine has been started for the callbacks that are still waiting:
+//   - If the callbacks are fast, the first goroutine has finished them all by the time the spare runs. The spare then
+//     ends.
+//   - If a callback blocks, the spare takes over the waiting callbacks, and starts a spare of its own.
 type callbackQueue struct {
 	report func(*asyncCall)
 
 	// mu guards the fields below.
 	mu          sync.Mutex
 	first, last *asyncCall
-	spare       bool // whether a newly started goroutine is about to look for waiting callbacks
+	spare       bool // whether a goroutine has been started for the waiting callbacks, but has not run yet
 }
 
 // add appends the callback of a finished send to the queue. It does not block.
@@ -34,10 +34,10 @@ func (q *callbackQueue) add(c *asyncCall) {
 	q.unlockAndStartSpare()
 }
 
-// unlockAndStartSpare unlocks q.mu, and makes sure that a spare goroutine is on its way to run any waiting callbacks.
-// The spare is needed because all other goroutines may be blocked in callbacks.
+// unlockAndStartSpare unlocks q.mu. If callbacks are waiting, it starts one more goroutine (the spare) to run them,
+// because all other goroutines may be blocked in callbacks.
 //
-// One spare is enough: when it takes a callback, it starts the next spare.
+// It starts none if an earlier spare has yet to run. That spare will start the next one if necessary.
 func (q *callbackQueue) unlockAndStartSpare() {
 	start := q.first != nil && !q.spare
 	q.spare = q.spare || start

@@ -149,7 +149,7 @@ type pullConfig struct {
 	batchSize int           // messages per pull request
 	hold      time.Duration // how long the broker may wait for new messages before it answers a pull
 
-	fixedBatch bool // whether PullBatch is set; without it, pulls may exceed batchSize during a backlog
+	fixedBatch bool // true if PullBatch is set: pulls then ask for only batchSize, even during a backlog
 	maxBody    int  // maximum size of a decompressed body in bytes
 }
 
@@ -211,7 +211,7 @@ type consumerConfig struct {
 	broadcast      bool
 	offsetDir      string // where a broadcasting consumer stores its offsets; "" selects the default
 	concurrency    int
-	maxAttempts    int // 0: the group's setting, or no limit for orderly consumers
+	maxAttempts    int // 0 means the group's retry limit at the broker. In an orderly consumer, 0 means no limit.
 	commitInterval time.Duration
 	rebalance      time.Duration
 	cachedCount    int // limit on the number of pulled messages that are kept in memory, per queue

@@ -76,9 +76,9 @@ type Consumer struct {
 	startedAt     time.Time
 	queuesAtStart map[Queue]bool // queues that the topics had when Start was called
 
-	// locking is held while an orderly consumer locks or unlocks queues at their brokers. It keeps the periodic renewal
-	// from locking a queue again that the consumer has just unlocked. That stray lock would keep the queue's next owner
-	// out.
+	// locking is held while an orderly consumer locks or unlocks queues at their brokers. Without it, the periodic
+	// renewal could lock a queue again just after the consumer has given it up. The queue's next owner would then have
+	// to wait for that lock to expire.
 	//
 	// Acquire this mutex before Consumer.mu.
 	locking vsync.QueuedMutex
@@ -90,8 +90,8 @@ type Consumer struct {
 	subscriptions map[string]*protocol.SubscriptionData
 	// queues holds the queues that are assigned to this member.
 	queues map[Queue]*groupQueue
-	// members is the last list of the consumer group's members that a broker has reported and Consumer.acceptMembers
-	// has accepted.
+	// members is the list of the consumer group's members that the latest rebalance has used. Consumer.acceptMembers
+	// compares new lists with it, to detect a restarted broker that does not know all members yet.
 	members memberList
 }
 
@@ -225,9 +225,11 @@ func (c *Consumer) Start(ctx context.Context) error {
 	return nil
 }
 
-// findQueues records in c.queuesAtStart which queues the subscribed topics have now, so that the consumer can recognize
-// queues that appear later. Such a queue needs a different start position (see Start.ofLaterQueues). With Latest, the
-// consumer would otherwise skip the messages that the queue has received since the consumer started.
+// findQueues records in c.queuesAtStart which queues the subscribed topics have now.
+//
+// The consumer uses this list to recognize queues that appear later. If it started such a queue at Latest, it would
+// skip the messages that the queue had received before the consumer noticed it. Start.ofLaterQueues chooses a safe
+// position.
 func (c *Consumer) findQueues(ctx context.Context, op string) error {
 	c.queuesAtStart = map[Queue]bool{}
 	for topic := range c.handlers {
@@ -404,9 +406,8 @@ func (c *Consumer) commitLoop() {
 	}
 }
 
-// commitAll stores the consumer offsets of this member's queues. It normally skips unchanged offsets. A member that is
-// leaving the group stores those too, because a broker may have lost them in a crash. groupQueue.commit has the
-// details.
+// commitAll stores the consumer offsets of this member's queues, if they have changed. If leaving is true, it stores
+// unchanged offsets too, because a broker may have lost them in a crash.
 func (c *Consumer) commitAll(ctx context.Context, leaving bool) []error {
 	queues := c.assignedQueues()
 	errs := make([]error, len(queues)+1)

@@ -43,17 +43,16 @@ func refuseDuplicate(op string, o *outgoing, res SendResult, consequence string)
 // homeOf returns the name of the broker group that must receive a message and all its duplicates. It returns "" if no
 // broker group accepts messages.
 //
-// The message id normally determines the broker group. In a topic that deduplicates by key, the message keys determine
-// it, if there are any.
+// If the topic deduplicates by key and the message has keys, the keys determine the group. Otherwise id does.
 func (p *Producer) homeOf(r *route.Route, keys []string, id string) string {
 	return p.homes.Of(r, r.Identity(id, strings.Join(keys, message.KeySeparator)), time.Now())
 }
 
-// homeFor returns the name of the broker group that must receive all attempts to send the message o, so that it can
-// recognize duplicates. homeFor uses the first of these that exists:
-//  1. The broker group that a batch send or an asynchronous send has already chosen.
-//  2. The broker group that the message's keys or id determine.
-//  3. The broker group of the first writable queue.
+// homeFor returns the name of the broker group to which all attempts to send o must go, so that this group can
+// recognize duplicates.
+//
+// Normally the message's keys or id determine the group. If SendAsync or a batch has already chosen a group (o.home),
+// homeFor keeps that choice. If homeOf finds no group, homeFor uses the group of the first writable queue.
 func (p *Producer) homeFor(r *route.Route, o *outgoing) string {
 	return cmp.Or(o.home, p.homeOf(r, o.keys, o.id), r.Write[0].BrokerName)
 }
@@ -72,8 +71,9 @@ func (p *Producer) dedupTryDeadline(deadline time.Time, retries int) time.Time {
 // because only the brokers that have stored a message can recognize a retry as a duplicate.
 func (p *Producer) homeQueue(r *route.Route, home string) Queue {
 	q := p.rotation.next(r.Topic, r.Write, func(broker string) bool { return broker == home })
-	// The route shows no writable queue in this broker group, for example during a failover. Try the group anyway, and
-	// let its master choose the queue. If there is no master, the attempt fails and can be retried.
+	// If the route shows no writable queue in the given broker group, for example during a failover, q belongs to
+	// another group. Send to the given group anyway, and let its master choose the queue. If there is no master, the
+	// attempt fails and can be retried.
 	if q.BrokerName != home {
 		q.BrokerName, q.QueueID = home, protocol.AnyQueue
 	}
@@ -102,18 +102,18 @@ func (p *Producer) sendDeduplicated(ctx context.Context, deadline time.Time, o *
 		}
 		attempts++
 		maybeStored = maybeStored || err.MaybeStored
-		// Remember the newest error, to return it if all attempts fail. But keep the previous error if this attempt
-		// timed out before its request was sent. Such a timeout only means that no time was left to connect, and would
-		// hide the real cause.
+		// Choose the error to return if all attempts fail. That is normally the newest one. But a timeout before the
+		// request was sent only means that no time was left to connect. An earlier error shows the real cause, so keep
+		// that one.
 		if last == nil || err.Code != CodeTimeout || err.MaybeStored {
 			last = err
 		}
 		if !err.retryable() || retries == 0 || !waitForMaster(ctx, deadline) {
 			break
 		}
-		// If the broker is unreachable or unavailable, keep trying until the deadline, and do not count these attempts
-		// as retries. The master may have failed, and the election of a new one can take longer than a few retries. The
-		// send cannot switch to another broker group, because that group would not recognize a duplicate.
+		// A network error, a timeout or an unavailable broker does not use up a retry, so the send keeps trying until
+		// its deadline. The master may have failed, and electing a new one can take longer than a few retries.
+		// Switching to another broker group is not possible, because that group would not recognize a duplicate.
 		if !err.isNetwork() && !err.unreachable() && int32(err.Code) != protocol.ServiceNotAvailable {
 			retries--
 		}
@@ -125,10 +125,11 @@ func (p *Producer) sendDeduplicated(ctx context.Context, deadline time.Time, o *
 	return SendResult{}, last
 }
 
-// splitByHome divides part.messages into one batchPart for each broker group that must receive some of them. If a topic
-// deduplicates by key, messages with the same keys must reach the same group, so that it can drop duplicates.
+// splitByHome splits a part of a batch by the broker group to which each message must go, and returns one batchPart for
+// each group. In a topic that deduplicates by key, the keys of a message determine that group, so that it can drop
+// duplicates.
 //
-// The messages stay together if the topic does not deduplicate by key, or if their queue has already been chosen.
+// The part is not split if the topic does not deduplicate by key, or if the part's queue has already been chosen.
 func (p *Producer) splitByHome(r *route.Route, part batchPart, batch []*Message) []batchPart {
 	if !r.DedupByKey || part.queue != (Queue{}) {
 		return []batchPart{part}
@@ -151,20 +152,20 @@ func (p *Producer) splitByHome(r *route.Route, part batchPart, batch []*Message)
 	return parts
 }
 
-// setPlace updates r with the queue and the offset that the broker has reported in p.
+// setPlace copies into r where the broker has stored the message: the queue and the offset in p.
 //
-// A duplicate is not stored, so p describes the original message instead. r.ID then becomes the id of the original
-// message, if the broker has reported that id.
+// If the message is a duplicate, the broker has not stored it again. r then describes the message that was stored
+// first, and also gets that message's id if the broker has reported it.
 func (r *SendResult) setPlace(p protocol.SentPlace) {
 	r.ID, r.Queue.ID, r.Offset, r.Duplicate = cmp.Or(p.FirstID, r.ID), int(p.QueueID), p.QueueOffset, p.Duplicate
 }
 
-// setPlaces corrects the results of a batch in which the broker has found duplicates. It copies places[i], the queue
-// and offset of the request's message i, to results[indexes[i]].
+// setPlaces corrects the queues and offsets in the results of a batch that contained duplicates. It applies places[i],
+// the place of the request's message i, to results[indexes[i]].
 //
-// A duplicate has the queue and offset of its original message, so a response with duplicates lists the place of every
-// message. Without duplicates, the offsets are consecutive, and the broker reports only the first. The list is then
-// empty, and setPlaces does nothing.
+// Normally the messages of a request get consecutive offsets, and the broker reports only the first. places is then
+// empty, and setPlaces does nothing. But a duplicate has the queue and the offset of the message that was stored first,
+// so the broker lists the place of every message.
 func setPlaces(results []SendResult, indexes []int, places []protocol.SentPlace) {
 	if len(places) != len(indexes) {
 		return

@@ -166,8 +166,8 @@ func (e *Error) Unwrap() error { return e.Err }
 // Is reports whether its argument is the [Code] of e. This makes errors.Is(err, CodeTimeout) work.
 func (e *Error) Is(target error) bool {
 	c, ok := target.(Code)
-	// Besides a Code, the target may be an error such as protocol.ErrBadSignature, which the command-line tools check
-	// for. These errors have no response code of their own, so they are recognized by their text in e.Remark.
+	// Some failures, such as protocol.ErrBadSignature, have no response code of their own. The command-line tools need
+	// to detect them with errors.Is too, so match such a target against the server's error text.
 	return ok && c == e.Code || (&protocol.Error{Remark: e.Remark}).Is(target)
 }
 
@@ -200,7 +200,7 @@ var retriedCodes = map[Code]bool{
 // isNetwork reports whether the request failed without a response.
 func (e *Error) isNetwork() bool { return e.Code == CodeConnect || e.Code == CodeTimeout }
 
-// retryable reports whether a send may succeed at another broker.
+// retryable reports whether another attempt may succeed, either at another broker or after a change of the master.
 func (e *Error) retryable() bool {
 	return e.isNetwork() || e.Code == CodeNoBroker || retriedCodes[e.Code]
 }
@@ -238,8 +238,8 @@ func invalid(op string, err error) *Error {
 	if own, ok := err.(*Error); ok {
 		return own
 	}
-	// The client uses some of the broker's validation functions, whose errors look like a broker's response. No broker
-	// has responded here, so drop the response code and keep only the text.
+	// The client shares some validation functions with the broker, and they return a *protocol.Error with a response
+	// code. Keep only its text, so that the application does not mistake the error for a broker's response.
 	if answer, ok := err.(*protocol.Error); ok {
 		err = errors.New(answer.Remark)
 	}

@@ -85,10 +85,8 @@ type task struct {
 	// itself stays in groupQueue.pending until all earlier tasks are done too.
 	m *Received
 	// subscription has the handler for the message. It is nil if this consumer does not subscribe to the message's
-	// topic. That can happen as follows:
-	//  1. Another member of the group subscribes to that topic, and its handler fails.
-	//  2. The message goes to the retry topic, which all members share.
-	//  3. This consumer pulls the message from the retry topic.
+	// topic, and the message then counts as failed. Such a message can arrive through the retry topic, which all
+	// members share, if another member subscribes to different topics.
 	subscription *subscription
 	offset       int64
 	// bytes is the size of the body as it was pulled, before any decompression.
@@ -124,17 +122,18 @@ func newGroupQueue(c *Consumer, q Queue, subscription *protocol.SubscriptionData
 
 // drop begins to give up the queue: it stops pulling, and discards the messages that wait for a handler.
 //
-// If drop returns true, the caller must finish giving up the queue, normally by calling Consumer.handOver. If it
-// returns false, another goroutine does that, for example a worker whose handler is still running.
+// The result reports whether the caller must take the second step too, normally by calling Consumer.handOver. If it is
+// false, another goroutine takes that step. For example, in an orderly consumer, the worker whose handler is still
+// running does so when the handler returns.
 func (q *groupQueue) drop() bool {
 	q.stop()
 	q.c.pool.closeTaskQueue(q.tasks)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.dropped = true
-	// Another member may start to consume the queue at any moment, so running handlers must not advance the offset any
-	// more. An orderly consumer is the exception: it keeps the queue locked at the broker until its handler has
-	// returned, so no other member can start yet.
+	// Another member may take over the queue at any moment, so handlers that are still running must no longer advance
+	// the offset. In an orderly consumer they may, because the queue stays locked at the broker until the running
+	// handler has returned.
 	if !q.c.cfg.orderly {
 		q.freezeOffsetLocked()
 	}
@@ -161,11 +160,9 @@ func (q *groupQueue) dropAfterLockLoss() bool {
 func (q *groupQueue) dropAt(offset int64) bool {
 	q.committing.Lock()
 	q.awaitsPreviousOwner = false
-	// Force the next commit to send the new offset. Pull requests also commit offsets, but do not update
-	// q.storedOffset. Without this line, the reset could be lost:
-	//  1. q.storedOffset is 10. A pull request commits the offset 20.
-	//  2. The broker's response resets the consumer to offset 10. The offset stored at the broker is still 20.
-	//  3. The consumer skips the commit of 10, because the offset seems unchanged.
+	// Make the next commit store the new offset, even if it seems unchanged. q.storedOffset may be out of date, because
+	// pull requests store offsets too. For example, q.storedOffset is 10, a pull has stored 20, and the reset goes back
+	// to 10.
 	q.storedOffset = -1
 	q.mu.Lock()
 	q.freezeOffsetLocked()
@@ -183,11 +180,11 @@ func (q *groupQueue) freezeOffsetLocked() {
 	q.addBytesLocked(-q.bytes)
 }
 
-// freezeAndCancel freezes the consumer offset, so that handlers that finish later do not advance it. In an orderly
-// consumer, it also cancels the queue's handlers.
+// freezeAndCancel makes sure that handlers that are still running can no longer advance the consumer offset. In an
+// orderly consumer, it also cancels their contexts.
 //
-// It returns false if the consumer has lost the queue's lock at the broker. The caller must then not unlock the queue,
-// because another member may hold the lock now.
+// The result matters only to an orderly consumer. It is false if the consumer has lost the queue's lock at the broker.
+// The caller must then not unlock the queue, because another member may hold the lock now.
 func (q *groupQueue) freezeAndCancel() (locked bool) {
 	q.cancelHandlers()
 	q.mu.Lock()
@@ -221,8 +218,8 @@ func (q *groupQueue) begin() bool {
 	return true
 }
 
-// end records that a handler has returned. It returns true if an orderly consumer is giving up the queue and was
-// waiting only for this handler. The caller must then call Consumer.handOver.
+// end records that a handler has returned, and reports whether the caller must now call Consumer.handOver. That happens
+// in an orderly consumer that is giving up the queue, and has waited only for this handler.
 func (q *groupQueue) end() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -248,8 +245,8 @@ func (q *groupQueue) lockRenewed(at time.Time) {
 	q.lockedAt = at
 }
 
-// lockExpired reports whether the queue's lock has not been renewed for so long that the broker may soon give the
-// queue to another member.
+// lockExpired reports whether the last renewal of the queue's lock at the broker is more than lockExpiry ago. The
+// consumer must then treat the lock as lost, because the broker may soon give the queue to another member.
 func (q *groupQueue) lockExpired() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -275,8 +272,7 @@ func (q *groupQueue) pullLoop() {
 		}
 		began := time.Now()
 		a, err := q.c.s.pull(q.ctx, &q.c.cfg.pull, req)
-		// Count the pull in the statistics of the topic's subscription. The map q.c.handlers holds only the
-		// application's subscriptions, so s is nil for the retry topic.
+		// Count the pull in the statistics of the topic. The retry topic has none, because it is not in q.c.handlers.
 		if s := q.c.handlers[q.queue.Topic]; err == nil && s != nil {
 			now := time.Now()
 			s.rates.addPull(now, len(a.messages), now.Sub(began))
@@ -302,9 +298,10 @@ func (q *groupQueue) pullLoop() {
 	}
 }
 
-// waitForPreviousOwner gives the previous owner of the queue time to store its final progress, and then loads that
-// progress. Without the wait, this member could start at an older offset, and handle messages again that the previous
-// owner has finished. It returns false if this member gives up the queue in the meantime.
+// waitForPreviousOwner gives the member that had the queue before a rebalance time to store its final consumer offset.
+// It then loads that offset, so that this member does not repeat messages that the previous owner has finished.
+//
+// The result is false if this member gives up the queue during the wait.
 func (q *groupQueue) waitForPreviousOwner() bool {
 	q.committing.Lock()
 	waiting := q.awaitsPreviousOwner
@@ -319,9 +316,9 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	q.committing.Lock()
 	defer q.committing.Unlock()
 	if q.ctx.Err() != nil {
-		// This member is giving up the queue without having consumed it. Leave q.awaitsPreviousOwner true, so that
-		// groupQueue.commit stores nothing. This member's offset dates from before the wait, and could overwrite a
-		// newer offset of the previous owner.
+		// This member is giving up the queue before its first pull. The offset that it loaded before the wait may be
+		// older than the one that the previous owner has stored since. Leave q.awaitsPreviousOwner true, so that
+		// groupQueue.commit does not store the older offset.
 		return false
 	}
 	q.mu.Lock()
@@ -333,11 +330,11 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	return true
 }
 
-// skipTo is called if a pull at offset 0 finds that the broker has deleted that message. It moves the consumer to the
-// oldest message that still exists, and reports whether it has done so.
+// skipTo lets a new consumer group start at the oldest message that still exists. It is called if a pull at offset 0
+// finds that the broker has deleted that message.
 //
-// Only a group that has never consumed the queue can skip like this. For any other group, skipTo returns false, and the
-// caller must perform an offset reset with groupQueue.reset.
+// skipTo returns false and changes nothing if the group already had a stored offset in this queue, or if this member
+// has moved past offset 0 or given up the queue. The caller must then call groupQueue.reset.
 func (q *groupQueue) skipTo(oldest int64) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -357,13 +354,9 @@ func (q *groupQueue) pullFailed(err *Error) {
 	case protocol.SubscriptionNotExist, protocol.SubscriptionNotLatest:
 		// The broker has restarted and lost the subscription. A heartbeat registers the subscription again.
 		q.c.s.requestHeartbeat()
-		// Refresh this topic's route, because the heartbeat may go to a different address than the pulls. Pulls use
-		// the address in their own topic's route. Heartbeats use the most recently fetched route. For example:
-		//  1. The client fetches this topic's route, in which the broker has the address A.
-		//  2. The address changes to B, and the client fetches the route of another topic.
-		//  3. Heartbeats now go to B, but pulls still go to A.
-		//
-		// After the refresh, pulls and heartbeats use the same route.
+		// Also refresh this topic's route, in case the broker's address has changed. Pulls use the address in their own
+		// topic's route, but heartbeats use the one in the most recently fetched route of any topic. Without the
+		// refresh, heartbeats could go to the new address while pulls keep failing at the old one.
 		q.c.s.refreshSoon(q.queue.Topic)
 	}
 	if err.Code == Code(protocol.FlowControl) {
@@ -381,10 +374,10 @@ func (q *groupQueue) pullFailed(err *Error) {
 	}
 }
 
-// waitForRoom blocks until the handlers have finished enough of this queue's messages to make room for another pull.
+// waitForRoom blocks until the handlers have finished enough of this queue's messages to make room for another pull,
+// but at most for pullFullDelay. The caller must then check again whether it may pull.
 //
-// It returns after pullFullDelay at the latest, and the caller must check again whether it may pull. The timeout is
-// needed because two events allow pulling again, but do not wake this method:
+// The time limit lets the caller notice two events that send no signal on q.room:
 //   - The application calls Consumer.Resume.
 //   - Handlers finish messages of other queues, so the consumer drops below the total limit of CachedBytes.
 func (q *groupQueue) waitForRoom() {
@@ -449,8 +442,10 @@ func (q *groupQueue) add(a *pullResult) {
 	q.c.pool.add(q.tasks, tasks...)
 }
 
-// finish marks the message of a task as done, and advances the progress to the first unfinished message. It does
-// nothing after an offset reset, or once another member may have taken over the queue (q.offsetFrozen).
+// finish marks the message of a task as done, and advances the progress to the first unfinished message.
+//
+// If the consumer has given up the queue or has reset its offset (q.offsetFrozen), the message no longer counts, and
+// finish does nothing.
 func (q *groupQueue) finish(t *task) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -486,11 +481,12 @@ func (q *groupQueue) progress() int64 {
 	return q.next
 }
 
-// commit stores the progress (the consumer offset) if it has changed. The caller passes leaving = true when this member
-// is giving up the queue.
+// commit stores the progress (the consumer offset) if it has changed. If leaving is true, this member is giving up the
+// queue, and commit stores even an unchanged offset.
 //
-// commit stores nothing while the offset may belong to another member: during the wait for the queue's previous owner,
-// and after the queue's lock at the broker is lost.
+// In two cases commit stores nothing, because it could overwrite a newer offset of another member:
+//   - This member is still waiting for the queue's previous owner to store its offset.
+//   - This member has lost the queue's lock at the broker.
 func (q *groupQueue) commit(ctx context.Context, leaving bool) error {
 	q.committing.Lock()
 	defer q.committing.Unlock()
@@ -514,11 +510,11 @@ func (q *groupQueue) commit(ctx context.Context, leaving bool) error {
 }
 
 // reset restarts the consumption of the queue at the given offset. It is called if the offset of a pull is outside the
-// queue, or if the broker requests an offset reset.
-//
-// reset gives up the queue and stores the new offset. The next rebalance then adds the queue again, starting at that
-// offset. Giving up the queue discards the messages from the old position, and keeps running handlers from changing the
-// new offset.
+// queue, or if the broker requests an offset reset. A reset has three steps:
+//  1. The consumer gives up the queue. This discards the messages from the old position, and keeps running handlers
+//     from changing the offset.
+//  2. The consumer stores the new offset.
+//  3. A rebalance adds the queue again, starting at the stored offset.
 func (q *groupQueue) reset(offset int64) {
 	q.c.s.cfg.logger.Warn("offset reset", "topic", q.queue.Topic, "broker", q.queue.Broker, "queue", q.queue.ID,
 		"group", q.c.cfg.group, "from", q.progress(), "offset", offset)

@@ -35,8 +35,9 @@ func (c *Consumer) run(tasks []*task) {
 	defer func() {
 		switch {
 		case q.isOffsetFrozen():
-			// This consumer has given up the queue, so ignore the handler's results. The queue's new owner receives
-			// the same messages again.
+			// The consumer has given up the queue or reset its offset while the handler was running. Ignore the
+			// results, because they must not move the consumer offset any more. Whoever consumes the queue next starts
+			// at the stored offset.
 		case c.cfg.orderly:
 			c.finishInOrder(q, tasks, perMessageResults)
 		default:
@@ -44,9 +45,8 @@ func (c *Consumer) run(tasks []*task) {
 		}
 		if q.end() && c.handlerCtx.Err() == nil {
 			c.handOver(q)
-			// A rebalance may have assigned the queue to this consumer again while the handler was running. That
-			// rebalance could not add the queue, because the old entry q was still in c.queues. handOver has now
-			// removed that entry, so rebalance again.
+			// While the handler was running, a rebalance may have given the queue back to this member. That rebalance
+			// could not add the queue, because q was still in c.queues. handOver has removed q, so try again.
 			c.rebalanceSoon()
 		}
 	}()
@@ -55,8 +55,8 @@ func (c *Consumer) run(tasks []*task) {
 
 // handleTasks calls the handler with the messages of the tasks, and stores each message's result in its task.
 //
-// It returns false if the handler has returned one error for several messages. It is then unknown which of them has
-// failed.
+// perMessageResults reports whether the results show which messages have failed. It is false if the handler has
+// returned a single error for several messages. Each of their tasks then holds that error.
 func (c *Consumer) handleTasks(q *groupQueue, tasks []*task) (perMessageResults bool) {
 	batch := make([]*Received, 0, len(tasks))
 	for _, t := range tasks {
@@ -256,11 +256,11 @@ func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, perMessageResults
 	}
 }
 
-// isLastAttempt reports whether the client knows that the message of the failed task t becomes a dead letter: the
-// handler has returned a DeadLetter error, or the message has used up MaxAttempts.
+// isLastAttempt reports whether the message of the failed task t is certain to become a dead letter. That is so if the
+// handler has returned a DeadLetter error, or if the message has used up MaxAttempts.
 //
-// In a consumer that is not orderly, the message may become a dead letter even if isLastAttempt returns false. Without
-// MaxAttempts, the broker applies the consumer group's retry limit, which the client does not know.
+// False does not promise a retry. If MaxAttempts is not set and the consumer is not orderly, the broker applies the
+// consumer group's retry limit, which the client does not know.
 func (c *Consumer) isLastAttempt(t *task) bool {
 	return retryLevel(t.result) < 0 || (c.cfg.maxAttempts > 0 && t.m.Attempt >= c.cfg.maxAttempts)
 }

@@ -77,11 +77,12 @@ func (c *handlerContext) Err() error {
 
 // Value returns the parent's value for key.
 //
-// The lookup goes through c.timed, if that exists. This saves a goroutine when a handler derives a context, for example
-// with context.WithCancel(c):
+// Value asks c.timed, if that exists, and not c.parent. This saves a goroutine when a handler calls
+// context.WithCancel(c) or a similar function:
 //  1. WithCancel calls c.Done, which creates c.timed.
-//  2. WithCancel calls c.Value with a private key, to look for a context of the standard library. It gets c.timed.
-//  3. WithCancel registers the new context with c.timed. So it needs no goroutine that waits for c.Done.
+//  2. WithCancel calls c.Value with a private key of package context, and so finds c.timed.
+//  3. WithCancel attaches the new context directly to c.timed. If it had not found c.timed, it would start a goroutine
+//     to wait for c.Done.
 func (c *handlerContext) Value(key any) any {
 	ctx, _ := c.current()
 	return ctx.Value(key)

@@ -20,8 +20,8 @@ var ErrUnreadable = errors.New("message body cannot be decompressed")
 // readRecords decodes the messages in the body of a pull response. The messages are copies, so the caller may reuse the
 // buffer. At the first record that cannot be decoded, readRecords stops, and returns the earlier messages and an error.
 //
-// Message bodies stay compressed until Received.unpacked is called. The exception is a batch that is stored as one
-// record. It must be decompressed here to separate its messages, and may grow to at most maxBatchBytes.
+// readRecords leaves compressed message bodies to Received.unpacked. It decompresses only records that hold a whole
+// batch, because it must separate their messages. maxBatchBytes limits the decompressed size of such a record.
 func readRecords(body []byte, broker string, maxBatchBytes int) ([]*Received, error) {
 	messages := make([]*Received, 0, 32)
 	topic := "" // reused from record to record, because all messages usually have the same topic

@@ -56,8 +56,8 @@ var penalties = []struct{ minLatency, avoidFor time.Duration }{
 	{550 * time.Millisecond, 2 * time.Second},
 }
 
-// failureLatency determines how long a broker is avoided after a failed send: the failure is treated like a response
-// that took this long. If the send really took longer, its real latency is used.
+// failureLatency is the minimum latency that is recorded for a failed send. The producer thus avoids a broker after a
+// failure for at least as long as after a response that took 10 s (see penalties).
 const failureLatency = 10 * time.Second
 
 func newFaults() *faults {

@@ -41,13 +41,14 @@ type openBatch struct {
 	errs    []*Error // the error of each message; the slice is nil if no request has failed
 }
 
-// lingering holds the messages of an openBatch. After the batch has been sent, a later batch reuses this memory.
+// lingering holds the messages of a batch that the option Linger is collecting (an openBatch). After that batch has
+// been sent, another batch reuses this memory.
 type lingering struct {
 	copies       []Message
 	bodies       []byte // the buffer that holds the bodies of the copied messages
 	messages     []*Message
 	calls        []lingeringCall
-	resultBuffer []SendResult // memory for openBatch.results; not reused if a call of Send still needs the results
+	resultBuffer []SendResult // memory for openBatch.results; left to the batch if a call of Send waits for them
 }
 
 var lingerings = sync.Pool{New: func() any { return new(lingering) }}
@@ -56,11 +57,10 @@ var lingerings = sync.Pool{New: func() any { return new(lingering) }}
 type lingeringCall struct {
 	call  *asyncCall
 	index int
-	// unwatch stops the context.AfterFunc that fails this send when its context ends. It is nil if the context can
-	// never be canceled.
+	// unwatch stops watching the context of the send. It is nil if the context can never be canceled.
 	//
-	// Report the result of the send only if unwatch returns true. False means that the context has ended first, and
-	// that the application's callback gets the context's error instead.
+	// If unwatch returns false, the context has already ended, and the application's callback gets the context's error.
+	// The batch must then not report a second result.
 	unwatch func() bool
 }
 
@@ -101,11 +101,11 @@ func emptied[T any](s []T) []T {
 	return s[:0]
 }
 
-// add appends a copy of m to a batch, and returns the batch and the index of the copy in it. The copy is needed because
-// the batch can outlive the send: when ctx is canceled, the send fails at once and the application may reuse m.
+// add appends a copy of m to a batch, and returns the batch and the index of the copy in it. It copies m because a
+// canceled send returns at once, and the application may then reuse m while the batch is still waiting.
 //
-// For SendAsync, c holds the application's callback, which runs when the message has a result. For Send, c is nil, and
-// the caller gets the result from openBatch.wait.
+// SendAsync passes its call in c, and the batch reports the result to that call. Send passes a nil c, and gets the
+// result from openBatch.wait.
 //
 // If a sharding key or the SelectQueue function chooses the queue, add may block while it requests the topic's route.
 func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openBatch, int, *Error) {
@@ -127,8 +127,8 @@ func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openB
 	}
 	if b == nil {
 		b = &openBatch{part: batchPart{batchKey: key}, done: make(chan struct{}), lingering: lingerings.Get().(*lingering)}
-		// Make Close wait for this batch. Add is safe even if Close is already waiting, because the send that called
-		// this method keeps the WaitGroup's counter above 0.
+		// Make Close wait for this batch. Adding to the WaitGroup is safe even while Close is waiting on it: the
+		// calling send is counted in it too, so the counter cannot be 0.
 		o.p.sends.Add(1)
 		// Give the closure a copy of b. Capturing b itself would move that variable to the heap, which costs an
 		// allocation for each message and not only for each batch.
@@ -242,7 +242,7 @@ func (b *openBatch) sendOrHalve(p *Producer, deadline time.Time, indexes []int) 
 	for _, i := range indexes {
 		switch res := &b.results[i]; {
 		case res.Stored() && res.Status == Stored:
-			// sendPart may have used several requests. This message was in one that succeeded, so it gets no error.
+			// This message is stored. The error belongs to another of the requests that sendPart has sent.
 		case halve && !res.Stored():
 			again = append(again, i)
 		default:

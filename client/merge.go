@@ -36,21 +36,19 @@ type merger struct {
 	outboxes map[string]*outbox // by topic
 	ready    []*outbox          // the outboxes that have sends
 	running  bool               // whether a goroutine executes merger.run
-	// written is the channel on which awaitWritten blocks, or nil if nobody waits. merger.run takes the channel
-	// together with the waiting messages, and closes it after writing them.
+	// written wakes the goroutines that are blocked in awaitWritten. merger.run closes this channel when it has written
+	// the messages that they wait for. It is nil until a goroutine needs it.
 	written chan struct{}
 }
 
-// outbox holds the sends for one topic that wait to be combined into shared (merged) requests.
+// outbox holds the sends for one topic that wait to be combined into shared (merged) requests. A topic gets its outbox
+// when one of its brokers first announces that it accepts merged requests.
 //
-// A topic gets its outbox when one of its brokers first announces that it accepts merged requests. From then on, even
-// messages that cannot be merged pass through the outbox. Otherwise the order could change:
-//  1. Message A waits in the outbox.
-//  2. The broker stops accepting merged requests.
-//  3. Message B is written directly to the connection, and overtakes A.
+// A message that cannot be merged passes through the outbox too. If it were written directly to the connection, it
+// could overtake an earlier message that is still waiting in the outbox.
 type outbox struct {
 	// These fields are guarded by merger.mu.
-	offers  map[string]uint64 // for each broker group, the id of the connection that accepts merged requests
+	offers  map[string]uint64 // maps a broker group to the id of the connection on which it accepts merged requests
 	waiting []*asyncSend
 
 	// These fields are used only by the merger's goroutine.
@@ -58,17 +56,17 @@ type outbox struct {
 	shares  queueShares
 }
 
-// maxOutboxes limits the number of topics for which the merger keeps an outbox. Without a limit, a producer that keeps
-// sending to new topics would use more and more memory.
+// maxOutboxes limits the number of topics for which the merger keeps an outbox (a list of messages that wait to be
+// merged). Without a limit, a producer that keeps sending to new topics would use more and more memory.
 //
-// At the limit, noteOffer deletes all outboxes. It cannot do so while they may hold messages, so a busy producer can
-// exceed the limit for a while.
+// At the limit, noteOffer deletes all outboxes and starts afresh. It does so only while merger.run is not running, so a
+// busy producer can exceed the limit for a while.
 const maxOutboxes = 4096
 
-// noteOffer checks whether resp, the response to an ordinary send, announces that the broker accepts merged requests.
-// If so, later sends for the same topic and broker may be merged, as long as they use the connection conn.
+// noteOffer turns on merging for a topic and a broker, if the broker's response resp announces that it accepts merged
+// requests. The announcement applies only to sends on the connection conn.
 //
-// conn is nil if the connection has closed since the response arrived. noteOffer then does nothing.
+// If the connection has already closed, the caller may pass a nil conn, and noteOffer does nothing.
 func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *remoting.Command) {
 	if _, offers := resp.Fields.Get(multisend.FieldOffer); !offers || conn == nil || !multisend.MergeableTopic(topic) {
 		return
@@ -133,15 +131,14 @@ func (m *merger) busy() bool {
 	return m.running
 }
 
-// awaitWritten blocks until merger.run has written all messages that were passed to merger.add before this call. A
-// message counts as written when it is in the write buffer of its connection.
+// awaitWritten blocks until all messages that were passed to merger.add before this call are in the write buffers of
+// their connections.
 //
-// Call awaitWritten before writing a message directly to a connection. Otherwise that message could overtake the
-// message of an earlier SendAsync.
+// Call it before writing a message directly to a connection. Otherwise that message could overtake the message of an
+// earlier SendAsync.
 //
-// The wait needs no deadline, because merger.run never waits for the network. It lasts at most two iterations of the
-// loop in merger.run. The current iteration writes the sends that it has already taken, and the next one writes the
-// rest.
+// The wait is short and needs no deadline. merger.run never waits for the network, and it has written these messages by
+// the end of its next round at the latest.
 func (m *merger) awaitWritten() {
 	if !m.offered.Load() {
 		return
@@ -181,12 +178,12 @@ func (m *merger) run() {
 	}
 }
 
-// takeReady collects the messages that merger.run must write next. It moves the waiting messages of each outbox to
-// outbox.writing, and appends these outboxes to the given slice. If no message is waiting, takeReady sets m.running to
-// false, and merger.run must return.
+// takeReady prepares the next round of merger.run. In each outbox that has waiting messages, it moves them to
+// outbox.writing. It returns boxes with these outboxes appended. If there are none, it sets m.running to false, and
+// merger.run must return.
 //
-// If the returned channel is not nil, goroutines are blocked on it in awaitWritten. The caller must close it after
-// writing the messages.
+// If written is not nil, the caller must close it after writing the messages. That wakes the goroutines in
+// awaitWritten.
 func (m *merger) takeReady(boxes []*outbox) (ready []*outbox, written chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -231,8 +228,8 @@ func mergeable(sends []*asyncSend) int {
 		size += m.Size()
 		fits := n < multisend.MaxMessages && size <= multisend.MaxBytes
 		sameWay := a.trip.conn == first.trip.conn && a.queue.Broker == first.queue.Broker
-		// Do not mix messages with and without NoWait, because all messages of a request share one response. A message
-		// without NoWait can delay that response until the broker has flushed it to disk.
+		// Do not mix messages with and without NoWait. All messages of a request share one response, so those with
+		// NoWait could have to wait until the others are flushed to disk.
 		similar := sameWay && a.noWait == first.noWait
 		if !fits || !similar || a.alone || !m.Mergeable() {
 			return max(n, 1)
@@ -246,9 +243,9 @@ func mergeable(sends []*asyncSend) int {
 const mergeSendsFrom = 8
 
 // mergesSend reports whether a call of Send should pass its message to the merger, which combines several messages into
-// one request. It should in two cases:
-//   - There are enough concurrent calls of Send to make merging faster.
-//   - The merger still has messages to write. A direct write could overtake the message of an earlier SendAsync.
+// one request. concurrent is the number of sends in progress. There are two reasons to use the merger:
+//   - So many sends are in progress that merging is faster.
+//   - The merger holds a message of an earlier SendAsync, which a direct write could overtake.
 func (p *Producer) mergesSend(concurrent int) bool {
 	if p.cfg.selectQueue != nil || !p.merger.offered.Load() {
 		return false

@@ -85,9 +85,11 @@ func writeMerged(box *outbox, sends []*asyncSend) {
 //   - A message with a deadline at 900 ms would fail 100 ms late. That exceeds deadlineSlack, so it gets its own timer.
 const deadlineSlack = 10 * time.Millisecond
 
-// watch makes message i of the request fail when its context ends or its own deadline passes. The given deadline is
-// that of the whole request. The message gets its own timer only if its deadline is earlier than that by more than
-// deadlineSlack.
+// watch lets message i fail on its own, before the whole request ends. The message fails when its context ends, or when
+// its attempt times out.
+//
+// The deadline argument is when the whole request times out. A message that is due to time out at most deadlineSlack
+// earlier needs no timer, and fails together with the request.
 func (r *mergedRequest) watch(i int, a *asyncSend, deadline time.Time) {
 	if ctx := a.call.ctx; ctx.Done() != nil {
 		a.unwatch = context.AfterFunc(ctx, func() { r.fail(i, ctx.Err()) })
@@ -97,8 +99,8 @@ func (r *mergedRequest) watch(i int, a *asyncSend, deadline time.Time) {
 	}
 }
 
-// fail reports an error for the attempt to send message i, unless that attempt already has an outcome. The broker may
-// still store the message.
+// fail makes the attempt to send message i fail with the given cause. It does nothing if a response, a timeout or a
+// cancellation has already ended that attempt. The request is not withdrawn, so the broker may still store the message.
 func (r *mergedRequest) fail(i int, cause error) {
 	if a := r.sends[i].Swap(nil); a != nil {
 		a.answered(nil, fmt.Errorf("%s: %w", r.addr, cause))
@@ -125,10 +127,11 @@ func (r *mergedRequest) answered(resp *remoting.Command, err error) {
 	}
 }
 
-// each calls f for every send that has no outcome yet, with the send's index in the request. It first removes the send
-// from r.sends, so that a later timeout or cancellation cannot reach it.
+// each calls f for every send of the request that has not timed out, been canceled or got its result. i is the send's
+// index in the request.
 //
-// f must therefore end the attempt, for example by calling a.answered or a.decline. Otherwise the send waits forever.
+// f must end the attempt, for example by calling a.answered or a.decline. Nothing else can end it any more, because
+// each removes the send from r.sends before it calls f.
 func (r *mergedRequest) each(f func(i int, a *asyncSend)) {
 	for i := range r.sends {
 		if a := r.sends[i].Swap(nil); a != nil {

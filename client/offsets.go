@@ -53,9 +53,8 @@ func (s *session) offsetByTime(ctx context.Context, q Queue, ms int64) (int64, e
 
 // committed returns the stored offset of a consumer group in the queue q, and whether the group has one.
 //
-// Unlike a Java client, it leaves the request field SetZeroIfNotFound false. If that field were true, the broker might
-// answer 0 for a group without an offset. A new group would mistake 0 for its stored offset, and start at the oldest
-// message even if it should start at Latest.
+// Unlike a Java client, it leaves the request field SetZeroIfNotFound false. With true, the broker may answer 0 instead
+// of "not found". A new group would then start at the oldest message, even with StartAt(Latest()).
 func (s *session) committed(ctx context.Context, group string, q Queue) (offset int64, found bool, err error) {
 	op := "progress of group " + group + " in queue " + q.String()
 	b, _ := s.broker(q)

@@ -176,30 +176,34 @@ func CallTimeout(d time.Duration) Option {
 //   - A [Consumer] or [SimpleConsumer] uses it only in queues for which its group has no stored progress. Their default
 //     is [Latest].
 //
-// A queue can appear while a Reader or Consumer is running, because the queue is new or because its broker was down.
-// What the client reads from that queue depends on the position:
-//   - With [AtTime], it reads the messages from the given time on.
-//   - With Latest, it reads the messages from one hour before the client's start on. The extra hour ensures that no new
-//     message is missed if the broker's clock is up to an hour behind.
-//   - With any other position, it reads all messages.
+// # Queues that appear later
 //
-// With Latest, a group can miss messages:
-//  1. Queues are added while no member of the group is running, so the group has no progress in them.
-//  2. The new queues receive messages.
-//  3. A member starts, and begins after those messages.
+// A queue can appear while a Reader or Consumer is running, because the queue is new or because its broker was down.
+// Where the client starts in that queue depends on the position:
+//   - With [AtTime], it starts at the given time.
+//   - With Latest, it starts one hour before the time at which the client was started. So it misses no new message,
+//     even if the broker's clock is up to an hour behind.
+//   - With any other position, it starts at the first message.
+//
+// If queues are added while no member of a group is running, a group with Latest can miss messages:
+//  1. The new queues receive messages. The group has no progress in these queues.
+//  2. A member starts, and begins after those messages.
 //
 // To prevent this, give the consumers of existing groups StartAt(Beginning()) before you add queues or brokers. Queues
 // in which the group has progress are not read again.
 //
-// A SimpleConsumer refuses [AtOffset] and AtTime, and treats [Committed] like Beginning. With Latest, it normally gets
-// the newest stored message of each queue and all later messages. But the broker delivers a queue from its beginning if
-// both of these are true:
-//   - The queue's first message (queue offset 0) still exists.
-//   - Since that message, the broker has stored little data in all its topics together. The limit is 40% of the memory
-//     of its machine or container, for example 4 GiB of data with 10 GiB of memory.
+// # Simple consumers
 //
-// The broker setting accessMessageInMemoryMaxRatio changes the percentage, and initPopOffsetByCheckMsgInMem=false turns
-// the rule off.
+// A SimpleConsumer refuses [AtOffset] and AtTime, and treats [Committed] like Beginning.
+//
+// With Latest, a SimpleConsumer normally gets the newest stored message of each queue and all later messages. But it
+// gets all messages of a young queue. The broker regards a queue as young if both of these are true:
+//   - The queue's first message (queue offset 0) still exists.
+//   - The data that the broker has stored since that message, in all topics together, fits into 40% of the memory of
+//     its machine or container. With 10 GiB of memory, that is 4 GiB of data.
+//
+// The broker setting accessMessageInMemoryMaxRatio changes the percentage. With initPopOffsetByCheckMsgInMem=false, the
+// broker treats young queues like all others.
 func StartAt(s Start) PullOption {
 	return pullOption(func(c *pullConfig) { c.start = s })
 }

@@ -79,11 +79,12 @@ func OffsetDir(dir string) ConsumerOption {
 // Concurrency sets the maximum number of handlers that run at the same time. The default is 20. RocketMQ calls this
 // setting consumeThreadMax.
 //
-// The n handlers are divided equally among the topics that have waiting messages. Each topic's share is divided equally
-// among its queues that have waiting messages.
+// The consumer divides n equally among the topics that have waiting messages. It divides each topic's share equally
+// among the topic's queues that have waiting messages.
 //
-// Up to a quarter of n is reserved for queues without a running handler, so that one slow queue does not block the
-// others. For example, if n is 20 and only one of many queues has messages, 15 handlers run.
+// Busy queues cannot use all of n, so that one slow queue does not block the others. The consumer holds back one
+// handler for each queue that has none running, up to a quarter of n. For example, if n is 20 and only one of many
+// queues has messages, 15 handlers run.
 func Concurrency(n int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.concurrency = n })
 }
@@ -117,11 +118,11 @@ func RebalanceInterval(d time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.rebalance = d })
 }
 
-// CachedMessages limits the number of messages per queue that wait for a handler. Pulling pauses at the limit. The last
-// pull before the pause can exceed the limit by up to [PullBatch] messages. The default is 1000. RocketMQ calls this
-// setting pullThresholdForQueue.
+// CachedMessages limits the number of pulled messages that the consumer keeps for each queue. Pulling pauses at the
+// limit. The last pull before the pause can exceed the limit by up to [PullBatch] messages. The default is 1000.
+// RocketMQ calls this setting pullThresholdForQueue.
 //
-// A message that is already handled still counts until all earlier messages of its queue are handled, too.
+// A message counts from its pull until it and all earlier messages of its queue have been handled.
 func CachedMessages(n int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.cachedCount = n })
 }

@@ -25,16 +25,14 @@ func SendTimeout(d time.Duration) ProducerOption {
 // whole [SendTimeout]. The default is 1 second, and 0 means no separate timeout. RocketMQ calls this setting
 // sendMsgMaxTimeoutPerRequest, and sets no such timeout by default.
 //
-// An attempt ignores TryTimeout, and may use the rest of the SendTimeout, in either of these cases:
-//   - No retry remains.
-//   - No other broker is left to try, for example because the topic has only one.
+// The timeout applies only if a retry remains and the topic has another broker that has not been tried. Otherwise the
+// attempt may use the rest of the SendTimeout.
 //
 // A broker may store the message even though the attempt has timed out. The retry then creates a second copy with the
 // same ID.
 //
-// Retries work differently if the topic has a deduplication window (a period in which brokers drop repeated messages).
-// All attempts then go to the same broker group, which stores the message only once. TryTimeout applies whenever a
-// retry remains, even if there is no other broker.
+// A topic with a deduplication window (a period in which brokers drop repeated messages) gets no second copy, because
+// all attempts go to the same broker group. For such a topic, the timeout applies whenever a retry remains.
 func TryTimeout(d time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.tryTimeout = d })
 }

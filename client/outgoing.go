@@ -30,8 +30,8 @@ type outgoing struct {
 	// to a pool, so that later batches can reuse them.
 	memory *batchMemory
 	async  bool // whether SendAsync sends the message
-	// first is set when SendAsync passes an unsuccessful first attempt on to the retry code. Producer.sendOnce finishes
-	// that attempt, and sets the field back to nil.
+	// first is an attempt that SendAsync has begun, but that has failed or could not be sent. Producer.sendOnce
+	// finishes that attempt and clears the field. It is nil in all other sends.
 	first *firstAttempt
 	half  bool // whether this is a half message: the uncommitted message of a transaction
 	// events holds one trace event for each message. The events are completed and recorded after the send.
@@ -45,8 +45,9 @@ type outgoing struct {
 	// home names the broker group that must receive every attempt to send the message, because only the brokers that
 	// have stored a message can recognize its duplicate. It is empty if the broker group is not chosen in advance.
 	home string
-	// places holds the queue and the offset of each message of the request, for use in its SendResult. A duplicate gets
-	// the queue and the offset of its original. The broker reports this list only if the request contained a duplicate.
+	// places holds the queue and the offset of each message of the request, as the broker has reported them. For a
+	// duplicate, they are those of the message that was stored first. The list is empty unless the request contained a
+	// duplicate.
 	places []protocol.SentPlace
 }
 
@@ -66,10 +67,10 @@ func (o *outgoing) request(q Queue) remoting.Command {
 	return remoting.Command{Code: o.code, Flag: multisend.FlagAsk, Header: &o.header, Body: o.body}
 }
 
-// nextQueue returns the queue to pass to Producer.sendOnce. Normally the given function chooses the queue.
+// nextQueue returns the queue for the next call of Producer.sendOnce. Normally that is the result of choose.
 //
-// The exception is a message for which SendAsync has already chosen a queue and begun an attempt (o.first is set).
-// sendOnce must finish that attempt, so nextQueue returns the queue of that attempt.
+// If SendAsync has begun an attempt that sendOnce has yet to finish (o.first), the queue is already decided, and
+// nextQueue returns that queue.
 func (o *outgoing) nextQueue(choose func() Queue) Queue {
 	if o.first != nil {
 		return o.first.queue
@@ -134,10 +135,10 @@ func (c *producerConfig) outgoing(m *Message, now time.Time) (*outgoing, error) 
 	return o, nil
 }
 
-// encode fills o with the encoded form of m. It validates m, and compresses a large body. o must be empty, except that
-// it may hold old buffers for keys and properties. These buffers are reused.
+// encode validates m and writes its encoded form to o. It compresses a large body. o must be empty, but may bring
+// buffers for keys and properties from an earlier message, which encode reuses.
 //
-// Afterwards, o may still refer to m.Body. Later changes to the other fields of m do not affect o.
+// o may share the memory of m.Body, so the body must not change while o is in use. The other fields of m are copied.
 func (c *producerConfig) encode(o *outgoing, m *Message, now time.Time) error {
 	if err := c.checkMessage(m); err != nil {
 		return err

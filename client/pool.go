@@ -45,11 +45,12 @@ type pool struct {
 	stopped chan struct{} // closed when all workers have returned
 
 	sleeping int  // number of workers that are blocked in ready.Wait
-	waking   bool // whether a woken worker has yet to look for a task; until then, no other worker is woken
+	waking   bool // true from waking a worker until that worker runs; no second worker is woken meanwhile
 
-	// idleQueues and idleTopics determine how many free workers the pool keeps in reserve (see pool.reserved).
-	//   - A queue is idle if it is expected to get messages, but has no worker now.
-	//   - A topic is idle if it has an idle queue, and no worker on any of its queues.
+	// idleQueues and idleTopics count the queues and topics for which the pool keeps free workers in reserve (see
+	// pool.reserved):
+	//   - A queue is idle if no worker is serving it, although it may get messages (taskQueue.active).
+	//   - A topic is idle if it has such a queue, and no worker is serving any of its queues.
 	//
 	// The counts also include queues and topics that are about to be added (see pool.expect).
 	idleQueues, idleTopics int
@@ -57,8 +58,8 @@ type pool struct {
 
 // poolTopic is the state shared by the queues of one topic.
 type poolTopic struct {
-	// active is the number of the topic's queues for which the pool may keep a worker in reserve (taskQueue.active). If
-	// it is 0, the pool keeps no worker free for this topic.
+	// active is the number of the topic's queues that may get messages (taskQueue.active). The pool keeps a worker free
+	// for the topic only if this is above 0.
 	active  int
 	workers int
 }
@@ -164,15 +165,14 @@ func (p *pool) newTaskQueue(topic string) *taskQueue {
 		p.topics[topic] = &poolTopic{}
 	}
 	l := &taskQueue{topic: p.topics[topic]}
-	// Keep a worker in reserve for the new queue, so that its messages do not wait behind slow handlers of other
-	// queues. A retry queue gets this reserve only with its first message, because most groups never retry.
+	// An active queue has a worker kept free for it, so that its messages do not wait behind slow handlers of other
+	// queues. Most groups never retry, so a queue of the retry topic becomes active only with its first message.
 	p.setActiveLocked(l, !protocol.IsRetryTopic(topic))
 	return l
 }
 
-// expect announces that the given numbers of topics and queues are about to be added, so that the pool keeps free
-// workers for them. Otherwise the first queue that is added could take all workers before the others arrive. The caller
-// must call the returned function when it has added the queues.
+// expect keeps workers free for topics and queues that are about to be added. Without it, the first queue that is added
+// could take all workers before the other queues arrive. The caller must call done after it has added the queues.
 func (p *pool) expect(topics, queues int) (done func()) {
 	add := func(sign int) {
 		p.mu.Lock()
@@ -199,10 +199,13 @@ func (p *pool) setActiveLocked(l *taskQueue, active bool) {
 	p.addIdleLocked(l, 1)
 }
 
-// addIdleLocked maintains idleQueues and idleTopics, the numbers of queues and topics that no worker is serving.
+// addIdleLocked adds n to p.idleQueues if the queue l is idle, and to p.idleTopics if its topic is idle.
 //
-// Call addIdleLocked twice around each change to the queue l. Before the change, pass n = -1 to take l and its topic
-// out of the idle counts. After the change, pass n = 1 to count them again in their new state.
+// To keep both counts correct, wrap each change of l.active or l.workers in two calls:
+//
+//	p.addIdleLocked(l, -1) // remove l and its topic from the counts
+//	l.workers++
+//	p.addIdleLocked(l, 1) // count them again if they are idle now
 func (p *pool) addIdleLocked(l *taskQueue, n int) {
 	if l.active && l.workers == 0 {
 		p.idleQueues += n
@@ -372,9 +375,9 @@ func (p *pool) reserved(l *taskQueue) int {
 		// No worker serves this queue's topic, so the queue may take even the last free worker.
 		return 0
 	case 1:
-		// This topic already has a worker, so topics without one have priority. Leave one free worker for each of those
-		// topics, up to 1/8 of the pool. For example, with a reserve of 2, l gets a worker only while at least 3 are
-		// free.
+		// Another queue of this topic already has a worker. Leave one free worker for each topic that has none, up to
+		// 1/8 of the pool. For example, if 2 such topics exist in a pool of 20, l gets a worker only while at least 3
+		// workers are free.
 		return min(p.size/8, p.idleTopics)
 	}
 	// The queue l already has a worker. Leave one worker for each queue that has no worker, up to 1/4 of the pool.

@@ -43,18 +43,19 @@ func (c *SimpleConsumer) call(
 	return resp, err
 }
 
-// member returns the header fields that tell a Goddard broker which consumer sends a request, even before that
-// consumer's first heartbeat. They hold the client id and the time of the first call of Receive.
+// member returns the header fields that identify this consumer in a request for messages: its client id, and the time
+// of its first call of Receive. With them, a Goddard broker can serve the consumer as a member of its group even before
+// the consumer's first heartbeat.
 func (c *SimpleConsumer) member() protocol.MemberFields {
 	return protocol.NewMemberFields(c.s.id, c.firstReceive(), time.Now())
 }
 
-// awaitMessages waits for messages at a broker, with a NOTIFICATION request. The broker answers when it has messages,
-// or at the latest after the time set by the option PullHold.
+// awaitMessages sends a NOTIFICATION request, which waits for messages at a broker without fetching them. The broker
+// answers when it has messages, or at the latest after the time set by the option PullHold.
 //
-// awaitMessages returns true if the broker has responded, even with an error. The consumer then sends a POP request. If
-// the error is permanent, such as a missing topic, the POP request fails too, and Receive returns that error to the
-// application.
+// The result reports whether the consumer should send a POP request now. It is false only if the broker has not
+// responded. An error response gives true, because that is how a permanent error, such as a missing topic, reaches the
+// application: the POP request fails too, and Receive returns its error.
 func (c *SimpleConsumer) awaitMessages(ctx context.Context, broker, attempt string) bool {
 	resp, err := c.call(ctx, "wait for messages of topic "+c.topic, broker, protocol.Notification, header.Of(&protocol.NotificationHeader{
 		ConsumerGroup: c.group, Topic: c.topic, QueueID: protocol.AnyQueue, PollTime: c.cfg.pull.hold.Milliseconds(),
@@ -122,11 +123,10 @@ func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visib
 	for _, m := range messages {
 		lists, stored := head, m.Property(message.PropPopCK)
 		_, mark := protocol.SplitPopRetryTopic(c.group, m.Topic)
-		// A retried message comes from the retry topic. The broker normally restores its original topic, and adds the
-		// receipt handle as a property.
+		// Detect a retried message that still has the name of the retry topic, and build its receipt handle here.
 		//
-		// If that would push the properties over their limit of 32,767 bytes, the broker leaves the message unchanged.
-		// It then arrives with the name of the retry topic, and the consumer must build the handle itself.
+		// Normally the broker restores the original topic of a retried message, and adds the handle as a property. It
+		// does neither if the properties would then exceed their limit of 32,767 bytes.
 		unchanged := m.Topic != c.topic && mark != protocol.NotRetried
 		if unchanged {
 			lists.StartOffsetInfo, lists.OrderCountInfo, stored = "", "", ""

@@ -86,9 +86,9 @@ func (c *SimpleConsumer) ChangeInvisible(ctx context.Context, m *Received, d tim
 		return invalid(op, fmt.Errorf("invalid response: %w", err))
 	}
 	l.handle.PopTime, l.handle.InvisibleTime, l.handle.ReviveQueue = changed.PopTime, changed.InvisibleTime, changed.ReviveQueue
-	// RocketMQ tracks unacknowledged messages in records called checkpoints. Changing the invisible time moves the
-	// message to a new checkpoint, which starts at the message's offset. So point the receipt handle at that
-	// checkpoint. In ordered (FIFO) mode, there is no new checkpoint.
+	// The receipt handle must now refer to a new checkpoint, which is RocketMQ's record of unacknowledged messages. The
+	// broker has created that checkpoint for this message alone, so it starts at the message's offset. In ordered
+	// (FIFO) mode, the broker creates no new checkpoint.
 	if !l.handle.Ordered() {
 		l.handle.StartOffset = l.handle.Offset
 	}

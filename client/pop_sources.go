@@ -14,27 +14,26 @@ import (
 
 // popSources tracks which brokers of a topic may have messages for a SimpleConsumer.
 //
-// A broker without messages gets no POP requests ("pops"). Instead, a goroutine called a watcher sends it a
-// NOTIFICATION request, which waits for messages but does not fetch them.
+// The consumer sends POP requests only to those brokers. For a broker that has no messages or does not respond, a
+// goroutine (a watcher) waits in the background. It uses a NOTIFICATION request, which waits for messages but does not
+// fetch them. So such a broker does not delay the messages of other brokers.
 //
-// Pops never use long polling. If pops waited at several brokers, they could fetch more messages in total than the
-// application has asked for, or fetch messages after Receive has returned.
-//
-// A broker that does not respond also gets a watcher instead of pops, so it does not delay the other brokers' messages.
+// The POP requests themselves never wait for messages (no long polling). If they waited at several brokers, they could
+// fetch more messages in total than the application has asked for, or fetch messages after Receive has returned.
 type popSources struct {
 	// await blocks until a broker may have messages, and then returns true. It returns false if the broker does not
 	// respond.
 	//
-	// In ordered (FIFO) mode, each POP request has an attempt id, and locks the queues from which it takes messages. If
-	// its response is lost, the broker reports the messages of those queues only to a request with the same id. So the
-	// last argument is the attempt id of the failed POP request, or "" if there is none.
+	// attempt is the id of a POP request that has failed in ordered (FIFO) mode, or "" if there is none. Such a request
+	// may have locked some queues although its response was lost. The broker announces the messages of those queues
+	// only to a request with the same id.
 	await    func(ctx context.Context, broker, attempt string) bool
 	filtered bool // whether the consumer has a filter that excludes some messages
 	watchers sync.WaitGroup
 
 	mu      sync.Mutex
 	brokers map[string]*popSource // by name
-	changed chan struct{}         // closed and replaced to tell waiting callers to call popSources.next again
+	changed chan struct{}         // closed and replaced when a watcher ends or the route changes; see next
 	turn    int
 }
 
@@ -49,9 +48,11 @@ type popSource struct {
 // popTurn names the broker to which the next POP request is sent.
 type popTurn struct {
 	broker string
-	// failedAttemptID is the attempt id of an earlier POP request in ordered mode that has failed, or "" if there is
-	// none. The broker may have handed out messages in a response that was lost. The next request repeats the id to get
-	// those messages again. Otherwise they would block their queues until their invisible time ends.
+	// failedAttemptID is used only in ordered (FIFO) mode. It is the attempt id of an earlier POP request to this
+	// broker that has failed, or "" if there is none.
+	//
+	// The broker may have answered that request with messages that never arrived. Sending the same id again makes the
+	// broker return those messages again. With a new id, they would block their queues until their invisible time ends.
 	failedAttemptID string
 }
 
@@ -59,11 +60,12 @@ func newPopSources(await func(ctx context.Context, broker, attempt string) bool,
 	return &popSources{await: await, filtered: filtered, brokers: map[string]*popSource{}, changed: make(chan struct{})}
 }
 
-// next chooses the broker for the next POP request, in turn among the brokers that may have messages. If there is no
-// such broker, it returns nil and a channel. When that channel is closed, the caller should call next again.
+// next chooses the broker for the next POP request. It takes turns among the brokers that may have messages. If no
+// broker may have any, next returns nil and a channel. The caller should wait until that channel is closed, and then
+// call next again.
 //
-// For each broker without messages, next makes sure that a goroutine waits for new messages there. Canceling ctx stops
-// these goroutines.
+// For each other broker, next starts a goroutine that waits for new messages there, unless one is already running.
+// Canceling ctx stops these goroutines.
 func (s *popSources) next(ctx context.Context, r *route.Route) (*popTurn, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -101,11 +103,11 @@ func (s *popSources) next(ctx context.Context, r *route.Route) (*popTurn, <-chan
 func (s *popSources) watch(ctx context.Context, broker string, misses int, attempt string) {
 	began := time.Now()
 	found := s.await(ctx, broker, attempt)
-	// Prevent a busy loop. A broker can keep reporting new messages although POP requests get none, for example because
-	// too many messages are unacknowledged.
+	// Pause to prevent a busy loop. A broker can keep announcing new messages although POP requests get none, for
+	// example because too many messages are unacknowledged.
 	//
-	// So pause for 1 ms after three POP requests in a row were empty or failed. The pause doubles with each further
-	// such request, up to 256 ms. The time spent in s.await counts as part of the pause.
+	// The pause is 1 ms after 3 empty or failed POP requests in a row, 2 ms after 4, and so on up to 256 ms. The time
+	// already spent in s.await is subtracted.
 	if misses > 2 {
 		sleep.For(ctx, time.Millisecond<<min(misses-3, 8)-time.Since(began))
 	}
@@ -116,16 +118,15 @@ func (s *popSources) watch(ctx context.Context, broker string, misses int, attem
 	s.signalLocked()
 }
 
-// maxFilteredMisses keeps the pause between POP requests short for a consumer with a filter. The pause grows with
-// popSource.misses, the number of empty or failed requests in a row. With a filter, empty responses are normal, so an
-// empty response leaves that number at 6 at most. popSources.watch then pauses for 8 ms.
+// maxFilteredMisses keeps the pause before the next POP request short for a consumer with a filter, where empty
+// responses are normal. An empty response leaves popSource.misses at this value at most. popSources.watch turns 6
+// misses into a pause of 8 ms.
 const maxFilteredMisses = 6
 
-// popped records the result of a POP request.
+// popped records the result of a POP request to the given broker.
 //
-// In ordered (FIFO) mode, each POP request has an attempt id. If the request has failed, the caller passes that id. The
-// broker may have handed out messages in a response that was lost. The next request uses the same id, so that the
-// broker returns those messages again.
+// If the request has failed in ordered (FIFO) mode, the caller passes its attempt id as failedAttemptID. The next
+// request reuses that id, so that the broker repeats any messages whose response was lost.
 func (s *popSources) popped(broker string, gotMessages bool, err error, failedAttemptID string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -136,9 +137,9 @@ func (s *popSources) popped(broker string, gotMessages bool, err error, failedAt
 	switch {
 	case gotMessages:
 		b.misses = 0
-	// With a filter, empty POP responses are normal, because the broker also announces new messages that do not match.
-	// So limit b.misses, which determines the pause before the next POP request. A long pause would delay the next
-	// matching message.
+	// The response was empty, but that is normal with a filter: the broker also announces new messages that do not
+	// match. The pause before the next POP request grows with b.misses, and a long pause would delay the next matching
+	// message. So keep b.misses low.
 	case s.filtered && err == nil:
 		b.idle, b.misses = true, min(b.misses+1, maxFilteredMisses)
 	default:
@@ -160,17 +161,16 @@ func (s *popSources) signalLocked() {
 // close blocks until the goroutines that wait for messages at the brokers have returned. The caller must first cancel
 // the context that it has passed to popSources.next.
 func (s *popSources) close() {
-	// A running call of popSources.next could still start a watcher goroutine, so wait for that call first. next holds
-	// s.mu, and routeChanged blocks until it gets s.mu.
+	// Call routeChanged only because it locks s.mu. That waits for a running call of popSources.next, which holds s.mu
+	// and may be about to start one more goroutine in s.watchers.
 	s.routeChanged(nil)
 	s.watchers.Wait()
 }
 
-// unlessClosed calls f only if the consumer is still open, and makes SimpleConsumer.Close wait until f has returned.
-// Use it for calls that must not run during or after the closing of the session, such as session.refreshSoon. ctx must
-// be the context that Close cancels.
+// unlessClosed calls f if the consumer is still open. SimpleConsumer.Close then waits for f before it closes the
+// session. Use it for a call such as session.refreshSoon, which must not run during or after session.close.
 //
-// f runs with s.mu held, so it must not block.
+// ctx must be the context that Close cancels. f runs with s.mu held, so it must not block.
 func (s *popSources) unlessClosed(ctx context.Context, f func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -23,9 +23,9 @@ type Producer struct {
 	cfg      producerConfig
 	s        *session
 	rotation *roundRobin
-	// recent remembers queues that have just disappeared from a topic's route, so that sharding keys keep their queues
-	// during a short outage of a broker. A key selects its queue from the list of all queues, and a shorter list would
-	// give a different result.
+	// recent keeps each sharding key on its queue while a broker is briefly down. A key selects its queue from the list
+	// of all queues, so a shorter list would move keys to other queues. recent therefore remembers the queues that have
+	// just disappeared from a topic's route.
 	recent *recentQueues
 	// homes is used for topics that have a deduplication window. It assigns each message to one broker group, called
 	// the message's home. All attempts to send the message go to that group, so that the group can recognize a
@@ -41,9 +41,8 @@ type Producer struct {
 	merger    merger        // combines several sends into one request, if the broker supports that
 	flusher   flusher       // writes requests to the network in the background; the merger writes its own
 	callbacks callbackQueue // calls the application's functions with the results
-	// waitingSends counts the calls of Send and SendTo that are in progress. When the count reaches mergeSendsFrom,
-	// Send may combine messages into one request. A call is not counted if the option Linger puts its message into a
-	// batch.
+	// waitingSends counts the calls of Send and SendTo that are in progress, except those whose messages the option
+	// Linger has put into a batch. From mergeSendsFrom calls on, Send may combine messages into one request.
 	waitingSends atomic.Int32
 
 	// mu guards the closed flag. A send holds mu for reading while it adds itself to the WaitGroup, so that no send can
@@ -81,8 +80,8 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 	role := roles{producer: cfg.group, handler: producerRequests{c, waiting}, allBrokers: c != nil}
 	// Use binary request headers if possible, because JSON headers would take a fifth of the CPU time of a send.
 	//
-	// Keep JSON if the option TopicTemplate is "". The header field with the name of the template topic is then empty.
-	// The binary encoding would leave that field out, but brokers require it.
+	// They are not possible with TopicTemplate(""). Brokers require the header field that names the template topic, and
+	// the binary encoding omits empty fields.
 	if cfg.template != "" {
 		role.headers = remoting.Binary
 	}
@@ -355,8 +354,8 @@ func (p *Producer) sendByRoute(
 func (p *Producer) sendToQueue(
 	ctx context.Context, deadline time.Time, o *outgoing, r *route.Route, q Queue,
 ) (SendResult, *Error) {
-	// Retry only at a broker that is in the routes, or has left them within the last route refresh interval. A broker
-	// that has been gone for longer is not expected to come back.
+	// Retry only if the broker is likely to come back. That is so if a cached route still lists it, or if it has
+	// disappeared less than one route refresh interval ago.
 	_, known := p.s.broker(q)
 	recent := p.recent.add(r, r.Write, time.Now())
 	known = known || slices.Contains(recent, q.wire())
@@ -373,8 +372,8 @@ func (p *Producer) sendToQueue(
 // can be reached, it waits for a broker to restart or for a new master, at most until the deadline. If all brokers are
 // busy, it pauses between attempts.
 //
-// A half message (the uncommitted message of a transaction) is not sent again if it may have been stored. Otherwise
-// the broker's transaction check would find two half messages for one transaction.
+// The uncommitted message of a transaction (a half message) gets no retry after an attempt that may have stored it. A
+// retry could leave two half messages for one transaction.
 func (p *Producer) sendWithRetries(
 	ctx context.Context, deadline time.Time, o *outgoing, r *route.Route,
 ) (SendResult, *Error) {
@@ -390,16 +389,16 @@ func (p *Producer) sendWithRetries(
 		}
 		tried = append(tried, q.Broker)
 		maybeStored = maybeStored || err.MaybeStored
-		// Remember the newest error, to return it if all attempts fail. But keep the previous error if this attempt
-		// timed out before its request was sent. Such a timeout only means that no time was left to connect, and would
-		// hide the real cause.
+		// Choose the error to return if all attempts fail. That is normally the newest one. But a timeout before the
+		// request was sent only means that no time was left to connect. An earlier error shows the real cause, so keep
+		// that one.
 		if last == nil || err.Code != CodeTimeout || err.MaybeStored {
 			last = err
 		}
 		if err.Result != nil {
-			// The broker has stored the message, but not durably. Normally the send ends here. With the option
-			// RetryNotDurable, the message is sent again. To limit duplicates, the retries end as soon as a second copy
-			// is stored, even if that copy is not durable either.
+			// The broker has stored the message, but not durably. That ends the send, unless the option RetryNotDurable
+			// asks for another attempt. Even then, the send ends with the second stored copy, durable or not, to limit
+			// duplicates.
 			if !p.cfg.retryNotDurable || o.half || notDurable != nil {
 				return res, err
 			}
@@ -498,9 +497,8 @@ func (p *Producer) updatedRoute(r *route.Route) *route.Route {
 
 // sendOnce makes one attempt to send the encoded message o to the queue q.
 //
-// If o.first is set, sendOnce takes over the attempt that SendAsync has begun, instead of starting a new one:
-//   - If SendAsync has sent the request, sendOnce processes the saved response or error.
-//   - If SendAsync could not send the request, sendOnce sends it now.
+// SendAsync may already have begun that attempt (o.first). If it has sent the request, sendOnce does not send it again,
+// but continues with the response or the error that SendAsync got.
 func (p *Producer) sendOnce(
 	ctx context.Context, deadline time.Time, o *outgoing, r *route.Route, q Queue,
 ) (SendResult, *Error) {
@@ -536,12 +534,12 @@ func (p *Producer) sendOnce(
 	return res, failed
 }
 
-// attempted is called after each attempt to send to a broker. It records the outcome, so that later messages avoid a
-// broker that has failed.
+// attempted is called after each attempt to send to a broker. It reports the attempt's duration and error to the
+// producer's LatencyFaultTolerance, so that later messages avoid a slow or failing broker.
 func (p *Producer) attempted(topic, broker, addr string, took time.Duration, failed *Error) {
-	// If the broker group has a new master by now, do not report the failure of the old master to the built-in
-	// LatencyFaultTolerance. The built-in one records failures by broker group, so the producer would avoid the healthy
-	// new master. An implementation that the application has provided is told about every attempt.
+	// The built-in LatencyFaultTolerance avoids a whole broker group after a failure. If the master that has failed is
+	// already replaced, the producer would avoid the healthy new master. So do not record such a failure. An
+	// application's own LatencyFaultTolerance gets every attempt.
 	_, isDefault := p.cfg.faults.(*faults)
 	outdated := isDefault && failed != nil && p.replaced(topic, broker, addr)
 	if p.cfg.faults != nil && !outdated {
@@ -596,8 +594,12 @@ func (p *Producer) masterOf(ctx context.Context, topic, broker string) (string, 
 
 func opQueue(q Queue) string { return "send to queue " + q.String() }
 
-// pick returns the queue for the next attempt, given the brokers of the earlier attempts. Every broker is tried once
-// before any broker is tried again. No broker is tried twice in a row, unless the topic has no other broker.
+// pick returns the queue for the next attempt to send. tried lists the brokers of the earlier attempts. pick prefers
+// brokers in this order:
+//  1. An untried broker that the producer is not avoiding for being slow or failing.
+//  2. Any untried broker.
+//  3. Any broker other than that of the previous attempt.
+//  4. Any broker.
 func (p *Producer) pick(r *route.Route, tried []string) Queue {
 	isNew := func(b string) bool { return !slices.Contains(tried, b) }
 	isHealthy := func(b string) bool { return isNew(b) && (p.cfg.faults == nil || p.cfg.faults.Available(b)) }

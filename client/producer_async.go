@@ -107,8 +107,8 @@ func (f *inFlight) begin(ctx context.Context) error {
 
 func (f *inFlight) end() { <-f.slots }
 
-// add records a new asynchronous send, so that a later Flush or Close waits for it. The caller must call Done on the
-// returned period's WaitGroup after the send's callback has returned.
+// add records a new call of SendAsync, so that a later Flush or Close waits for it. After the application's callback
+// has returned, the caller must call calls.Done on the returned flushPeriod.
 func (f *inFlight) add() *flushPeriod {
 	f.mu.Lock()
 	defer f.mu.Unlock()

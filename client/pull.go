@@ -65,9 +65,9 @@ type pullRequest struct {
 	inline       bool
 	subscription *protocol.SubscriptionData
 	// largeBatchSize is the number of messages to ask for while the queue has a backlog, so that the consumer catches
-	// up in fewer round trips. pullRequest.sizeNextPull sets it after each pull.
+	// up in fewer round trips. pullRequest.sizeNextPull sets this field after each pull.
 	//
-	// It takes effect only if it exceeds the usual batch size. The option PullBatch turns it off.
+	// The pull asks for the usual batch size instead if that is larger, or if the application has set PullBatch.
 	largeBatchSize int
 	// brokerID selects the master or the slave to pull from. Each pull response suggests the broker for the next
 	// pull.
@@ -98,11 +98,10 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	deadline := time.Now().Add(cfg.hold + pullExtraTimeout)
 	req := &remoting.Command{Code: protocol.PullMessage, Header: cfg.header(r, slave)}
 	t := trip{addr: addr}
-	// With a backlog, the response will be big. Send the request with pullInto, which saves allocations by copying the
-	// response into a reused buffer.
-	//
-	// Do not use pullInto for a small pull, because pullInto makes one system call for each request. finishTrip, below,
-	// sends a small pull in a way that lets several requests share one system call.
+	// There are two ways to send the request:
+	//   - With a backlog, the response will be big. pullInto copies it into a reused buffer, which saves allocations,
+	//     but it makes one system call for each request.
+	//   - Without a backlog, finishTrip sends the request. It lets several requests share one system call.
 	if r.largeBatchSize > cfg.batchSize {
 		var buffer *pullBuffer
 		t, buffer = s.pullInto(ctx, deadline, addr, req)

@@ -17,16 +17,14 @@ type pullBuffer struct{ body []byte }
 
 var pullBuffers = sync.Pool{New: func() any { return new(pullBuffer) }}
 
-// pullInto sends a pull request, waits for the response, and copies its body into a pullBuffer. The result t holds the
-// response or the error. If there is no open connection, pullInto sends nothing, and t holds only the address.
+// pullInto sends a pull request and waits for the response. It copies the response's body into a reusable buffer, which
+// saves an allocation. It takes that buffer only when the response arrives, so a pull needs none while it waits at the
+// broker. Without a response, the returned buffer is nil.
 //
-// The caller must then:
-//  1. Pass t to finishTrip, which sends the request if it is still unsent or must be repeated.
+// pullInto neither connects nor retries. The caller must do the rest:
+//  1. Pass t to finishTrip. If pullInto could not send the request, finishTrip sends it.
 //  2. Decode the response.
 //  3. Release the buffer.
-//
-// pullInto gets the buffer from the pool only when the response arrives. So a pull needs no buffer while it waits at
-// the broker. Without a response, the returned buffer is nil.
 func (s *session) pullInto(ctx context.Context, deadline time.Time, addr string, req *remoting.Command) (t trip, buffer *pullBuffer) {
 	conn := s.conns.Current(addr)
 	if conn == nil || ctx.Err() != nil {

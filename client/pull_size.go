@@ -3,24 +3,30 @@
 
 package client
 
-// A consumer with a backlog asks for more messages per pull, because with 32 messages per round trip it could not keep
-// up with producers. Such a "large pull" puts the higher number into an additional header field. Brokers that do not
-// know the field return the usual number of messages. The size limit maxPullBytes applies to large pulls too.
+// A pull usually asks for 32 messages. At that rate, a consumer with a backlog could not keep up with producers, so it
+// asks for more. This is called a large pull.
+//
+// A large pull puts the higher number into an additional header field. A broker that does not support the field returns
+// the usual number of messages. The size limit maxPullBytes applies to large pulls too.
 
 // maxLargePull is the maximum number of messages that a consumer with a backlog asks for in one pull.
 const maxLargePull = 1024
 
-// sizeNextPull sets the number of messages for the next pull to twice the backlog that this pull has found. Doubling
-// leaves room for messages that arrive in the meantime. Call sizeNextPull before advancing r.offset.
+// sizeNextPull chooses how many messages the next pull asks for, given the result a of the last pull. It must be called
+// before r.offset is advanced.
+//
+// The number is twice the backlog from r.offset to the end of the queue, up to maxLargePull. Doubling leaves room for
+// messages that arrive in the meantime.
 func (r *pullRequest) sizeNextPull(a *pullResult) {
 	r.largeBatchSize = int(min(2*max(a.max-r.offset, 0), maxLargePull))
 }
 
-// pullRoom returns how many more messages of this queue fit within the limits CachedMessages and CachedSpan. With the
-// option PullInterval, it returns 0, which turns larger pulls off.
+// pullRoom returns the maximum size of a large pull, which a consumer sends when the queue has a backlog. That is the
+// number of messages that still fit within the limits CachedMessages and CachedSpan. With the option PullInterval, it
+// is 0.
 //
-// The result limits only the extra-large pulls during a backlog. A pull never shrinks below the usual batch size: if
-// that is 32 and pullRoom returns 10, the pull still asks for 32 messages.
+// The result never makes a pull smaller than the usual batch size. If that is 32 and pullRoom returns 10, the pull asks
+// for 32 messages.
 func (q *groupQueue) pullRoom() int {
 	cfg := &q.c.cfg
 	if cfg.pullInterval > 0 {

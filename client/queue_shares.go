@@ -5,9 +5,10 @@ package client
 
 import "github.com/goddard-mq/goddard/internal/wire/multisend"
 
-// queueShares chooses a single queue for a burst: messages of one topic that wait to be sent at the same time. Messages
-// in the same queue can be sent, stored and pulled together, which takes fewer operations. Later bursts go to other
-// queues, so that all queues get an equal share over time. The zero value is ready to use.
+// queueShares sends messages that are waiting at the same time to the same queue of their topic. Such a set of messages
+// is called a burst. Messages in one queue can be sent, stored and pulled together, which takes fewer operations.
+//
+// Later bursts go to other queues, so that all queues get an equal share over time. The zero value is ready to use.
 type queueShares struct {
 	// behind is used to spread the messages evenly. For each queue, it counts how many fewer messages the queue has
 	// received than round robin would have given it.
@@ -24,12 +25,10 @@ type queueOfTopic struct {
 	id     int
 }
 
-// gather changes the target queues of messages, so that the messages can share requests. It collects as many messages
-// as fit into one request, gives them all the same queue, and repeats this with the remaining messages.
+// gather moves messages to a common queue, so that they can share a request. It collects as many messages as fit into
+// one request, gives them all the same queue, and repeats this with the remaining messages.
 //
-// gather does not change the queue of a message in these cases:
-//   - The message must go to a particular queue or broker.
-//   - The message cannot share a request with other messages.
+// A message keeps its queue if it must go to a particular queue or broker, or if it needs a request of its own.
 func (s *queueShares) gather(sends []*asyncSend) {
 	size := 0
 	for _, a := range sends {
@@ -49,11 +48,11 @@ func (s *queueShares) gather(sends []*asyncSend) {
 	s.assignBurst()
 }
 
-// assignBurst gives all messages in s.burst the same target queue, and empties s.burst.
+// assignBurst moves all messages in s.burst to one queue, and empties s.burst.
 //
-// Round robin has already assigned a queue to each message. assignBurst chooses among these queues only, because their
-// brokers are known to be connected and usable. To keep the load even, it takes the queue that is furthest below its
-// equal share of the messages sent so far.
+// The candidates are the queues that round robin has chosen for these messages, because their brokers are known to be
+// connected and usable. To keep the load even, assignBurst takes the candidate that has so far missed the most messages
+// compared with round robin (s.behind).
 func (s *queueShares) assignBurst() {
 	defer func() { s.burst = emptied(s.burst) }()
 	if len(s.burst) < 2 {

@@ -261,12 +261,12 @@ func (r *Reader) addLocked(placed []*readQueue) {
 	}
 }
 
-// followRoute starts to read the queues that appear in the topic's route after reading has begun. It runs until the
+// followRoute starts to read each queue that appears in the topic's route after reading has begun. It runs until the
 // reader is closed.
 //
-// Start.ofLaterQueues chooses where to start in these queues, so that no new message is skipped. Such a queue is not
-// always new: its broker may have been down when the reader started. With Latest(), the reader may then return messages
-// that were stored up to an hour before the reader started.
+// The reader must not skip messages that such a queue has received since reading began. So with Latest, it starts one
+// hour before that time (see Start.ofLaterQueues). If the queue is not new, and its broker was only down, the reader
+// then also returns the messages of that hour.
 func (r *Reader) followRoute() {
 	start := r.cfg.pull.start.ofLaterQueues(time.Now())
 	for {
@@ -303,17 +303,18 @@ func (r *Reader) followRoute() {
 	}
 }
 
-// Poll blocks until a queue has messages, and returns one or more of them. All messages of one call come from the
-// same queue.
+// Poll blocks until a queue has messages, and returns one or more of them. All messages of one call come from the same
+// queue. With [UntilEnd], Poll returns io.EOF after the last message.
 //
-// Poll returns no messages in these cases:
-//   - If the deadline of ctx passes while Poll waits for messages, the error is nil.
-//   - If ctx is canceled, or had already ended before the call, Poll returns the error of ctx.
-//   - If a queue cannot be read, or a message cannot be decompressed ([ErrUnreadable]), Poll returns an error. Reading
-//     continues, so a later call may succeed.
-//   - With [UntilEnd], Poll returns io.EOF after the last message.
+// If a queue cannot be read, or a message cannot be decompressed ([ErrUnreadable]), Poll returns an error. Reading
+// continues, so a later call may succeed.
 //
-// If ctx ends during the wait and a queue still cannot be read, Poll returns the error of that queue.
+// If ctx ends while Poll waits for messages, Poll returns no messages, and the first of these that applies:
+//   - The error of a queue that currently cannot be read.
+//   - A nil error, if the deadline of ctx has passed.
+//   - The error of ctx, if ctx was canceled.
+//
+// If ctx had already ended before the call, Poll always returns the error of ctx.
 func (r *Reader) Poll(ctx context.Context) ([]*Received, error) {
 	d, err := r.poll(ctx)
 	if err == nil && len(d.msgs) > 0 {
@@ -596,8 +597,9 @@ func (r *Reader) commitQueue(ctx context.Context, q Queue, offset int64) error {
 	if !errors.Is(err, CodeGroupNotExist) {
 		return err
 	}
-	// The broker does not know the consumer group. Brokers create a group on its first pull, but the reader may never
-	// have pulled from a queue that had nothing to read. Send one short pull, and then store the offset again.
+	// The consumer group does not exist at this broker. A broker creates a group when it gets the group's first pull,
+	// and this reader may not have sent any, for example with UntilEnd and an empty queue. Send one short pull to
+	// create the group, and then store the offset again.
 	pullCtx, cancel := context.WithTimeout(ctx, r.s.cfg.callTimeout)
 	defer cancel()
 	cfg := r.cfg.pull

@@ -14,9 +14,9 @@ import (
 // readQueue reads one queue for a Reader. Its goroutine pulls messages and waits until Poll has accepted them before it
 // pulls again.
 //
-// Seek, Pause and Assign can stop the goroutine. When they do, they increase the counter "epoch". The goroutine marks
-// its messages with the epoch at which it started. So Poll can recognize and discard the messages of a stopped
-// goroutine.
+// Seek, Pause and Assign can stop that goroutine, and Poll must then discard the messages that it has already pulled.
+// To recognize them, the queue counts the stops in the field epoch. A goroutine marks its messages with the epoch at
+// which it started, and Poll accepts only messages of the current epoch.
 type readQueue struct {
 	r     *Reader
 	queue Queue
@@ -65,8 +65,8 @@ func (q *readQueue) accept(d delivery) bool {
 	if d.epoch != q.epoch {
 		return false
 	}
-	// A delivery without messages only skips offsets, for example because none matched the filter. So move the read
-	// position now. For a delivery with messages, moveTo does that when the application gets them.
+	// If d has no messages, move the read position now. The pull has only skipped offsets, for example because no
+	// message matched the filter. If d has messages, moveTo moves the position later, when the application gets them.
 	if d.next >= 0 && len(d.msgs) == 0 {
 		q.position = d.next
 	}
@@ -139,7 +139,8 @@ func (q *readQueue) run(ctx context.Context, epoch int, offset int64) {
 		}
 		failures = 0
 		if a.status == pullOffsetIllegal {
-			// The queue may have become shorter since its end was looked up for UntilEnd. Stop at its new end then.
+			// With UntilEnd, the reader stops at the offset end. If the queue has become shorter than that, the reader
+			// would never get there, so stop at the queue's current end.
 			end = min(end, a.max)
 		}
 		req.brokerID = a.suggested
@@ -157,12 +158,11 @@ func (q *readQueue) run(ctx context.Context, epoch int, offset int64) {
 	}
 }
 
-// waitWhileRemoved blocks while the queue is missing from the topic's route, and reports whether it has waited. The
-// read position is kept, because the queue may be added again.
+// waitWhileRemoved blocks while the queue is missing from the topic's route, and reports whether it has waited. If the
+// queue comes back, reading continues at the same position.
 //
-// If the reader has a fixed set of queues (ReadQueues, Assign or UntilEnd), the method does not wait, and the missing
-// queue becomes an error: the broker keeps refusing the pulls with INVALID_PARAMETER, and Poll returns that error to
-// the application.
+// A reader with a fixed set of queues (ReadQueues, Assign or UntilEnd) does not wait. It keeps pulling, and Poll
+// returns the broker's error INVALID_PARAMETER to the application.
 func (q *readQueue) waitWhileRemoved(ctx context.Context, epoch int) (waited bool) {
 	_, _ = q.r.s.routes.Refresh(ctx, q.queue.Topic) // after an error the cached route stays in use
 	for ctx.Err() == nil {
@@ -182,15 +182,15 @@ func (q *readQueue) waitWhileRemoved(ctx context.Context, epoch int) (waited boo
 // deliverAll decompresses pulled messages and passes them to Poll. It returns false if ctx is canceled. If a body
 // cannot be decompressed, Poll gets an error in place of that message.
 //
-// The messages may be spread over several calls of Poll, to keep each result within two limits: the usual batch size,
-// and MaxMessageBytes for the decompressed bodies together.
+// deliverAll may spread the messages over several calls of Poll. One call gets at most the usual batch size. It also
+// gets no further compressed message if the bodies together would then exceed MaxMessageBytes.
 func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	limit, bytes := q.r.cfg.pull.maxBody, 0
 	pulled, most := d.msgs, q.r.cfg.pull.batchSize
 	if q.r.cfg.pull.fixedBatch {
-		// With the option PullBatch(n), do not split the response by message count, because the pull has asked for only
-		// n messages. The response can still have more, if the broker has stored a producer's batch as one record. That
-		// batch is then passed to Poll as a whole.
+		// With the option PullBatch(n), the pull has asked for only n messages, so the number of messages needs no
+		// limit here. If the broker has stored a producer's batch as one record, the response can exceed n. Poll then
+		// returns more than n messages too.
 		most = len(pulled)
 	}
 	part := delivery{q: d.q, epoch: d.epoch}
@@ -241,12 +241,14 @@ func upToEnd(msgs []*Received, end int64) []*Received {
 	return msgs
 }
 
-// retryLater pauses after a failed pull. It returns false if ctx is canceled.
+// retryLater pauses after a failed pull. It returns false if ctx is canceled. failures is the number of pulls that have
+// failed in a row.
 //
-// Before the pause, it passes the error to Poll if the error is permanent, or if the previous pull has failed too.
+// Before the pause, retryLater passes a permanent error to Poll. It passes any other error only from the second failure
+// on, so a single temporary failure does not reach the application.
 func (q *readQueue) retryLater(ctx context.Context, epoch int, err *Error, failures int) bool {
-	// Do not treat the response code INVALID_PARAMETER as a permanent error. A broker also returns this code for a
-	// queue that was just removed, but is still in the route. In that case, the errors end when the route is updated.
+	// INVALID_PARAMETER is usually a permanent error, but here it may be temporary. A broker also returns it for a
+	// queue that was just removed. Those errors stop when the queue disappears from the route.
 	removed := err.Code == Code(protocol.InvalidParameter)
 	if err.isPermanent() && !removed || failures > 1 {
 		if !q.deliver(ctx, delivery{q: q, epoch: epoch, next: -1, err: err}) {

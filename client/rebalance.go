@@ -79,8 +79,10 @@ func (c *Consumer) rebalance(ctx context.Context) bool {
 }
 
 // rebalanceTopic determines which queues of a topic belong to this member, and starts or stops consuming queues
-// accordingly. If the topic's route or the list of the group's members is unavailable, the member keeps its queues. The
-// caller must repeat a rebalance that is not complete.
+// accordingly. changed reports whether it has added or dropped any.
+//
+// If complete is false, the caller must repeat the rebalance later. For example, the topic's route or the list of the
+// group's members was unavailable. The member keeps its queues in that case.
 func (c *Consumer) rebalanceTopic(ctx context.Context, topic string) (complete, changed bool) {
 	log := c.s.cfg.logger.With("topic", topic, "group", c.cfg.group)
 	r, err := c.s.routes.Get(ctx, topic)
@@ -193,12 +195,12 @@ func (c *Consumer) groupMembers(ctx context.Context, r *route.Route) ([]string, 
 	return nil, errors.Join(errs...)
 }
 
-// acceptMembers reports whether a broker's list of the group's members can be used for a rebalance, and stores the list
-// if so.
+// acceptMembers reports whether a rebalance may use a broker's list of the group's members, and stores the list if so.
+// conn is the connection to that broker.
 //
-// Just after a reconnect, it refuses a list that lacks members of the previous list. The broker may have restarted, and
-// then it does not know those members until their next heartbeats. They still consume their queues, so taking those
-// queues over would deliver messages twice.
+// It refuses a list that has lost members just after a reconnect. The broker may have restarted, and then lists a
+// member only after that member's next heartbeat. The missing members are still consuming. If this member took over
+// their queues, messages would be delivered twice.
 func (c *Consumer) acceptMembers(members []string, conn *remoting.Conn) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -219,23 +221,24 @@ type memberList struct {
 	firstListAt time.Time // when this consumer first received a list of the group's members
 }
 
-// mayBeIncomplete reports whether newIDs, a broker's new list of the group's members, may lack members only because
-// that broker has restarted. A restarted broker does not know a member until that member's next heartbeat.
+// mayBeIncomplete reports whether a broker's list of the group's members, newIDs, may be too short because the broker
+// has just restarted. A restarted broker lists a member only after that member's next heartbeat.
 //
-// The result is true if all of these are true:
-//   - The connection to the broker was opened after the first list of members arrived, which suggests a restart.
-//   - The connection is younger than registrationTime.
+// The client cannot see a restart directly, so it goes by the time at which it connected to the broker. The result is
+// true if all of these are true:
 //   - A member of the previous list is missing from newIDs.
+//   - The client connected less than registrationTime ago.
+//   - The client had already received a list before it connected. So this is not the connection from its own start.
 func (l memberList) mayBeIncomplete(newIDs []string, connectedAt, now time.Time) bool {
 	return connectedAt.After(l.firstListAt) && now.Sub(connectedAt) < registrationTime &&
 		slices.ContainsFunc(l.ids, func(id string) bool { return !slices.Contains(newIDs, id) })
 }
 
-// assignQueues drops and adds queues of a topic, so that this member consumes exactly the given queues. The first
-// result is false if a queue could not be added.
+// assignQueues drops and adds queues of a topic, so that this member consumes exactly the queues in share. complete is
+// false if a queue could not be added. changed reports whether any queue was dropped or added.
 //
-// If an added queue may have a previous owner, the first pull is delayed, so that this owner can store its progress. An
-// orderly consumer needs no delay, because it waits for the queue's lock instead.
+// mayHavePreviousOwner delays the first pull from each added queue, so that the member that had the queue can store its
+// progress. An orderly consumer needs no delay, because it waits for the queue's lock instead.
 func (c *Consumer) assignQueues(ctx context.Context, topic string, share []Queue, mayHavePreviousOwner bool) (complete, changed bool) {
 	var removed []*groupQueue
 	for _, q := range c.assignedQueues() {
@@ -357,13 +360,13 @@ func (c *Consumer) addQueue(
 	return true
 }
 
-// groupStart returns the offset at which the consumer group starts in a queue, and whether the group had that offset
-// stored.
+// groupStart returns the offset at which this member starts to consume q. That is the group's stored offset, if there
+// is one, and found is then true.
 //
-// Without a stored offset, the option StartAt decides. Two kinds of queue start differently:
-//   - A queue of the retry topic is always read from its first message.
-//   - A queue that appeared after the consumer's start is read from a position that skips no message sent since that
-//     start. Start.ofLaterQueues chooses the position.
+// Otherwise the option StartAt decides, with two exceptions:
+//   - A queue of the retry topic is read from its first message.
+//   - A queue may have appeared after the consumer started. The consumer must not skip the messages sent since its
+//     start, so Start.ofLaterQueues may choose an earlier position.
 func (c *Consumer) groupStart(ctx context.Context, q Queue) (offset int64, found bool, err error) {
 	offset, found, err = c.progress.load(ctx, q)
 	if err != nil || found {
@@ -377,8 +380,8 @@ func (c *Consumer) groupStart(ctx context.Context, q Queue) (offset int64, found
 		start = start.ofLaterQueues(c.startedAt)
 	}
 	if start.kind == startBeginning {
-		// Start at offset 0 without asking the broker. If the message at offset 0 has been deleted, the response to the
-		// first pull contains the oldest offset that still exists.
+		// Start at offset 0, which saves asking the broker for its oldest offset. If message 0 has been deleted, the
+		// response to the first pull names the oldest offset, and the consumer continues there.
 		return 0, false, nil
 	}
 	offset, err = c.s.startOffset(ctx, c.cfg.group, q, start)

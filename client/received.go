@@ -152,13 +152,12 @@ func (r *Received) OffsetID() string { return message.OffsetID(r.StoreHost, r.ph
 // returns "" if the reason is unknown. Only Goddard brokers store the reason.
 func (r *Received) FailureReason() string { return r.Property(message.PropFailureReason) }
 
-// Message returns a new message with the same content, which can be sent to the same topic or to another topic. The
-// new message has the application's properties, and no delay. If r is a dead letter, the new message has the
-// original topic instead of the dead-letter topic.
+// Message returns a new message with the same content, which can be sent to the same topic or to another topic. The new
+// message has the application's properties, and no delay. If r is a dead letter, the new message has the original topic
+// instead of the dead-letter topic.
 //
-// The new message bypasses deduplication, because it has [Message.Resend] set: it is stored even if the topic already
-// has a message with the same keys. Clear that field if a topic with a deduplication window should drop such
-// duplicates.
+// The new message has [Message.Resend] set. So a topic with a deduplication window stores it, even if the topic already
+// has a message with the same keys. Clear Resend if the topic should drop it as a duplicate.
 func (r *Received) Message() *Message {
 	topic := r.Topic
 	if protocol.IsDeadLetterTopic(topic) {

@@ -34,15 +34,16 @@ type recentQueues struct {
 type topicQueues struct {
 	route *route.Route // the topic's most recent route
 	all   []protocol.MessageQueue
-	lost  map[string]time.Time // when each broker left the route; only for brokers whose queues are still kept
+	lost  map[string]time.Time // for each missing broker whose queues are still kept, when it left the route
 }
 
 func newRecentQueues(keep time.Duration) *recentQueues {
 	return &recentQueues{keep: keep, topics: map[string]*topicQueues{}}
 }
 
-// add records the given queues, which come from the route r. It returns them together with the queues of brokers that
-// have recently disappeared from the topic's route, in sorted order. The caller must not change the result.
+// add returns the queues of a topic that the client should use now, in sorted order. These are the given queues, which
+// come from the route r, plus the queues of brokers that have recently disappeared from the route. add also remembers
+// the result for later calls. The caller must not change it.
 func (c *recentQueues) add(r *route.Route, queues []protocol.MessageQueue, now time.Time) []protocol.MessageQueue {
 	expired := func(lostAt time.Time) bool { return now.Sub(lostAt) >= c.keep }
 	c.mu.Lock()
@@ -53,9 +54,9 @@ func (c *recentQueues) add(r *route.Route, queues []protocol.MessageQueue, now t
 	}
 	t := &topicQueues{route: r, all: queues, lost: map[string]time.Time{}}
 	c.topics[r.Topic] = t
-	// Keep no queues from the route of the template topic (TBW102 by default). A producer uses that route until its own
-	// topic is auto-created. For example, the template is on brokers A and B, but the topic is created only on A.
-	// Keeping the queues of B would send messages to a broker that does not have the topic.
+	// If the previous route was that of the template topic (TBW102 by default), forget its queues. A producer uses the
+	// template's route only until its own topic is auto-created. For example, the template is on brokers A and B, but
+	// the topic is created only on A. B has not disappeared: it never had the topic, and must get no messages for it.
 	if old == nil || old.route.Template {
 		return t.all
 	}

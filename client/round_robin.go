@@ -21,9 +21,10 @@ func newRoundRobin() *roundRobin { return &roundRobin{counts: map[string]uint32{
 
 // next chooses one of the given queues by round robin. The list must not be empty.
 //
-// Each preference is a function that accepts or rejects a broker. next uses the first preference that accepts any
-// broker, and chooses among the queues of the accepted brokers. If all preferences reject all brokers, it chooses among
-// all queues. For example, a producer prefers a healthy broker that it has not tried yet, and then any untried broker.
+// The preferences narrow the choice to certain brokers, and are tried in order. For example, a producer passes "healthy
+// and not tried yet", and then "not tried yet". If any broker meets the first preference, next chooses among the queues
+// of those brokers. If none does, next tries the second preference. If no broker meets any preference, next chooses
+// among all queues.
 func (r *roundRobin) next(topic string, queues []protocol.MessageQueue, preferences ...func(broker string) bool) protocol.MessageQueue {
 	n := r.count(topic)
 	q := queues[n%uint32(len(queues))]

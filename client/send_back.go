@@ -18,8 +18,8 @@ import (
 
 const (
 	sendBackTimeout = 5 * time.Second
-	// firstRetryLevel is the delay level of a message's first retry when the consumer itself sends the message to the
-	// retry topic (Consumer.resend). Each further retry uses the next level.
+	// firstRetryLevel is the delay level of a message's first retry. Each further retry uses the next level. Normally
+	// the broker chooses the level, so the client needs this value only in Consumer.resend.
 	firstRetryLevel = 3
 )
 
@@ -61,20 +61,21 @@ func (c *Consumer) sendBack(m *Received, cause error) error {
 	return nil
 }
 
-// onlyLacksSlave reports whether a send-back request has failed only because the RocketMQ broker has no connected
-// slave. The broker has still stored the message, so the consumer must treat this error as success.
+// onlyLacksSlave reports whether err only says that a RocketMQ broker has no connected slave. err is the error of a
+// request to deliver a failed message again (CONSUMER_SEND_MSG_BACK).
 //
-// If the consumer sent the message again, each failure of the handler would double it: 2 copies, then 4, then 8.
+// Such a broker has stored the retry despite the error, so the consumer must not send a copy of its own. Otherwise each
+// failure of the handler would double the message: 2 copies, then 4, then 8.
 func onlyLacksSlave(err error) bool {
 	return wrap("", "", err).Remark == protocol.ResponseName(protocol.SlaveNotAvailable)
 }
 
-// findRetryQueue refreshes the route of the group's retry topic in the background, if that route has no queue at the
-// given broker. The queue can be missing if the consumer group is new:
-//  1. The consumer fetches the route of the retry topic.
-//  2. Only then does the broker register the retry topic with the name servers.
+// findRetryQueue makes sure that the consumer soon sees the retry queue at the given broker, which has just accepted a
+// failed message. If the cached route of the retry topic has no queue at that broker, findRetryQueue refreshes the
+// route in the background.
 //
-// Without findRetryQueue, the first retries would have to wait for the next regular refresh.
+// This happens in a new consumer group, if the consumer fetches the route before the broker has registered the retry
+// topic with the name servers. Without the refresh, the first retries would be delayed until the next regular one.
 func (c *Consumer) findRetryQueue(broker string) {
 	topic := protocol.RetryTopic(c.cfg.group)
 	known := func() bool {
@@ -148,10 +149,11 @@ func (c *Consumer) retryCopy(m *Received, level int, reason string) *outgoing {
 	properties := m.allProperties()
 	delete(properties, message.PropTransaction)
 	if properties[message.PropWait] != "" {
-		// Set WAIT=true, so that the broker responds only after the flush and replication that its settings require.
-		// After the response, the consumer moves its offset past m, so losing the copy would lose the message.
+		// Once the broker confirms the copy, the consumer moves its offset past m. If the broker then lost the copy,
+		// the message would be gone. WAIT=true makes the broker confirm only after the flush and replication that its
+		// settings require.
 		//
-		// The value copied from m may be false, because brokers set WAIT=false on retried messages.
+		// m itself may have WAIT=false, because brokers set that value on retried messages.
 		properties[message.PropWait] = "true"
 	}
 	properties[message.PropRetryTopic] = m.Topic

@@ -97,9 +97,9 @@ func storedResult(o *outgoing, q Queue, code int32, h *protocol.SendResponse) (S
 // setResults splits res, the result of a whole batch request, into one result per message. It stores the result of
 // message i in results[indexes[i]].
 //
-// res.Offset is the offset of the first message, and the other messages follow it. res.ID and res.OffsetID list the ids
-// of all messages, separated by commas. If the broker has stored the batch as a single record (an inner batch), there
-// is only one offset id, which all messages share.
+// For example, a result with the ID "a,b,c" and the Offset 10 becomes three results with the offsets 10, 11 and 12.
+// res.OffsetID is split at its commas too. If the broker has stored the batch as a single record (an inner batch),
+// there is only one offset id, which all messages share.
 func setResults(results []SendResult, indexes []int, res SendResult) {
 	ids, offsetIDs := res.ID, res.OffsetID
 	for _, at := range indexes {

@@ -93,8 +93,8 @@ func newSession(cfg clusterConfig, r roles) (*session, error) {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	rc.Silent = s.checkSilentConn
 	if r.producer == "" {
-		// Consumers and readers wait longer than producers before they suspect a connection that receives nothing. Even
-		// a healthy broker sends nothing while their pulls wait for new messages.
+		// Wait longer before suspecting a silent connection in a consumer or reader. Even a healthy broker sends
+		// nothing while pulls wait for new messages.
 		rc.SilentAfter = consumerSilentAfter
 	}
 	s.conns = remoting.NewClient(r.handler, cfg.dialer(), rc)
@@ -220,9 +220,9 @@ func (s *session) routeError(op string, err error) *Error {
 	return s.failure(op, "", err)
 }
 
-// suspectAfter is the minimum time that a request must wait, with no data arriving on its connection, before the client
-// suspects that the connection is broken. A request with a shorter timeout can time out on a healthy connection too, so
-// the client keeps using that connection.
+// suspectAfter is how long a request must have waited in vain before the client suspects its connection. If a request
+// times out and no data at all has arrived for this long, the client stops using the connection. A timeout after a
+// shorter wait proves nothing, because it can happen on a healthy connection too.
 const suspectAfter = 100 * time.Millisecond
 
 // roundTrip sends a request and returns the response, whatever its code. It blocks until the response arrives, ctx ends
@@ -243,18 +243,18 @@ type trip struct {
 	addr     string
 	conn     *remoting.Conn // nil: the request has not been sent yet
 	begin    time.Time
-	received uint64 // conn.Received() before the request; if it is still the same, no data has arrived since
+	received uint64 // bytes that conn had received before the request; used to detect a silent connection
 	resp     *remoting.Command
 	err      error
 }
 
-// finishTrip implements roundTrip, and can also take over a request that the caller has already sent. In that case
-// t.conn is set, and t holds the response or the error.
+// finishTrip sends req and returns the response, as session.roundTrip describes. If t.conn is set, the caller has
+// already sent req, and finishTrip continues with the response or the error in t.
 //
-// After the request has an outcome, finishTrip handles these cases:
-//   - If the request could not be sent, or the response is GO_AWAY, the request is repeated once.
-//   - If the connection seems broken, it is not used for new requests.
-//   - If the broker has forwarded the request, a route refresh is triggered.
+// finishTrip also reacts to the outcome:
+//   - If the request could not be sent, or the response is GO_AWAY, it repeats the request once.
+//   - If the request has timed out on a silent connection, it stops using that connection for new requests.
+//   - If the broker has forwarded the request to its master, it triggers a route refresh.
 func (s *session) finishTrip(ctx context.Context, deadline time.Time, t trip, req *remoting.Command) (*remoting.Command, error) {
 	for again := true; ; again, t.conn = false, nil {
 		if t.conn == nil {
@@ -265,7 +265,7 @@ func (s *session) finishTrip(ctx context.Context, deadline time.Time, t trip, re
 			t.resp, t.err = t.conn.CallUntil(ctx, deadline, s.cfg.credentials.sign(req))
 		}
 		if again && errors.Is(t.err, remoting.ErrNotSent) {
-			continue // another call has just stopped the use of this connection, so retry on a new one
+			continue // nothing was sent, for example because the connection has just closed, so a retry is safe
 		}
 		if again && t.err == nil && t.resp.Code == protocol.GoAway {
 			s.conns.Retire(t.addr, t.conn)
@@ -361,12 +361,13 @@ func (l *limiter) due(key string, now time.Time) bool {
 
 // logFailure logs a warning for a failed request that will be repeated.
 //
-// Some failures affect all queues of a server at once:
+// Some failures hit all queues of a server at once, and would flood the log:
 //   - The server is unreachable, or has lost contact with the rest of its cluster.
 //   - The server does not know the client yet.
 //   - The server no longer has the topic.
 //
-// For each server, these failures cause a warning at most once a second. The rest are logged at the debug level.
+// Of these failures, only one a second for each server is logged as a warning. The repeats are logged at the debug
+// level.
 func (s *session) logFailure(text string, err error, args ...any) {
 	level := slog.LevelWarn
 	switch e := wrap("", "", err); e.Code {
@@ -398,9 +399,11 @@ const (
 	probeTimeout        = time.Second
 )
 
-// checkSilentConn is called when requests wait on a connection that receives nothing. It closes the connection if the
-// broker does not respond and is no longer a master. The requests can then go to the new master without waiting for
-// their timeouts. The check runs in the background.
+// checkSilentConn frees requests that are stuck at a former master. It is called when requests are waiting on a
+// connection, but no data has arrived for a while.
+//
+// If the broker does not respond and is no longer a master, checkSilentConn closes the connection. The requests can
+// then go to the new master without waiting for their timeouts. The check runs in the background.
 func (s *session) checkSilentConn(silent *remoting.Conn) {
 	if !s.checkingSilentConn.CompareAndSwap(false, true) {
 		return
@@ -412,15 +415,16 @@ func (s *session) checkSilentConn(silent *remoting.Conn) {
 			if conn != silent {
 				continue
 			}
-			// Check only brokers, not name servers. A consumer or reader first tests the broker with a heartbeat,
-			// because a healthy broker is also silent while pulls wait for messages.
+			// Leave connections to name servers alone. For a producer, silence is enough to suspect the broker. A
+			// consumer or reader first tests the broker with a heartbeat, because a healthy broker is silent too while
+			// pulls wait for new messages.
 			if !s.names.Has(addr) && (s.roles.producer != "" || !s.responds(conn)) {
 				s.closeUnlessMaster(addr, conn, received)
 			}
 			return
 		}
-		// The connection is no longer used for new requests, for example because a call on it has timed out. Close it
-		// to end the pulls that still wait there.
+		// The client has already stopped using the silent connection for new requests, for example because a call on it
+		// has timed out. A consumer or reader may still have pulls waiting on it. Close it to end those pulls.
 		if s.roles.producer == "" {
 			_ = silent.Close()
 		}
@@ -430,11 +434,11 @@ func (s *session) checkSilentConn(silent *remoting.Conn) {
 // leaveFormerMasters moves the client's requests from a former master to the new one. It runs until the session is
 // closed.
 //
-// A former master forwards requests to the new master, and marks the responses as forwarded. After each marked
-// response, this method refreshes the routes that still list that broker as master.
+// A former master forwards requests to the new master, so they succeed, and no error makes the client refresh its
+// routes. But if the master was replaced for being slow, it delays every request that it forwards.
 //
-// Nothing else would trigger an early refresh, because forwarded requests succeed. The refresh matters if the former
-// master was replaced for being slow: that broker would delay every request that it forwards.
+// The former master therefore marks its responses as forwarded. When such a response arrives, this method refreshes the
+// routes that still list that broker as master.
 func (s *session) leaveFormerMasters() {
 	for {
 		select {
@@ -470,13 +474,12 @@ func (s *session) closeUnlessMaster(addr string, conn *remoting.Conn, receivedBe
 	if hasMaster(s.routes.Brokers(), addr) {
 		return
 	}
-	// The broker is not a master now, but it may be healthy. Give it a moment to respond. Without this wait, the
-	// producer could send a message twice:
-	//  1. The producer sends the message to a healthy broker, on a connection that was idle.
-	//  2. The connection has received nothing for a long time, so the producer wrongly considers the broker
-	//     unresponsive.
-	//  3. The broker forwards the message to the new master, which stores it.
-	//  4. The producer closes the connection, misses the response, and sends the message again.
+	// The broker is not a master now, but it may be healthy. Its connection may have received nothing only because it
+	// was idle until a moment ago. So give the broker a little time to respond. Closing at once could duplicate a
+	// message:
+	//  1. The broker forwards the message to the new master, which stores it.
+	//  2. The producer closes the connection and misses the response.
+	//  3. The producer sends the message again.
 	sleep.For(s.ctx, suspectAfter-time.Since(noticed))
 	if conn.Received() != receivedBefore || s.ctx.Err() != nil {
 		return
@@ -502,13 +505,13 @@ func hasMaster(brokers []route.Broker, addr string) bool {
 // closes every connection at once would cause a tight loop of heartbeats and new connections.
 const reconnectDelay = time.Second
 
-// noteConnection requests a heartbeat if conn replaces an earlier connection to addr. The broker may have forgotten
-// this client, because the broker has restarted or because the old connection has ended. The heartbeat registers the
-// client again. Otherwise the client would be missing from the list of the group's members, and the other members would
-// take over queues that it still consumes.
+// noteConnection requests a heartbeat after a reconnect, that is, if conn replaces an earlier connection to addr.
 //
-// Connections are matched by addr, the address in the route, and not by IP address. The name of a load balancer can
-// resolve to a different IP address for each connection.
+// A broker forgets a client when it restarts or when the client's connection ends. The heartbeat registers the client
+// again. Without it, the other members of a consumer group would take over queues that this client still consumes.
+//
+// addr is the address as the route lists it. The IP address would not do, because the name of a load balancer can
+// resolve to a different one for each connection.
 func (s *session) noteConnection(addr string, conn *remoting.Conn) {
 	if last, _ := s.lastConnIDs.Load(addr); last == conn.ID() {
 		return
@@ -632,8 +635,11 @@ func (s *session) unregister() {
 	})
 }
 
-// eachBroker calls f for the address of every master in the cached routes or in s.allMasters. For a consumer, it also
-// calls f for the slaves in those routes. It runs several calls at a time and waits for all.
+// eachBroker calls f with the address of each broker that must know this client:
+//   - the masters in the cached routes and in s.allMasters,
+//   - for a consumer, also the slaves in the cached routes.
+//
+// It runs several calls at a time and waits for all of them.
 func (s *session) eachBroker(f func(addr string)) {
 	var addrs []string
 	if all := s.allMasters.Load(); all != nil {
