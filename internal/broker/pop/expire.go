@@ -34,8 +34,8 @@ const (
 	expiryPause = 10 * time.Millisecond
 	// retryPause is how long a background task waits before it retries work that has failed.
 	retryPause = time.Second
-	// checkPause is the longest sleep of a task that waits for a deadline. The task then reads the clock again, because
-	// an operator may have changed the system time.
+	// checkPause is the interval of the background tasks' periodic checks. It also limits how long the expirer sleeps
+	// while it waits for a deadline, so that it soon notices a change of the system time.
 	checkPause = time.Second
 )
 
@@ -65,29 +65,31 @@ func (s *Service) cancelStalePolls(ctx context.Context) error {
 	return nil
 }
 
-// expirer is the background task that retries unacknowledged messages, also called the expiry task. Each popped message
-// has a lease, an entry that tracks its invisible time. When that time ends, the expirer copies the message to the
-// retry or dead-letter topic. It removes the lease only after the copy is in the log, so a crash cannot lose the
-// message.
+// expirer is the background task that retries unacknowledged messages. Other comments call it the expiry task.
+//
+// When the invisible time of a popped message ends, the expirer copies the message to the retry or dead-letter topic.
+// Only when the copy is in the log does it remove the lease, which marks the message as unacknowledged. So a crash
+// cannot lose the message.
 type expirer struct {
 	*Service
-	// earlierCopies caches the copies that an earlier master has stored in each retry or dead-letter queue.
-	// copiedBefore uses it to avoid copying a message twice.
+	// earlierCopies caches what copiedBefore has found in each retry or dead-letter queue: the messages that an earlier
+	// master has already copied there.
 	//
-	// The inner map has one entry for each copy. The key is the copy's PreparedOffset, which identifies the original
-	// message. The value is the time at which the copy was stored.
+	// The inner map leads from a copy's PreparedOffset, which identifies the original message, to the time at which the
+	// copy was stored.
 	earlierCopies map[copyQueue]map[int64]int64
-	// wasReset holds the queues of %RETRY%GROUP whose messages must be delivered again, because an operator has reset
-	// the group's offset there.
+	// wasReset holds the queues of %RETRY%GROUP in which an operator has reset the group's offset.
 	//
-	// %RETRY%GROUP is the retry topic of pull consumers. POP consumers do not read it, so the expirer forwards its
-	// messages to the group's POP retry topics (see forward.go). Without a reset, it forwards each message only once.
+	// That topic holds the retries of pull consumers. When a group uses POP, the expirer forwards them to the group's
+	// POP retry topics (see forward.go). It normally skips a message that an earlier master has forwarded. In these
+	// queues it does not, because the operator wants the messages delivered again.
 	wasReset map[key]bool
-	// unconfirmed keeps the expirer from forwarding messages twice after an error. Its keys are queues of %RETRY%GROUP,
-	// the retry topic of pull consumers. It is used as follows:
-	//  1. The expirer copies a range of messages from one of these queues to the POP retry topics.
-	//  2. The disk or the replicas fail to confirm the copies. The expirer stores the range here.
-	//  3. On its next attempt, the expirer finds the range here, and only waits for the confirmation again.
+	// unconfirmed keeps the expirer from forwarding the same retries twice, when it copies them from %RETRY%GROUP to
+	// the POP retry topics (see forward.go).
+	//
+	// If syncing or replicating the copies fails, they are in the log nevertheless. So the expirer saves the copied
+	// range here, under the queue that it came from. The next attempt copies nothing, and only waits for the disk and
+	// the replicas again.
 	unconfirmed map[key]forwarded
 }
 
@@ -124,12 +126,11 @@ func (e *expirer) run(ctx context.Context) error {
 	return nil
 }
 
-// levelOf returns the log level for the failure of a background task. Tasks are expected to fail during a planned
-// change of master, so the level is lowered to a warning if both of these are true:
-//   - The error has the code SERVICE_NOT_AVAILABLE.
-//   - The broker is stopping, or its role forbids writes.
+// levelOf returns the level at which to log err, the failure of a background task.
 //
-// Every other failure is an error. That includes SERVICE_NOT_AVAILABLE from a master that cannot write its log.
+// The level is a warning if the broker has refused the work with SERVICE_NOT_AVAILABLE because it is stopping, or
+// because its role forbids writes. That is normal during a planned change of master. Any other failure is logged as an
+// error, even SERVICE_NOT_AVAILABLE from a master that cannot write its log.
 func (s *Service) levelOf(err error) slog.Level {
 	refusal, ok := errors.AsType[*protocol.Error](err)
 	if !ok || refusal.Code != protocol.ServiceNotAvailable {
@@ -190,23 +191,23 @@ func (e *expirer) round() (removed int, full bool, err error) {
 	list, ordered := e.table.ended(e.d.Now(), expiryBatch, e.retries)
 	e.unlock()
 	if len(list) > 0 {
-		// Before copying the messages to the retry or dead-letter topic, write the current end times of their leases to
-		// the log. After a failover, the new master looks for copies that already exist, but only for those that were
-		// stored after the end of the lease. If the log had an outdated end time, a message could be retried twice:
-		//  1. A lease's end moves from 10:05 to 10:01, for example in shortenFutureLeases. The log still says 10:05.
+		// Write the leases' current end times to the log before copying their messages. A new master ignores any copy
+		// that is older than the end of the lease (see copiedBefore), so an outdated end time could cause a second
+		// retry:
+		//  1. shortenFutureLeases moves the end of a lease from 10:05 to 10:01. The log still says 10:05.
 		//  2. At 10:01, this broker copies the message to the retry topic, and crashes.
-		//  3. The next master ignores that copy, which is older than 10:05, and copies the message again.
+		//  3. The next master ignores the copy from 10:01, and copies the message again.
 		//
 		// Ignore a failed write. At worst, a message is retried twice.
 		_ = e.commit()
 		copies := e.copyAll(list)
 		e.saveMoved()
 		removed, err = e.finish(copies)
-		// Wait until the removal of these leases is in the log, before copying the next batch of messages.
+		// Wait until the log has the removal of these leases, before the next round copies more messages.
 		//
-		// So a crash leaves at most one batch of messages that were copied but still have their leases. The next master
-		// relies on this limit. To avoid copying these messages again, it searches for their copies, but only among the
-		// last expiryBatch messages of a queue (see copiedBefore).
+		// After a crash, the next master must recognize the messages that were copied but still have a lease. It
+		// searches only the last expiryBatch messages of a queue for their copies (see copiedBefore). So there must
+		// never be more than one batch of them.
 		if removed > 0 {
 			err = errors.Join(err, e.commit())
 		}
@@ -224,7 +225,7 @@ type copying struct {
 	s       *Service
 	message store.Message
 	pending *sync.WaitGroup
-	err     error // why the copy failed, or nil if the lease can be removed
+	err     error // nil if the message was copied or needs no copy
 }
 
 func (c *copying) Appended(a *store.Appended) {
@@ -309,8 +310,8 @@ func (s *Service) isDue(x *expiry) bool {
 	defer s.unlock()
 	q := x.queue
 	if s.currentLocked(q.key) == q && (s.d.Topics.Get(q.topic) == nil || !s.groupExists(q.name)) {
-		// The topic or the group is gone, so discard the cursor and the leases of this queue. The leased messages do
-		// not count as acknowledged, so the committed offset stays as it is.
+		// The topic or the group was deleted, so discard the cursor and the leases of this queue. Leave the committed
+		// offset as it is, because nobody has acknowledged the leased messages.
 		s.table.do(q, change{op: opDrop})
 		s.ready.forget(q.topic)
 	}
@@ -355,19 +356,17 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		limit -= maxMemberProperty
 	}
 	if len(m.Properties) > limit {
-		// The properties of the copy exceed the size limit. Remove the two that were just added: the time of the first
-		// pop and the group's name.
+		// The properties are too large, so drop the two that were just added: the time of the first pop and the group's
+		// name.
 		//
-		// Without the group's name, PropRetryTopic must be removed too, or POP consumers could miss this retry. POP and
-		// pull consumers can share a retry topic. In a shared topic, retry.Filter gives a message to the pull consumers
-		// if it has PropRetryTopic but no group name.
+		// Drop PropRetryTopic too. In a retry topic that POP and pull consumers share, retry.Filter takes a message
+		// with PropRetryTopic and no group name for a pull consumer's retry. The POP consumers would never get it.
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	deadLetter := x.deadLetter
 	if group != x.queue.group && !nameMember(&m, s.d.Broadcast.Label(x.queue.group), b.PropertyLimit) {
-		// The group has deliver.to=all, so every member gets every message. A retry must name the member that did not
-		// acknowledge the message, or all members would get the retry. Adding that name would make the properties too
-		// large, so make the message a dead letter instead.
+		// With deliver.to=all, a retry must name the member that it is for, or every member would receive it. The
+		// properties have no room for that name, so make the message a dead letter instead.
 		deadLetter = true
 	}
 	if deadLetter || (!x.uncounted && r.ReconsumeTimes >= s.retries(group)) {
@@ -411,17 +410,16 @@ func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
 	return nil
 }
 
-// copiedBefore reports whether an unacknowledged message already has a copy in the retry or dead-letter topic. That
-// happens if an earlier master stored the copy, but stopped before it removed the lease of the original.
+// copiedBefore reports whether an earlier master has already copied this unacknowledged message to the retry or
+// dead-letter topic. That master may have stopped before it could remove the message's lease.
 //
-// A message counts as that copy if all of these are true:
-//   - It is among the last expiryBatch messages of the retry or dead-letter queue.
-//   - It was stored between the end of the original's invisible time and the moment this broker became the master.
-//   - It was made for the same consumer group and, with deliver.to=all, for the same member.
-//   - Its field PreparedOffset is the physical offset of the original plus 1.
+// copiedBefore searches the last expiryBatch messages of the target queue for one that meets three conditions:
+//   - Its field PreparedOffset identifies the original message.
+//   - It is for the same consumer group and, with deliver.to=all, for the same member.
+//   - It was stored after the original's invisible time ended, and before this broker became the master.
 //
-// PreparedOffset is free for this use, because a copy belongs to no transaction. The 1 is added because ordinary
-// messages have 0 in that field, and would otherwise look like copies of the message at offset 0.
+// A copy belongs to no transaction, so copyOf can use PreparedOffset for the original's physical offset plus 1. Without
+// the 1, a copy of the message at offset 0 would look like an ordinary message, which has 0 there.
 func (e *expirer) copiedBefore(c *copying) bool {
 	if c.visibleAt > e.leadsSince {
 		return false
@@ -454,10 +452,9 @@ func (e *expirer) copiedBefore(c *copying) bool {
 	return ok && stored >= c.visibleAt
 }
 
-// finish records the results of copying unacknowledged messages to the retry or dead-letter topic. Each of these
-// messages still has a lease, the entry that tracks its invisible time:
-//   - If the message was copied or needs no copy, finish removes the lease.
-//   - If copying has failed, finish extends the lease. Copying is tried again when the extended lease ends.
+// finish updates the leases of the messages that copyAll has handled, and returns how many it has removed.
+//   - If a message was copied or needs no copy, finish removes its lease.
+//   - If copying has failed, finish extends the lease by retryPause. The expirer then tries again.
 func (e *expirer) finish(copies []copying) (removed int, err error) {
 	limited := map[name]bool{}
 	e.mu.Lock()

@@ -49,11 +49,11 @@ type journal struct {
 	// failed is the error from the latest attempt to write POP changes to the log, or nil if that attempt succeeded.
 	failed error
 	closed bool
-	// forceWrite makes the journal write a state record even if nothing has changed. The result shows whether the
-	// broker can commit to the log, which only a working master can. For example, the flag is set in these cases:
-	//   - A consumer acknowledges a message for which this broker has no lease. A new master may have delivered that
-	//     message, so this broker must prove that it is still the master before it reports success.
-	//   - A write has failed, and the broker has to find out when writing works again.
+	// forceWrite makes the journal write a state record even if nothing has changed, to test whether this broker can
+	// still commit to the log. Two examples:
+	//   - After a failed write, the test shows when writing works again.
+	//   - A consumer acknowledges a message that has no lease here. A new master may have delivered that message, so
+	//     this broker reports success only if the test shows that it is still the master.
 	forceWrite bool
 }
 
@@ -144,8 +144,8 @@ func (s *Service) write() {
 		if err == nil {
 			s.table.committed(size)
 		} else {
-			// Force another write, even if there are no changes. The broker now refuses pops until a write succeeds,
-			// and refused pops cause no writes. Without a forced write, it might refuse pops forever.
+			// Keep trying to write, even if nothing changes. After a failed write, the broker refuses pops until a
+			// write succeeds. If only pops caused writes, it would refuse them forever.
 			j.forceWrite = true
 		}
 		j.failed = err

@@ -31,17 +31,16 @@ func (n name) base() string {
 	return group
 }
 
-// groupExists reports whether the consumer group of n exists. With deliver.to=all, n can name a single member of the
-// group. That member must then exist too.
+// groupExists reports whether the consumer group in n exists. If n.group is the internal name of one member of a group
+// with deliver.to=all, both the group and that member must exist.
 func (s *Service) groupExists(n name) bool {
 	return s.hasGroup(n.base()) && (n.base() == n.group || s.d.Broadcast.Label(n.group) != "")
 }
 
 // isPaused reports whether an operator has paused the consumer that sent the request.
 //
-// A NOTIFICATION request, which only asks whether there are messages, is never paused if it has no member id. Such a
-// request could be matched only by its IP address, which may be that of a proxy. A proxy sends one request on behalf of
-// many clients, so pausing that request would stall them all.
+// It returns false for a NOTIFICATION request without a member id. That request only asks whether there are messages,
+// and a proxy sends it on behalf of many clients. Pausing it because of its IP address would stall them all.
 func (s *Service) isPaused(r *request) bool {
 	g := s.d.Groups.Get(r.base())
 	if !g.HasPausedMembers() || (r.member.MemberID == "" && !r.takes) {
@@ -55,11 +54,11 @@ func (s *Service) isPaused(r *request) bool {
 }
 
 const (
-	// maxStarting limits how many requests may wait at once for the start offsets of a new member to be saved and
-	// replicated. This concerns groups with deliver.to=all, in which each member has its own offsets.
+	// maxStarting is the maximum number of requests that may wait for the first offsets of a new member to be saved and
+	// replicated, in groups with deliver.to=all. Further requests get errNotStarted.
 	//
-	// Each waiting request occupies one of the workers that serve all pulls and pops. By default there are at least 18
-	// workers, so the limit leaves some for other requests.
+	// Each waiting request blocks one of the workers that serve all pulls and pops. The limit is well below their
+	// default number, which is at least 18.
 	maxStarting = 8
 	// startPause is how long the broker waits before it sends an empty response to a new member whose start offsets
 	// cannot be set yet (see errNotStarted). The pause keeps the member from retrying in a busy loop.
@@ -165,21 +164,21 @@ func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader
 		return err
 	}
 	err = s.admitMember(p, c)
-	// Report success even if the offsets cannot be set now, because the member's first pop will set them. The member
-	// misses no message. The pop carries the time at which the application first asked for messages (MemberSince), and
-	// the offsets are computed from that time.
+	// It does no harm if the offsets cannot be set now, because the member's first pop sets them. That pop carries the
+	// time at which the application first asked for messages (MemberSince). The member starts at that time, and so
+	// misses no message.
 	if errors.Is(err, errNotStarted) {
 		return nil
 	}
 	return err
 }
 
-// outdated reports whether a long-polling request must be answered without messages, so that its client sends a new
-// request. This is needed if one of the following has happened while the request was waiting:
+// outdated reports whether the waiting pop p began under conditions that no longer hold. The broker then answers p
+// without messages, and the client sends a new request. A pop is outdated after any of these events:
 //   - An operator has paused or resumed the client.
 //   - The group's attribute deliver.to has changed.
-//   - The client has lost its offsets in a group with deliver.to=all, where each consumer has its own. For example, a
-//     new client on the same host has taken the offsets over.
+//   - In a group with deliver.to=all, the offsets that p reads from no longer belong to its client. For example, a new
+//     client on the same host has taken them over.
 func (s *Service) outdated(p *poll) bool {
 	isMember := p.label != ""
 	return p.paused != s.isPaused(p.request) ||
@@ -203,14 +202,14 @@ func (r *request) reviveQueue() int32 {
 	return 0
 }
 
-// groupOfHandle returns the group name under which the broker tracks the message of a receipt handle. Usually that is
-// the consumer group's name, as the client has sent it.
+// groupOfHandle returns the group name under which the broker keeps the lease for a receipt handle. The arguments are
+// the consumer group in the request, and the handle's field ReviveQueue.
 //
-// In a group with deliver.to=all, each member gets every message, and is tracked under an internal group name of its
-// own. The handle's field reviveQueue identifies the member, and groupOfHandle returns that member's internal name.
+// Usually the result is group itself. With deliver.to=all, each member has its own leases under an internal group name.
+// reviveQueue then identifies the member, and the result is that member's internal name.
 //
-// groupOfHandle returns an error if the client itself sends an internal name. Rights are checked on the group name in
-// the request, so an internal name would bypass the ACL of the real group.
+// A client must not send an internal name as its group, and gets an error if it does. Rights are checked on the name in
+// the request, so the client would bypass the ACL of the real group.
 func groupOfHandle(group string, reviveQueue int32) (string, error) {
 	if protocol.IsMemberGroup(group) {
 		return "", groupMissing(group)
@@ -225,12 +224,12 @@ func groupOfHandle(group string, reviveQueue int32) (string, error) {
 // group with deliver.to=all, this property names the member that must receive a retry.
 const maxMemberProperty = 100
 
-// nameMember records which group member has failed to process m, a retry message or a dead letter. It stores the
-// member's label in the property ORIGIN_MEMBER. Groups with deliver.to=all need this property, because their members
-// share the retry and dead-letter topics.
+// nameMember sets the property ORIGIN_MEMBER of m, a retry or a dead letter, to the label of the member that has failed
+// to process it. In a group with deliver.to=all, the members share one retry topic and one dead-letter topic, and this
+// property tells their messages apart.
 //
-// All properties of m together must fit in "limit" bytes. To make room, nameMember may remove properties that the
-// broker or a client library has added. If that is not enough, it returns false and leaves m unchanged.
+// limit is the maximum size of m's properties, in bytes. To stay within it, nameMember may remove properties that the
+// broker or a client library has added. If they still do not fit, it returns false and leaves m unchanged.
 func nameMember(m *store.Message, label string, limit int) bool {
 	named := store.Message{
 		Properties: message.AppendProperty(slices.Clone(m.Properties), message.PropOriginMember, label),
@@ -248,7 +247,7 @@ func nameMember(m *store.Message, label string, limit int) bool {
 // has the property ORIGIN_MEMBER, which names the member that must receive it. A message without that property, such as
 // a resent dead letter, goes to all members.
 type memberFilter struct {
-	store.Filter // always a retry.Filter; for such a filter, the store checks each message with MatchProperties
+	store.Filter // a retry.Filter, whose NeedsProperties is true, so the store always calls MatchProperties
 	label        string
 }
 

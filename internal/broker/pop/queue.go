@@ -45,11 +45,11 @@ type queue struct {
 	// reading is a mutex that a pop holds while it reads messages from the store and moves the cursor past them. It
 	// keeps two pops from taking the same messages.
 	reading vsync.Mutex
-	// contendedSince keeps pops from piling up behind a slow read from tiered storage. When a pop needs tiered storage
-	// and finds q.reading locked, it stores the current time here, unless a time is already set. Once that time is more
-	// than maxContention ago, such pops stop waiting for the lock.
+	// contendedSince is the time at which pops began to wait for q.reading in order to read from tiered storage. The
+	// pop that holds the lock sets it back to nil when it has finished reading.
 	//
-	// The pop that holds q.reading resets the time to nil when it has finished reading.
+	// After maxContention, the waiting pops give up on this queue. Otherwise one slow read from tiered storage could
+	// tie up the goroutines that also serve local messages.
 	contendedSince atomic.Pointer[time.Time]
 	seen           observed
 	// users is the number of pops that are using this queue at this moment.
@@ -79,10 +79,8 @@ type demand struct {
 	visibleAt int64 // the time at which the new leases end, in Unix milliseconds
 }
 
-// exhausted reports whether a message of an ordered queue has used up its retries, so that it must not be delivered
-// again. maxRetries is the consumer group's limit.
-//
-// The result is false if the next delivery does not count as a retry (l.uncounted).
+// exhausted reports whether a message of an ordered queue has no deliveries left. maxRetries is the consumer group's
+// limit on redeliveries. A message with l.uncounted always has a delivery left, because that delivery uses up no retry.
 func (l *lease) exhausted(maxRetries int32) bool { return !l.uncounted && l.redeliveries >= maxRetries }
 
 // nextRedeliveries returns the redelivery count that the message would have if it were delivered again now. Normally
@@ -97,12 +95,12 @@ func (l *lease) nextRedeliveries(now int64) int32 {
 	return l.redeliveries
 }
 
-// locked reports whether an ordered pop has to wait before it may take messages from q. It has to wait in two cases:
-//   - A consumer still holds a message of the queue: the message's lease, or invisible time, has not ended.
-//   - A message has no retries left, and has not been moved to the dead-letter topic yet.
+// locked reports whether an ordered pop must wait because an earlier message of q is not finished. That is the case if:
+//   - the invisible time of a delivered message has not ended yet, or
+//   - a message has used up its retries, and is about to move to the dead-letter topic.
 //
-// A repeated pop does not wait for leases to end. A client repeats a pop, with the same attempt id, if it got no
-// response. The existing leases then belong to that same client.
+// The first case does not apply to a pop with the same attempt id as the previous one. Its client has missed the
+// previous response, so no consumer is processing the invisible messages.
 func (q *queue) locked(d *demand, now int64) bool {
 	repeated := q.ordered && d.attempt != "" && d.attempt == q.attempt
 	for l := range q.leases.from(0) {
@@ -129,11 +127,11 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 		return nil, true
 	case q.locked(d, now):
 		for l := range q.leases.from(0) {
-			// If the oldest unacknowledged message has no retries left, it blocks the queue until a background task
-			// moves it to the dead-letter topic. Make that task check the queue now.
+			// If the oldest unacknowledged message has no retries left, have the expirer check this queue now. The
+			// queue is blocked until the expirer moves that message to the dead-letter topic.
 			//
-			// Usually the task has planned to check the queue anyway. But it has not if the message has no retries left
-			// only because an operator has just lowered the group's retry limit.
+			// This matters after an operator has lowered the group's retry limit. The expirer may have checked the
+			// message under the old limit, and would not look at it again.
 			if l.visibleAt <= now && l.exhausted(d.retries) {
 				t.checkBy(q, now)
 			}
@@ -143,11 +141,11 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 	}
 	for l := range q.leases.from(0) {
 		if len(again) > 0 && l.visibleAt <= now && l.nextRedeliveries(now) >= d.retries {
-			// This message has only one delivery attempt left. Hold it back until it is the first message of a
-			// response, because an ordered consumer may never get to the later ones. For example:
-			//  1. The pop returns the messages A and B, which uses up the last attempt of B.
-			//  2. The consumer fails on A, and so does not process B.
-			//  3. B becomes a dead letter, although the consumer has skipped its last attempt.
+			// This message has one delivery left. Save that delivery for a response in which the message comes first,
+			// because an ordered consumer stops at the first message that fails. Otherwise this could happen:
+			//  1. A pop returns the messages A and B. That is the last delivery of B.
+			//  2. The consumer fails on A, and does not try B.
+			//  3. B becomes a dead letter without its last attempt.
 			break
 		}
 		again = append(again, l)
@@ -172,11 +170,10 @@ func (t *table) take(q *queue, d *demand, offsets []int64, newCursor int64) {
 	}
 }
 
-// retake records that an ordered pop delivers unacknowledged messages again. Each message gets a new lease, which
-// restarts its invisible time.
+// retake records that an ordered pop delivers unacknowledged messages again, and restarts their invisible time.
 //
-// The slice holds the old leases, as returned by table.plan, and retake overwrites them with the new ones. If a lease
-// has changed since the call of plan, retake does nothing and returns false.
+// again holds the leases that table.plan has returned for these messages. retake updates them in place. If any of them
+// has changed in q since plan ran, retake does nothing and returns false.
 func (t *table) retake(q *queue, d *demand, again []lease, now int64) bool {
 	if slices.ContainsFunc(again, func(l lease) bool { return !q.has(l) }) {
 		return false
@@ -251,8 +248,8 @@ type renewal struct {
 	invisible int64 // the new invisible time in milliseconds, counted from now
 	// uncounted is true if the next delivery of the message must not use up one of its retries.
 	uncounted bool
-	// keepHandle is true if the consumer's receipt handle stays valid after the renewal. If it is false, the consumer
-	// gets a new handle. In an ordered queue, the handle always stays valid.
+	// keepHandle lets the consumer go on using its receipt handle. Without it, the renewal replaces the handle with a
+	// new one, except in an ordered queue.
 	keepHandle bool
 	holder     string // the id of the client that holds the message, or ""
 }
@@ -287,17 +284,17 @@ func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (le
 type expiry struct {
 	queue *queue
 	lease
-	// deadLetter is true if the message must go to the dead-letter topic, even if its retry count (ReconsumeTimes) is
-	// below the limit. Ordered queues, for example, need this. They count redeliveries in the lease and deliver the
-	// same stored record again, so the record's ReconsumeTimes never rises.
+	// deadLetter sends the message to the dead-letter topic, whatever its ReconsumeTimes. For example, it is set when a
+	// message of an ordered queue has used up its retries. Such a queue counts retries in the lease, so the message's
+	// ReconsumeTimes never rises.
 	deadLetter bool
 }
 
-// ended finds the popped messages whose lease (invisible time) has ended by now. It has two results:
-//   - list holds the leases whose messages must be copied to a retry or dead-letter topic, at most limit of them. The
-//     caller must pass each one to table.finish or table.postpone.
-//   - ordered holds the ordered queues that were searched. An ended lease can unblock an ordered queue, so the caller
-//     must wake the pops that wait for these queues.
+// ended returns the work that is due because invisible times have ended by the time now:
+//   - list holds up to limit messages to copy to a retry or dead-letter topic. The caller must pass each one to
+//     table.finish or table.postpone.
+//   - ordered holds the ordered queues that may be able to deliver again. The caller must wake the pops that wait for
+//     them.
 func (t *table) ended(now int64, limit int, maxRetries func(group string) int32) (list []expiry, ordered []*queue) {
 	for len(t.active) > 0 && t.active[0].checkAt <= now && len(list) < limit {
 		q := t.active[0]
