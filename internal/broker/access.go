@@ -121,11 +121,11 @@ func requestRights() map[int32]router.Rights {
 	return all
 }
 
-// consumerLaneNote appears in the generated documentation of rights, next to the requests that can change a consumer
-// lane.
+// consumerLaneNote documents an extra right that is needed to change a consumer lane. The generated table of rights
+// shows it next to the requests that can make such a change, and laneChanges.checkRights enforces it.
 //
-// A consumer lane is a group that takes a share of the messages of a base group, for example 5 percent in a canary
-// release. So changing the lane affects the base group too. laneChanges.checkRights enforces the rule in this note.
+// A consumer lane is a group that takes messages away from another group, its base. For example, "billing-canary" takes
+// 5 percent of the messages of "billing". So whoever changes "billing-canary" also changes what "billing" receives.
 const consumerLaneNote = "a consumer lane also needs Create on its base group"
 
 // needs checks the caller's rights on topics and consumer groups. Each method takes a name to check. An empty name
@@ -138,13 +138,12 @@ type needs struct {
 func (n needs) topic(name string) { n.check.Need(n.actions, auth.Topic, []byte(name)) }
 func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(name)) }
 
-// both checks the caller's rights on a topic and on a consumer group.
+// both checks the caller's rights on a topic and on a consumer group. Use it only for a request that cannot return the
+// retry messages of another group, such as an acknowledgement.
 //
-// If the topic is a retry topic that two groups share, the check is less strict than usual. For example, %RETRY%a_b
-// holds the retries of group "a_b", and also the POP retries of group "a" in topic "b". Normally, a request for this
-// topic needs rights on the two groups. This method requires rights only on the given group.
-//
-// So use it only for a request that cannot return the retry messages of another group, such as an acknowledgement.
+// The reason is that two groups can share a retry topic. %RETRY%a_b holds the retries of group "a_b", and also the POP
+// retries of group "a" in topic "b". Access to it normally needs rights for each of the two groups. The call
+// both("%RETRY%a_b", "a") skips the check for group "a_b".
 func (n needs) both(topic, group string) {
 	n.check.AsMember([]byte(group))
 	n.topic(topic)
@@ -192,9 +191,9 @@ func needSend(
 		if properties, _ := req.Fields.Get(propertiesField); bytes.Contains(properties, dispatch) {
 			queues(properties)
 		}
-		// The messages in a batch can name light message queues (LMQs) too. This check does not decode the batch, so it
-		// does not know those names. If the name of the property that lists LMQs appears anywhere in the body, require
-		// the right to send to all topics.
+		// The messages inside a batch can list light message queues (LMQs) too. Instead of decoding the batch, search
+		// its bytes for the name of the property that lists them. If the name occurs anywhere, the sender needs the
+		// right to send to all topics.
 		batch, _ := req.Fields.Get(batchField)
 		if bytes.EqualFold(batch, []byte("true")) && bytes.Contains(req.Body, dispatch) {
 			k.Need(actions, auth.Topic, nil)

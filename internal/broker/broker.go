@@ -80,11 +80,9 @@ type Deps struct {
 	Clock store.Clock
 	// FS is the file system of the data directory. If it is nil, the broker uses vfs.OS.
 	FS vfs.FS
-	// Boot provides the id of the machine's current boot and the time since that boot. If Boot is nil, the broker asks
-	// the operating system.
-	//
-	// A new boot id shows that the machine has restarted, and may have lost writes that were not synced. The time since
-	// boot is the clock for failover. For example, it decides when the master's lease from the controllers expires.
+	// Boot provides two facts about the machine. If Boot is nil, the broker gets them from the operating system.
+	//   - The boot id. If it has changed, the machine has restarted, and may have lost writes that were not synced.
+	//   - The time since boot. Failover measures its timeouts with it, such as the master's lease from the controllers.
 	Boot *environ.Boot
 	// Slaves is the listener that accepts the connections of slaves while this broker is the master. Run serves and
 	// closes it. If it is nil, the broker cannot have slaves.
@@ -150,8 +148,8 @@ type Deps struct {
 	reopened *role.ReopenError
 	// started is the time from which the broker counts its uptime. It is zero if no [Server] runs the broker.
 	//
-	// A Server sometimes closes and reopens its broker, for example to truncate the log. It keeps this time, so that
-	// the uptime continues.
+	// A Server passes the same time again when it reopens its broker, for example to truncate the log. So reopening
+	// does not reset the uptime.
 	started time.Time
 
 	// ScrubParts adds checks to the broker's periodic scan for damaged data (see package scrub). These checks cover
@@ -273,8 +271,8 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	// Check the controllers' addresses here, because Config.Validate can run before they are known. A server that runs
-	// a controller itself gets the addresses from that controller, later during its start.
+	// Config.Validate cannot check that the controllers' addresses are set. In a server that runs its own controller,
+	// they are filled in only after Validate has run.
 	if cfg.Replication.Controller && len(cfg.Replication.Controllers) == 0 {
 		return nil, errors.New("enableControllerMode=true needs controllerAddr, the addresses of the controllers")
 	}
@@ -316,10 +314,11 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.createParts,
 		b.createServers,
 	} {
-		// The effect of a canceled ctx depends on whether the store is open:
-		//   - Before the store is open, New skips the remaining steps. Each of them may wait for a slow disk.
-		//   - Once the store is open, New ignores the cancellation. The topics and offsets may still lack changes that
-		//     are in the recovered log. The remaining steps apply these changes before b.close saves the tables.
+		// If ctx is canceled before the store is open, skip the remaining steps, each of which may wait for a slow
+		// disk.
+		//
+		// Once the store is open, run all steps even if ctx is canceled. They bring the topics and offsets up to date
+		// with the recovered log, and that must happen before b.close saves these tables.
 		err := ctx.Err()
 		if err == nil || b.store != nil {
 			err = step(ctx, &d)
@@ -367,12 +366,11 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := remoting.DefaultConfig()
 	rc.Logger = b.log
 	rc.Sign = router.Signer(b.gate.Guard.Credentials())
-	// Identify this broker as Goddard. Other servers recognize Goddard by LanguageGo together with the default
-	// rc.Version.
+	// Make other servers recognize this broker as Goddard, by LanguageGo together with the default rc.Version.
 	//
-	// This matters when the other server stops. It does not close the connection of a Goddard peer at once, but asks
-	// the peer to close it (see remoting.Server.Shutdown). So this broker still gets the response to its last request,
-	// and knows whether that request was executed.
+	// A stopping Goddard server lets such peers close their connections themselves (see remoting.Server.Shutdown). If
+	// it closed the connection at once, this broker could miss a response, and could not tell whether its request was
+	// executed.
 	rc.Language = remoting.LanguageGo
 	b.client = remoting.NewClient(nil, d.Key.Dial, rc)
 	b.registrations = remoting.NewClient(nil, d.Key.Dial, rc)

@@ -49,18 +49,16 @@ func (s *Server) Drain() {
 	}
 }
 
-// HasSlowClients reports whether this broker has clients that would be slow to find a new master. These are RocketMQ's
-// own clients that connect directly with the remoting protocol: they refresh their routes only every 30 s, even after
-// an error. Drain gives them time for that refresh.
-//
-// The result is always false if shutdownWaitTimeSeconds is 0, or if the broker is a slave. A stopping master that has
-// handed over its role does not count as a slave, so the result can be true for it.
-//
-// The following clients do not count as slow:
+// HasSlowClients reports whether Drain has to wait for clients to find the new master. It waits for RocketMQ's own
+// clients that connect directly with the remoting protocol, because they refresh their routes only every 30 s, even
+// after an error. It does not wait for these clients:
 //   - Goddard's SDK, which finds the new master at once.
-//   - Clients of the gRPC endpoint, or of a listener (an extra port that an operator has opened for clients). The
-//     Goddard server to which they connect forwards their requests, and finds the new master at once.
+//   - Clients of the gRPC endpoint, or of a listener (an extra port that an operator has opened for clients). A Goddard
+//     server forwards their requests, and finds the new master at once.
 //   - Tools, which send no heartbeats.
+//
+// The result is false on a slave, and if shutdownWaitTimeSeconds is 0. It can be true on a stopping master, even after
+// that master has handed over its role.
 func (s *Server) HasSlowClients() (found bool) {
 	b := s.Broker()
 	if b.cfg.Load().Stop.Wait == 0 || !b.role.IsMaster() {

@@ -19,9 +19,8 @@ import (
 const (
 	maxHeartbeatGroups = 10_000  // the maximum number of producer and consumer groups of one client
 	maxClientID        = 1 << 10 // the longest client id, in bytes
-	// maxProducerGroup is the maximum length of the name of a producer group, in bytes. It must exceed the 255 bytes
-	// that client libraries allow applications. For message traces, a library creates its own producer group, whose
-	// name is the application's group name with more text around it.
+	// maxProducerGroup is the maximum length of the name of a producer group, in bytes. Client libraries limit an
+	// application's group name to 255 bytes, but build a longer name from it for the producer that sends traces.
 	maxProducerGroup = 1 << 10
 	// maxSubscriptionBytes limits the size, in bytes, of the subscriptions that one heartbeat lists for one consumer
 	// group. The size includes an overhead for each topic and tag.

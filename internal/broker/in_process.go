@@ -103,11 +103,10 @@ func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protoco
 	}
 	done := make(chan outcome, 1)
 	callerMemory := budget.FromContext(ctx)
-	// Give the pop its own memory reservation. If the broker stops, the pop can still be running after the caller has
-	// released its reservation. Bytes added to a released reservation would count against the memory limit forever.
+	// Count the popped bytes in a separate reservation, and move them to callerMemory only when the pop has finished.
 	//
-	// If the pop finishes first, its bytes move to the caller's reservation. If the broker stops first, a goroutine
-	// releases them when the pop has finished.
+	// The pop must not use callerMemory directly, because popHere returns early if the broker stops. The caller then
+	// releases callerMemory, and bytes that the pop added afterwards would count against the memory limit forever.
 	memory := callerMemory.Account().Reservation()
 	cancel := b.Pop().StartPop(req, inProcessPeer(ctx.Done()), &memory, func(r *protocol.PopResult, err error) {
 		done <- outcome{r, err}

@@ -32,11 +32,11 @@ type lanes struct {
 	rebalance *router.Lane // runs queue assignments, which may ask a name server for a route
 }
 
-// heartbeatWorkers is the number of goroutines for heartbeats that create a consumer group. Such a heartbeat waits
-// until the new group is on disk.
+// heartbeatWorkers is the number of goroutines for heartbeats that create a consumer group. Each of these heartbeats
+// waits until its group is on disk.
 //
-// The number is large because all heartbeats that wait at the same time share one fsync. With only 2 workers, which
-// RocketMQ's heartbeatThreadPoolNums can be, 20,000 new groups would need 10,000 fsync calls.
+// The number is large because all waiting heartbeats share one fsync. RocketMQ's heartbeatThreadPoolNums would be too
+// small: it can be as low as 2, and 20,000 new groups would then need 10,000 fsync calls.
 const heartbeatWorkers = 1024
 
 func newLanes(c *LaneConfig) *lanes {

@@ -65,9 +65,9 @@ func (h *offsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Comm
 		return nil, role.ErrFollower
 	}
 	if group := string(req.ConsumerGroup); h.sides.IsLane(group) {
-		// The group is a consumer lane: a group that takes some of the messages of another group, to test a new version
-		// of an application. When the lane was created, the master saved a position in the commit log. The lane starts
-		// to read there. Converting that position to a queue offset may need a read from disk.
+		// The group is a consumer lane, which takes some of another group's messages for a canary release. A lane
+		// without an offset starts at a position in the commit log that the master has saved for it. Finding the queue
+		// offset for that position may need the disk.
 		if inline {
 			return nil, router.ErrWouldBlock
 		}
@@ -88,11 +88,11 @@ func (h *offsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Comm
 	//  2. A message arrives.
 	//  3. The gateway asks for the end of the queue, and starts there, after the message.
 	emptyLight := end <= 0 && protocol.IsLMQ(name) && x.Request.Version < protocol.V5_0_0
-	// In a new queue, start at offset 0. The group then also gets the messages that were sent just before its first
-	// consumer connected.
+	// If the queue is new, start at offset 0, so that the group also gets the messages that were sent just before its
+	// first consumer connected.
 	//
-	// A queue counts as new if its message at offset 0 still exists and is recent. A message is recent if the log
-	// written after it is no larger than accessMessageInMemoryMaxRatio percent of the machine's memory.
+	// A queue is new if it still has message 0, and little has been written to the log since that message: at most
+	// accessMessageInMemoryMaxRatio percent of the machine's memory.
 	if emptyLight || (first <= 0 && h.store.Recent(name, req.QueueID, 0)) {
 		return offsetAnswer(0), nil
 	}
@@ -144,8 +144,8 @@ func (h *offsetHandler) update(x *remoting.Exchange) (*remoting.Command, error) 
 	case req.Kept && protocol.IsMemberGroup(string(req.ConsumerGroup)):
 		return nil, protocol.CheckGroup(string(req.ConsumerGroup))
 	case req.Kept && h.role.FollowsElectedMaster():
-		// A slave has forwarded a consumer's offset to this broker, but this broker is not the master. After the error,
-		// that slave keeps the offset until it can send it to the master.
+		// The offset comes from a slave, which has mistaken this broker for the master. Refuse it. The slave keeps the
+		// offset until it can send it to the real master.
 		return nil, role.ErrFollower
 	case req.Kept && req.HasQueueID && req.HasOffset:
 		h.state.CommitKept(&offset.Kept{
@@ -196,8 +196,8 @@ func hasAmbiguousKey(topic string, group []byte) bool {
 	return read != topic
 }
 
-// whenCommitted returns the response to a successful offset commit. If the offset must be replicated first,
-// whenCommitted returns nil and sends the response later. A oneway request gets no response.
+// whenCommitted answers a successful offset commit. If nothing has to be replicated, it returns the response. Otherwise
+// it returns nil, and sends the response itself once the offset is replicated, unless the request is oneway.
 func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 	if h.role.FollowsElectedMaster() && !x.ReplyTo().Oneway() {
 		// This broker is a slave, and forwards the offset to its master. Respond only when the master has the offset.
@@ -207,10 +207,9 @@ func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 		return nil
 	}
 	if !h.state.Recording() {
-		// This broker does not write offset changes to the commit log, so there is nothing to wait for. A master begins
-		// to write them only when one of these happens:
-		//   - A slave asks for the master's tables, such as the consumer offsets.
-		//   - Another feature, such as POP, starts to save its state in the commit log (see State.StartRecording).
+		// There is nothing to wait for, because offsets are not written to the commit log yet. A master starts to write
+		// them there when a slave first asks for its tables, or when a feature such as POP first saves its own state
+		// there (see State.StartRecording).
 		return okEmpty
 	}
 	if !x.ReplyTo().Oneway() {

@@ -43,16 +43,15 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	if !req.Resume {
-		// Refuse the pause until the whole cluster runs a release that supports pausing. To find that out, build sample
-		// group settings with a paused member. h.check rejects them if the cluster does not support pausing yet.
+		// Refuse the pause until the whole cluster has been upgraded to a release that supports pausing. h.check makes
+		// that test on group settings, so pass it throwaway settings that list a paused member.
 		if err := h.check(protocol.NewSubscriptionGroupConfig(req.Group).WithPausedList(req.Member)); err != nil {
 			return nil, err
 		}
 	}
 	pause := func(before *group.Config) (*group.Config, error) {
-		// One request can pause the member on several broker groups, and this function computes the new settings for
-		// each of them. If a broker group does not have the consumer group yet, before is nil. The settings on this
-		// broker are then the starting point.
+		// This function is called for each broker group on which the member is paused or resumed. before is nil for a
+		// broker group that does not have the consumer group yet. Start from this broker's settings then.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,
@@ -60,8 +59,8 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	change := h.sharing.define(metadata.Groups, req.Group, settings, func() error { return h.groups.Pause(&req) })
 	decide := change.decide
 	change.decide = func(ctx context.Context, groups []string, all bool) (converge.Decision, error) {
-		// The controllers record the pause, so they must know the consumer group. They may not know it yet if this
-		// broker has auto-created it a moment ago. So first report this broker's changes to them.
+		// Report this broker's latest changes to the controllers first. They can record the pause only for a consumer
+		// group that they know, and this broker may have auto-created the group a moment ago.
 		h.sharing.master.Report(ctx)
 		return decide(ctx, groups, all)
 	}

@@ -23,8 +23,8 @@
 //     continues from its offsets.
 //   - Otherwise the broker creates a member for the new client.
 //
-// Two clients that ran at the same time are different consumers. So a member cannot be adopted if its old client asked
-// for messages after the new client's first request.
+// A restarted client cannot have run at the same time as its old process. So if the old client still asked for messages
+// after the new client's first request, they are two different consumers, and no adoption takes place.
 //
 // If the client's machine crashes and restarts, the adoption happens late:
 //  1. The broker still sees the old client's connection as open, so the old member is still present.

@@ -341,11 +341,10 @@ func (h *Reader) keepOffset(p *attempt) {
 	if pullCode(p.result.Status, p.read.Offset) != protocol.PullOffsetMoved {
 		return
 	}
-	// An offset after the last readable message can be valid:
-	//  1. This broker has stored a message, but does not know yet that the message is committed. So it hides the
-	//     message.
-	//  2. Another replica already knows that the message is committed, and delivers it to the consumer.
-	//  3. The consumer then pulls from this broker, at the offset after the hidden message.
+	// The consumer may be ahead of this broker's last readable message, and still have a valid offset. For example:
+	//  1. This broker has stored message 7, but hides it until it learns that the message is committed.
+	//  2. Another replica learns that first, and delivers message 7 to the consumer.
+	//  3. The consumer asks this broker for offset 8.
 	unconfirmed := p.read.Offset > p.result.Max && p.read.Offset <= h.d.Store.NextOffset(p.read.Topic, p.read.QueueID)
 	mayLag := !h.d.Role.IsMaster() && !p.cfg.CheckOffsets
 	if unconfirmed || mayLag || h.d.Role.Settling() || h.d.Role.Isolation() != nil {

@@ -75,9 +75,9 @@ func (h *Reader) admit(p *attempt) (refusal *pullRefusal) {
 	}
 	h.admitSide(p)
 	if p.topic.IsRetry() && retry.IsRecorded(p.topic) {
-		// Several groups can store their retries in the same topic, because names can collide. For example, %RETRY%a_b
-		// serves the group "a_b", and also the POP consumers of group "a" in topic "b". Show each of these groups only
-		// its own messages. Other readers, such as tools, see all messages.
+		// Two groups can share a retry topic: %RETRY%a_b holds the retries of group "a_b", and also the POP retries of
+		// group "a" in topic "b". Let each of the two see only its own messages. Any other group, such as that of a
+		// tool, sees all messages.
 		if _, fits := protocol.RetryOwnerFor(p.topic.TopicName, p.group.GroupName); fits {
 			p.read.Filter = &retry.Filter{Topic: p.topic.TopicName, Group: p.group.GroupName, Next: p.read.Filter}
 		}
@@ -173,11 +173,11 @@ func (h *Reader) recheck(p *attempt) *pullRefusal {
 	return nil
 }
 
-// isMember reports whether the client on conn counts as a member of a consumer group. With the setting
-// rejectPullConsumerEnable, the broker refuses the pulls of non-members, except in predefined groups. The rules are:
-//   - In a group of pull consumers, the client must have joined with a heartbeat on conn.
-//   - In a group of push consumers, every client counts as a member.
-//   - If nobody has joined the group, consumers is nil and the result is false.
+// isMember reports whether the client on conn may pull although rejectPullConsumerEnable is set. consumers holds the
+// members of the client's group, and is nil if there are none.
+//   - In a group without members, no client may pull.
+//   - In a group of pull consumers, a client may pull if it has joined with a heartbeat on conn.
+//   - In a group of push consumers, any client may pull.
 func isMember(consumers *group.Consumers, conn Peer) bool {
 	return consumers != nil && (consumers.Type != protocol.ConsumeActively ||
 		slices.ContainsFunc(consumers.Members, func(c group.Client) bool { return c.Conn.ID() == conn.ID() }))
@@ -217,13 +217,14 @@ func (h *Reader) subscription(p *attempt, consumers *group.Consumers) *pullRefus
 		return refusePull(protocol.SubscriptionNotExist, "the consumer's subscription not exist%s", protocol.HelpSuffix)
 	case ((differ && own == nil) || cmp.Or(own, sub).SubVersion < p.req.SubVersion) &&
 		filtersItself(&p.req.PullRequest):
-		// The broker does not know this client's current subscription. For example, the pull has version 8, but the
-		// client's last heartbeat had version 7. The client filters by tag itself, so send it all messages.
+		// The broker does not have this client's current subscription. For example, the pull names version 8 of the
+		// subscription, but the client's last heartbeat had version 7. Send all messages, because the client drops
+		// those with unwanted tags.
 		//
-		// If the broker refused the pull instead, a Java 5.x consumer would stall in about one of ten starts:
-		//  1. The client gives its subscription a new version in its first rebalance.
-		//  2. The client tries to report that version in a heartbeat. It gives up if it is already sending one.
-		//  3. The broker refuses the client's pulls for 30 s, until the next periodic heartbeat.
+		// Refusing the pull would stall a Java 5.x consumer in about one of ten starts:
+		//  1. The client's first rebalance gives its subscription a new version.
+		//  2. The client skips the heartbeat that would report this version, because it is just sending another one.
+		//  3. The next heartbeat comes 30 s later. Until then, every pull is refused.
 		p.filter = Filter{Filter: filter.All()}
 		return nil
 	case sub.SubVersion < p.req.SubVersion:
@@ -240,8 +241,9 @@ func (h *Reader) subscription(p *attempt, consumers *group.Consumers) *pullRefus
 	return refusalOf(err)
 }
 
-// filtersItself reports whether the client that sent the pull discards received messages with unwanted tags. RocketMQ's
-// clients do so, because the broker compares only the hashes of tags, and two tags can have the same hash.
+// filtersItself reports whether the broker may skip tag filtering for this pull, and leave it to the client. That is
+// true for a pull by tag that does not carry its own subscription. RocketMQ's clients check the tag of each received
+// message anyway, because the broker compares only hashes of tags, which can collide.
 func filtersItself(req *protocol.PullRequest) bool {
 	return string(req.ExpressionType) == protocol.ExpressionTag && len(req.Subscription) == 0
 }

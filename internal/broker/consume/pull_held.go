@@ -102,9 +102,8 @@ func (h *Reader) hold(p *attempt, wantsWait bool) (ok bool, err error) {
 	switch {
 	case held == nil && wantsWait:
 		held = h.newHeld(p)
-		// The pull may wait because it asks for messages that are older than this broker's first message. The broker
-		// does not move such a consumer forward if another replica may still have them (see Reader.keepOffset). A new
-		// message does not help this pull, so resume it only when its timeout ends.
+		// If this broker's queue begins after the requested offset, the pull is held only because another replica may
+		// have the missing messages (see Reader.keepOffset). New messages do not change that, so wait for the timeout.
 		if p.result.Min > p.read.Offset {
 			held.DeadlineOnly = true
 		}
@@ -116,12 +115,11 @@ func (h *Reader) hold(p *attempt, wantsWait bool) (ok bool, err error) {
 		// wait is over.
 		return false, nil
 	case held.waitedForMessages && p.result.Status == store.NoMatchedMessage:
-		// New messages have arrived, but none is for this pull: its SQL92 filter has rejected them, or a canary release
-		// gives them to other groups. Hold the pull again. The next attempt starts after these messages, so each
-		// message is checked only once.
+		// New messages have arrived, but the SQL92 filter has rejected them, or a canary release gives them to other
+		// groups. Keep waiting, and continue after these messages, so that each is checked only once.
 		//
-		// Answer at most DefaultMissDelay after the first rejection, even if the pull's timeout is longer. The response
-		// lets the client move its offset past the rejected messages. Until then, they count as lag.
+		// The skipped messages count as lag until the client gets a response and moves its offset past them. So the
+		// first time that messages are skipped, shorten the remaining wait to at most DefaultMissDelay.
 		if held.Offset == held.requested {
 			held.Deadline = min(held.Deadline, longpoll.Now()+int64(longpoll.DefaultMissDelay))
 		}

@@ -32,15 +32,17 @@
 //
 // # Deleted topics
 //
-// A master may learn late that a topic was deleted and created again, for example after a network failure. It must then
-// remove the messages of the old topic, but keep those that may be meant for the new one. It finds the boundary as
-// follows (see freshness.go):
-//  1. The master regularly notes where its log ends, for example at position 500.
-//  2. The master then asks the controllers whether its copy of the metadata has all their changes.
-//  3. If so, the master knows of every deletion that happened before step 1. It saves 500 as a marker.
-//  4. The master later learns of another deletion, which must therefore have happened after step 1.
-//  5. So the messages before 500 belong to the old topic. The master keeps the messages from 500 on, because they may
-//     belong to the new topic.
+// A master may learn late that a topic was deleted and created again, for example after a network failure. Its log can
+// then hold messages of both the old and the new topic, and it must remove only the old ones. A marker shows which
+// messages are certainly old (see freshness.go). For example:
+//  1. At 10:00, the master notes that its log ends at position 500.
+//  2. It then asks the controllers, which confirm that its copy of the metadata is up to date. So any deletion that the
+//     master has not seen yet happens after 10:00. The master saves 500 as a marker.
+//  3. At 10:05, the master learns that a topic was deleted and created again.
+//  4. The master removes the topic's messages before 500, because they were stored before the deletion. It keeps the
+//     later ones, because they may belong to the new topic.
+//
+// The master repeats steps 1 and 2 regularly.
 //
 // The master must tell apart two topics with the same name, such as a deleted topic in its table and the re-created
 // topic in the metadata. For this purpose, the topic's agreement holds three values, which the master compares with the

@@ -72,12 +72,11 @@ type Members struct {
 	conns map[Peer]*connGroups
 	// producing maps the client id of each producer to the producer's newest connection.
 	producing map[string]Peer
-	// reconnecting holds the client ids of the producers that are expected to reconnect, because the server through
-	// which they reached this broker is stopping. Reply messages for them wait for the new connection (see
-	// ProducerMoves).
+	// reconnecting holds the client ids of the producers that are moving from a stopping server to another one. Reply
+	// messages for these producers wait for the new connection (see ProducerMoves).
 	//
-	// Each time a producer loses such a connection, the broker adds 1 to the value and starts a timer that subtracts 1
-	// again. So the producer stays in the map until its last timer has fired.
+	// The value counts the producer's running timers. expectProducer starts them, and the last one to fire removes the
+	// entry.
 	reconnecting map[string]int
 	size         int // the memory that all memberships need, in bytes
 }
@@ -115,11 +114,10 @@ func (m *Members) Join(c Client, ms Membership, now time.Time) (known bool) {
 		if !ok {
 			continue // the group lost its last member meanwhile, and was removed from the table
 		}
-		// The connection may have closed just before the client joined this group. Disconnect has then already run, and
-		// has not removed the client from this group. So call Disconnect again.
-		//
-		// If the connection is open, the client may have moved to it from a stopping server. Its old, closed connection
-		// was kept in the group until now (see DisconnectAfter), so remove that connection.
+		// Remove closed connections from the group. There are two ways in which one can be left there:
+		//   - This connection has closed just before the join, so Disconnect ran too early to remove it.
+		//   - The client has moved here from a stopping server, and DisconnectAfter has kept its old connection in the
+		//     group until now.
 		if c.Conn.Closed() {
 			m.Disconnect(c.Conn)
 		} else {

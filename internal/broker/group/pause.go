@@ -86,10 +86,9 @@ func (c *Consumers) OnConn(conn uint64) string {
 	return ""
 }
 
-// MayRead reports whether a client might be reading a topic as a member of a consumer group. It does not check
-// permissions. The result is true for two kinds of members:
-//   - those that have subscribed to the topic,
-//   - those whose heartbeats list no subscriptions at all.
+// MayRead reports whether a member of a consumer group may be consuming a topic, judging by its heartbeats. It returns
+// true if they list that topic, or no topic at all. It returns false if the client is not a member. Despite its name,
+// MayRead does not check permissions.
 func (m *Members) MayRead(group, clientID, topic string) bool {
 	g := m.consumers.Get(group)
 	if g == nil {

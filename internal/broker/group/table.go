@@ -89,10 +89,9 @@ type Table struct {
 	// denied permissions. Never modify a stored map: to change a permission, replace the whole map.
 	forbidden *nametable.Table[map[string]int32]
 	full      faultlog.Fault // limits the log messages about reaching Options.Limit
-	// creations lets Durable check whether a new consumer group is on disk yet. It is changed with mu held.
-	//
-	// The keys are the names of the groups created since Open. Each value is a uint64: the sequence number of the
-	// journal entry that has created the group. The group is on disk once that entry is.
+	// creations maps the name of each group that was created since Open to the sequence number, a uint64, of the
+	// journal entry that created it. Durable reports the group as on disk once that entry is. The map is changed with
+	// mu held.
 	creations sync.Map
 }
 

@@ -42,7 +42,8 @@
 // If enableLmq or enableMultiDispatch is on at the master, the replica switches it on too, even against its own
 // setting. The replica needs it to build its queues from the copied log.
 //
-// If the master has a storage limit (config.StorageLimits) that is lower than the default, such as a shorter retention
-// time, a replica lowers its own limit only as far as the default. The lower limit would delete messages on the
-// replica, and an operator who has set it on one broker has not agreed to that. A mirror does inherit the lower limit.
+// A replica does not inherit a storage limit (config.StorageLimits) that is below both the default and its current
+// value. For example, fileReservedTime is 72 hours by default. If an operator sets 24 hours on the master, a replica
+// that had 100 hours goes down only to 72. The operator has agreed to delete messages on one broker, not on all of
+// them. A mirror does inherit the 24 hours.
 package inherit

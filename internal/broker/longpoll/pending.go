@@ -21,8 +21,9 @@ var (
 	ErrClosed = errors.New("the broker is stopping and holds no more pulls")
 )
 
-// DefaultMissDelay is the longest time that a pull stays held after its tag filter has rejected a new message (a miss).
-// The response moves the consumer's offset past that message, which counts as lag until then.
+// DefaultMissDelay limits how long a pull stays held after a miss: a new message that the pull's tag filter rejects.
+// The pull then gets an empty response, so that the consumer can move its offset past the rejected message. Without
+// that response, the message would count as lag until the pull times out.
 //
 // RocketMQ responds after 2.5 s on average, because its broker checks held pulls every 5 s.
 const DefaultMissDelay = 3 * time.Second
@@ -157,9 +158,9 @@ func (l *PendingPulls) Arrived(topic string, queueID int32, nextOffset, tagsCode
 	}
 }
 
-// missLocked is called when the tag filter of p rejects a new message. It makes p due after at most MissDelay, so that
-// the response soon moves the consumer's offset past that message. It returns the time at which p is due, in Unix
-// nanoseconds.
+// missLocked shortens the remaining wait of p to at most MissDelay, because its tag filter has rejected a new message.
+// The consumer needs a response to move its offset past that message. missLocked returns the time at which p is now
+// due, in Unix nanoseconds.
 func (l *PendingPulls) missLocked(s *shard, p *Pull) int64 {
 	p.missed = true
 	if at := Now() + int64(l.cfg.MissDelay); at < p.due {
@@ -244,8 +245,8 @@ func (l *PendingPulls) resumeLocked(s *shard, p *Pull) {
 	if p.Slow {
 		r = &l.slow
 	}
-	// r.add cannot fail here. The queue cannot be full, because the limit is math.MaxInt. It cannot be closed either,
-	// because Close resumes all held pulls before it closes the queue.
+	// add cannot fail here: the capacity is unlimited, and Close shuts the runners down only after it has resumed all
+	// held pulls.
 	_ = r.add(p, math.MaxInt)
 }
 

@@ -50,18 +50,17 @@ type Options struct {
 	// Exists is called with locks held, and must not block. If it is nil, all topics and groups count as existing.
 	Exists func(topic, group string) bool
 
-	// ReadsLite reports whether a consumer group reads lite topics, which are small streams inside a parent topic.
+	// ReadsLite reports whether a consumer group reads lite topics, which are small streams inside a parent topic. It
+	// is called with locks held, and must not block. A nil function means false.
 	//
-	// When a topic is deleted, the table normally remembers the groups that have read it. Their clients may still have
-	// old offsets in memory, and must not continue there if the topic is created again. Clients that read lite topics
-	// keep no offsets of their own, so the table need not remember their groups when a lite topic is deleted.
-	//
-	// ReadsLite is called with locks held, and must not block. A nil function means false.
+	// The table uses it when a lite topic is deleted. Normally the table remembers the groups that have read a deleted
+	// topic, because their clients may bring old offsets to a new topic of the same name. It does not remember these
+	// groups, because clients of lite topics keep no offsets.
 	ReadsLite func(group string) bool
 
-	// AllowJournal returns nil if the table may start a journal, a file that holds only the changes to the offset file.
-	// Older releases do not read journals. If AllowJournal returns an error, the table rewrites the whole offset file
-	// instead. A nil function always allows a journal.
+	// AllowJournal decides how the table saves its changes. If it returns nil, or is nil, the table may append them to
+	// a journal beside the offset file. If it returns an error, the table rewrites the whole offset file instead. That
+	// is needed for older releases, which do not read journals.
 	AllowJournal func() error
 
 	// Since returns the position in the log (a physical offset) at which a topic was created, or 0 if that is unknown.
@@ -79,11 +78,11 @@ type Options struct {
 	// Recorded reports whether the broker writes the changes of this table to the commit log, for the slaves to copy.
 	// If so, the table keeps its changes until the broker fetches them with TakeChanges. A nil function means false.
 	Recorded func() bool
-	// LogOffset returns the position in the commit log (a physical offset) up to which the table is current: the table
-	// contains all changes that were logged before it. The position is saved in the offset file. At the next start, the
-	// broker replays the changes that were logged after it.
+	// LogOffset returns a position in the commit log (a physical offset) such that the table contains all changes that
+	// were logged before it. The table saves this position in the offset file, so that the next start replays only the
+	// later changes.
 	//
-	// If the log has no records for this table, LogOffset returns -1. A nil function means the same.
+	// LogOffset returns -1 if the log has no records for this table. A nil function means the same.
 	LogOffset func() int64
 	Now       func() time.Time // returns the current time; nil means time.Now
 }
@@ -103,10 +102,10 @@ type Table struct {
 	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
 	byTopic, byGroup index
 	deleted          deletedTopics
-	// unsavedMarks holds the names of the topics whose entry in t.deleted has changed since it was last saved.
+	// unsavedMarks holds the topics whose mark has changed since it was last saved.
 	//
-	// Such an entry, called a mark, lists the consumer groups that have read a deleted topic. If the topic is created
-	// again, these groups must start at offset 0, and not at their old offsets.
+	// The mark of a deleted topic is its entry in t.deleted, which lists the consumer groups that have read the topic.
+	// If the topic is created again, the mark makes these groups start at offset 0 instead of their old offsets.
 	unsavedMarks map[string]struct{}
 	version      protocol.DataVersion
 
@@ -132,8 +131,8 @@ type Table struct {
 	file    *statefile.Table
 	// saving holds the changed entries that are being written to the offset file at this moment.
 	saving atomic.Pointer[[]*entry]
-	// savingAt is the value that logOffset gets if the current write of the offset file succeeds. The file then
-	// contains every change that was logged before this position in the commit log.
+	// savingAt is the commit log position that is being written into the offset file. It becomes logOffset if the write
+	// succeeds.
 	savingAt int64
 	// logOffset is the position in the commit log up to which the offset file on disk is current. The file contains
 	// every change of this table that was logged before this position.
@@ -224,11 +223,11 @@ func (e *entry) strayLocked(queueCount int32) (n int) {
 	return n
 }
 
-// commit sets the committed offset of a queue. If bumpRevision is true and the offset changes, commit also increases
-// the entry's revision number. The POP service watches that number to notice when someone else has changed its offsets.
+// commit sets the committed offset of a queue. It returns false, and changes nothing, if e has been removed from the
+// table. The caller must then look up the entry again and repeat the commit.
 //
-// If the entry has been removed from the table in the meantime, the method changes nothing and returns false. The
-// caller must then look up the entry again, and repeat the commit.
+// With bumpRevision, a changed offset also increases the entry's revision number. That is how the POP service notices
+// the changes that it has not made itself.
 func (e *entry) commit(t *Table, queue int32, offset int64, bumpRevision bool) bool {
 	e.mu.Lock()
 	if e.gone {
@@ -245,8 +244,8 @@ func (e *entry) commit(t *Table, queue int32, offset int64, bumpRevision bool) b
 
 func (e *entry) setLocked(t *Table, q *queue, offset int64, bumpRevision bool) {
 	if q.restarts() {
-		// The topic was deleted and created again, and the group must read the new topic from its start. Ignore this
-		// offset, because it is a position in the deleted topic.
+		// Ignore the commit. The topic was deleted and created again, and the group has not started to read the new
+		// topic yet, so the offset belongs to the deleted one.
 		return
 	}
 	changed := t.put(q, committed, offset)
@@ -360,15 +359,13 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 // RemoveGroup removes all offsets of a consumer group, and reports whether there were any. The removal is on disk after
 // the next Flush.
 //
-// Set hasMembers if consumers of the group are still connected. The table then remembers to start the group at offset 0
-// in topics that were deleted and created again. Without that, the consumers could skip messages:
-//  1. A topic is deleted and created again. The consumers still have offsets of the old topic in memory.
-//  2. The group is removed, and the connected consumers auto-create it again.
-//  3. The consumers continue at the old offsets, and miss the first messages of the new topic.
+// Set hasMembers if consumers of the group are still connected, because they will auto-create the group again. They may
+// still have the offsets of a deleted topic in memory, and would skip the first messages of a new topic of that name.
+// So with hasMembers, the table keeps its note that the group must start such a topic at offset 0.
 func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 	t.mu.Lock()
-	// If a topic was deleted and created again, the group must still read its queues from the start, even after the
-	// group's offsets are removed. restarts collects these queues by topic, so that they can be reset again below.
+	// Removing the group's entries also removes their pending resets to the start of a re-created topic. Connected
+	// members still need these resets, so note the queues by topic, and set the resets again below.
 	restarts := map[string][]int32{}
 	if hasMembers {
 		for _, e := range t.byGroup.with(group) {

@@ -17,11 +17,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// duplicateWait is the longest time that a send waits to learn whether its message is a duplicate. It is shorter than
-// the clients' timeout of 3 s, so that a client still receives the error.
+// duplicateWait limits how long a send waits for the check whether its message is a duplicate. The send then fails. The
+// limit is below the clients' timeout of 3 s, so that the client still receives the error.
 //
-// A send waits while the broker loads its list of the topic's recent messages, or until an earlier send of the same
-// message is committed.
+// The check has to wait in two cases: the broker is still loading the topic's recent messages, or an earlier send of
+// the same message is not committed yet.
 const duplicateWait = 2 * time.Second
 
 // appendOnce appends the messages of a send to a topic that has a deduplication window. It leaves out the messages that

@@ -157,13 +157,12 @@ func (h *Sender) startSlot(
 	return declined
 }
 
-// sharesAppend reports whether the message may be appended together with others, in one call of the store. It returns
-// false for messages that need special handling, such as delayed, transactional or deduplicated ones. There are two
-// reasons:
-//   - The store accepts or refuses all messages of a call together. A message that the store might refuse individually
-//     would make the others fail too.
-//   - The store reports only the queue offset of the first message. The other offsets can be computed only if each
-//     message takes the next offset of the same queue.
+// sharesAppend reports whether the message may be appended together with others, in one call of the store. Only
+// ordinary messages may, and not delayed, transactional or deduplicated ones, for example. A shared call has two
+// limits:
+//   - If the store refuses one message, it refuses them all.
+//   - The store returns only the queue offset of the first message. So the others must get the following offsets in the
+//     same queue.
 func (s *sending) sharesAppend() bool {
 	m := &s.message
 	redirected := m.Topic != s.topic.TopicName
@@ -229,9 +228,8 @@ func (a *appendCollector) appendAll() {
 //
 // The indexes refer to a.messages, and are sorted by queue.
 func (a *appendCollector) runLength(indexes []int) int {
-	// Limit the append to 1/16 of a log file, because all its records must go into the same file. If they do not fit
-	// into the free space of the current file, that space stays unused, so a large append could waste much of a file.
-	// With small files, a large append could even exceed the file size and be refused.
+	// Limit one append to 1/16 of a log file. The store never splits an append across files. If the append does not fit
+	// into the current file, the rest of that file is wasted. If it is larger than a whole file, the store refuses it.
 	room := a.sender.d.Settings().Store.LogFileBytes / 16
 	queueID := a.messages[indexes[0]].QueueID
 	for n, i := range indexes {

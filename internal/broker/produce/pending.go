@@ -79,12 +79,11 @@ func (p *Pending) Finish(a *store.Appended, r *Result) {
 	}
 	r.Code, r.Remark = h.outcome(a)
 	if p.isSendBack && stored && a.Unconfirmed() {
-		// A consumer has failed to process a message, and has sent this copy to its retry topic. The slaves have not
-		// confirmed the copy, so a failover can still lose it.
+		// This message is a consumer's retry of a message that it has failed to process. The slaves have not confirmed
+		// the retry, so a failover can still lose it. Return an error, as SendBack does.
 		//
-		// The usual response would be FLUSH_SLAVE_TIMEOUT, but Java consumers treat that code as a success. They would
-		// commit an offset past the original message, which might then never be retried. So return an error, as
-		// SendBack does in the same situation.
+		// The usual code, FLUSH_SLAVE_TIMEOUT, would not do, because Java consumers treat it as success. They would
+		// commit an offset past the original, and a failover could then leave the group with neither message.
 		stored = false
 		r.Code = protocol.SystemError
 		r.Remark = a.Status.String() + ": " + a.Err.Error()
@@ -118,13 +117,11 @@ func (p *Pending) Many() bool { return p.many }
 
 // Send stores a message or a batch, and blocks until the outcome is known. req.Inline must not be set.
 //
-// If the send fails, the error is a *protocol.Error. Normally Send then returns a Result too. The Result is nil only if
-// the broker refuses all messages, for example because it is not the master.
-//
-// Result.Header.MaybeStored is true if the message may be stored despite the error. For example, the message can be in
-// the log although the replicas have not confirmed it.
-//
-// If ctx ends first, Send returns ctx.Err(), but the message may still be stored.
+// A failed send has one of three results:
+//   - A Result and a *protocol.Error: this send has failed. If Result.Header.MaybeStored is true, the message may be
+//     stored anyway. For example, it is in the log, but the replicas have not confirmed it.
+//   - Only a *protocol.Error: the broker refuses all messages, for example because it is not the master.
+//   - Only ctx.Err(): ctx has ended first. The message may still be stored.
 func (h *Sender) Send(ctx context.Context, req *Request) (*Result, error) {
 	w := &waiter{done: make(chan struct{})}
 	r, err := h.Start(req, &w.pending, w)

@@ -21,9 +21,9 @@ type Request struct {
 	Origin
 	Body   []byte
 	Oneway bool // the client wants no response, so the result has no message ids
-	// MayWait allows one kind of wait in a request with Origin.Inline, which otherwise must never block: Start may wait
-	// until the log has free buffer memory. That wait slows down a client that sends large messages. Other waits, such
-	// as the wait for a new topic, stay forbidden. Without Origin.Inline, MayWait has no effect.
+	// MayWait lets Start wait for free buffer memory in the log even if Origin.Inline is set. That slows down a client
+	// that sends large messages. An inline request still waits for nothing else, such as a new topic. Without
+	// Origin.Inline, Start waits for buffer memory anyway.
 	//
 	// Set MayWait only if the calling goroutine serves a single connection, so that the wait delays no other clients.
 	MayWait bool
@@ -89,8 +89,8 @@ func (h *Sender) appendPrepared(s *sending, p *Pending, w store.Waiter) (refused
 	p.set(s)
 	h.inFlight.Add(1)
 	h.d.Store.Append(&s.message, w)
-	// Store.Commit starts writing the message. An inline request leaves that call to the goroutine that reads the
-	// connection, which makes it once for all the requests that it has received. Their messages then share one write.
+	// Start writing the message to the log. For an inline request, the goroutine that reads the connection calls
+	// Store.Commit later, once for all requests that it has read, so that their messages share one write.
 	if !s.req.Inline {
 		h.d.Store.Commit()
 	}
@@ -193,11 +193,11 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 		return nil, protocol.SendForbidden(name)
 	}
 	if t == nil {
-		// Do not auto-create the topic for a request that names another broker. The client's route may be out of date,
-		// and the message would be stored where no consumer looks for it.
+		// Auto-create the topic only if the request is addressed to this broker. Otherwise the client's route may be
+		// out of date, and the message would be stored where no consumer looks for it.
 		//
-		// For an existing topic, the broker name is not checked, because that would break the retries of Java clients.
-		// They retry a failed asynchronous send at the next broker, with the old broker name still in the request.
+		// Do not extend this check to existing topics. If an asynchronous send to broker-a fails, a Java client retries
+		// it at broker-b, but leaves the name broker-a in the request.
 		if err := protocol.CheckBrokerName(req.BrokerName, identity.Broker); err != nil {
 			return nil, err
 		}

@@ -105,11 +105,12 @@ func (h *Sender) repeatWindow(to redelivery.Target) time.Duration {
 	if to.Level == 0 {
 		return deadLetterRepeatWindow
 	}
-	// The first send-back request has stored a copy of the message, which waits for the retry delay. Until that copy is
-	// due, it provides the retry, so ignore further send-back requests for the same message. A later request may report
-	// a new failure, for example if a rebalance has delivered the original message twice.
+	// Ignore repeats for as long as the first copy waits for its retry delay, because that copy will provide the retry.
+	// After the delay, a request for the same message may report a new failure. For example, a rebalance may have
+	// delivered the original again.
 	//
-	// Subtract 1 ms, because a copy can be due that much early: store times are rounded down to whole milliseconds.
+	// Subtract 1 ms, because store times are rounded down to whole milliseconds, so the copy can be due that much
+	// early.
 	return h.d.Levels().Delay(to.Level) - time.Millisecond
 }
 
