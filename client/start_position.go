@@ -49,23 +49,21 @@ func AtTime(t time.Time) Start { return Start{kind: startTime, at: t} }
 // beginning if the group has no stored progress.
 func Committed() Start { return Start{kind: startCommitted} }
 
-// maxClockSkew is a safety margin for brokers whose clock is behind the client's clock. It is used when a client has
-// started with Latest, and a queue appears in the route later.
+// maxClockSkew is how far a broker's clock may be behind the client's clock without the client missing messages. It
+// applies to a client with the start position Latest, in a queue that joins the route later.
 //
-// For example, a client starts at 10:00, and must read everything that the queue has received since then. The
-// timestamps of the messages come from the broker's clock, so the client starts at the first message with a timestamp
-// of 9:00 or later. It can miss messages only if the broker's clock is more than an hour behind.
+// For example, a client starts at 10:00, and a new queue gets a message at 10:05. A broker whose clock is 20 minutes
+// behind stores it with the time 9:45. The client still receives it, because it reads that queue from 9:00.
 const maxClockSkew = time.Hour
 
-// ofLaterQueues returns where to start reading a queue that appears in the route while the client is running. s is the
-// client's configured start position, and startedAt is the time when the client started.
+// ofLaterQueues returns the start position for a queue that joins the route after the client has started, at startedAt.
+// s is the position that the application has configured.
 //
-// The client must not skip messages that the queue has received since startedAt. The queue may also hold much older
-// messages, if its broker was down when the client started. The result depends on s:
-//   - For Latest(), reading starts one hour before startedAt. The extra hour (maxClockSkew) allows for a broker whose
-//     clock is behind.
-//   - For AtOffset(n), reading starts at the first message. In a new queue, starting at n would skip n new messages.
-//   - Other positions are returned unchanged.
+// Such a queue may be new, or its broker may have been down at startedAt. In both cases, the client must get all
+// messages that the queue has received since startedAt. So two positions are replaced:
+//   - Latest would skip these messages, and Beginning would deliver the whole history of an old queue. The result is
+//     the time startedAt, minus maxClockSkew in case the broker's clock is behind.
+//   - AtOffset(n) would skip the first n messages of a new queue. The result is Beginning.
 func (s Start) ofLaterQueues(startedAt time.Time) Start {
 	switch s.kind {
 	case startLatest:

@@ -153,13 +153,12 @@ func (p *Producer) endTransaction(ctx context.Context, o *outgoing, res *SendRes
 			case <-ctx.Done():
 			}
 			_, _ = p.s.routes.Refresh(ctx, o.topic) // another broker may be the master now
-		// Stop trying to send the outcome. If the broker has not stored it, the broker will ask with a transaction
+		// Give up without an error. If the broker has not stored the outcome, it will ask for it with a transaction
 		// check.
 		//
-		// IllegalOperation means that the outcome came too late. The broker now accepts it only as the answer to a
-		// transaction check. As in RocketMQ, an outcome is too late only if both of these are true:
-		//   - The message has the property CHECK_IMMUNITY_TIME_IN_SECONDS, and that time has passed.
-		//   - The time in the broker setting transactionTimeOut has passed.
+		// IllegalOperation means that the outcome came so late that the broker accepts it only as the answer to such a
+		// check. As in RocketMQ, that happens only to a message with the property CHECK_IMMUNITY_TIME_IN_SECONDS, once
+		// both that time and the broker's transactionTimeOut have passed.
 		case failed.isNetwork(), failed.unavailable(), int32(failed.Code) == protocol.IllegalOperation:
 			p.s.cfg.logger.Warn("outcome of a transaction not confirmed by the broker, the transaction check will decide",
 				"topic", o.topic, "group", p.cfg.group, "id", res.ID, "err", failed)

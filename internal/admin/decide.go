@@ -97,9 +97,9 @@ func (a *Conn) Decide(
 	})
 	hasMaster := slices.ContainsFunc(brokers, func(b Broker) bool { return b.Addr != "" })
 	if req.Code == protocol.UpdateAndCreateTopic && len(brokers) > 0 && !hasMaster {
-		// The request creates or changes a topic, but none of the broker groups that should get the topic has a master
-		// now. Only a master can pass a request on to the controllers. So use the master of another broker group. That
-		// master only forwards the request, and does not get the topic.
+		// None of the broker groups that should get this topic has a master, but only a master can pass the request on
+		// to the controllers. Send it through the master of another broker group. The topic is not created there,
+		// because that group is not among the names in the scope.
 		masters, _ := a.Masters(ctx, AllClusters)
 		if _, other := a.topicDefinition(ctx, masters, scoped.Fields.Text("topic")); other != nil {
 			brokers = []Broker{*other}
@@ -112,9 +112,8 @@ func (a *Conn) Decide(
 			if !mustRecord || answered || i < len(brokers)-1 {
 				continue
 			}
-			// The change must be recorded by the controllers, and only a master can pass it on to them. But every
-			// broker in the list was unreachable, stopping or not a master. Wait until the group of the last broker has
-			// a master, and send the request there.
+			// No broker in the list could pass the change on to the controllers: each was unreachable, stopping or not
+			// a master. The change must be recorded, so wait until the last broker's group has a master, and try there.
 			resp, err = a.ChangeMaster(ctx, &b, scoped)
 		}
 		answered = true
@@ -141,12 +140,10 @@ func (a *Conn) Decide(
 	return d, nil
 }
 
-// isNoLongerMaster reports whether the name servers have stopped listing b as the master of its broker group. Decide
-// calls it after req has failed at b. If b is no longer the master, that may be why req has failed, and Decide tries
-// another broker.
+// isNoLongerMaster reports whether req may have failed at b because b has lost the master role. It asks the name
+// servers whether they still list b as the master of its broker group.
 //
-// For a request that changes broker settings, the result is always false. Slaves accept that request too, so a change
-// of the master cannot be why it has failed.
+// It always returns false for a change of broker settings, because slaves accept that request too.
 func (a *Conn) isNoLongerMaster(ctx context.Context, b Broker, req *remoting.Command) bool {
 	return req.Code != protocol.UpdateBrokerConfig && a.masterOf(ctx, &b) != b.Addr
 }
@@ -176,9 +173,9 @@ const applyGap = 10 * time.Millisecond
 func (a *Conn) ChangeAll(
 	ctx context.Context, op string, masters []Broker, includeAbsent bool, req *remoting.Command,
 ) ([]Broker, *Decision, error) {
-	// If a broker group has no master, a deletion must go through the controllers, so that the group's next master
-	// applies it. If the deletion were only sent to the other masters, that group would keep the topic or consumer
-	// group.
+	// Sending the change to each master is not enough for a deletion if some broker group has no master: that group
+	// would keep the topic or consumer group. So require the controllers to record the deletion. The group's next
+	// master then applies it.
 	deletes := req.Code == protocol.DeleteTopicInBroker || req.Code == protocol.DeleteSubscriptionGroup
 	incomplete := slices.ContainsFunc(masters, func(b Broker) bool { return b.Addr == "" }) ||
 		(includeAbsent && len(a.Absent(AllClusters)) > 0)
@@ -227,9 +224,8 @@ func (a *Conn) Confirm(
 		}
 		if err != nil && ctx.Err() == nil && d.Covers(b.Name) && NeedsOtherMaster(err) {
 			later <- b.Name
-			// This broker group has no master now, and its next master will apply the change. Leave the broker out of
-			// the result, which lists only those that have applied it. To do so, clear the name: changeMasters drops
-			// every broker whose name is empty.
+			// This broker group has no master now. That is no error, because its next master will apply the change. But
+			// the change is not applied yet, so clear the name, which makes changeMasters leave b out of the result.
 			b.Name = ""
 			return nil
 		}
@@ -241,16 +237,14 @@ func (a *Conn) Confirm(
 	return done, err
 }
 
-// isApplying reports whether the error err means that the master b is still applying a change that the controllers have
-// recorded. The caller should then wait and ask again.
+// isApplying reports whether err means that the master b is still applying a change that the controllers have recorded,
+// so that the caller should ask again. That is the case if b has answered SYSTEM_BUSY. It is also the case if the
+// request has timed out but b answers other requests, as it does when its disk is slow.
 //
-// isApplying returns true in two cases:
-//   - The master has answered SYSTEM_BUSY.
-//   - The request has timed out, but the master still answers other requests. Its disk may just be slow.
-//
-// The caller must wait for a slow master, because reporting success too early could lose messages. Suppose that an
-// admin tool reported a topic as deleted, and clients then sent messages to a new topic of that name. The slow master
-// would apply the deletion afterwards, and remove the new messages.
+// Reporting success without waiting for a slow master could lose messages:
+//  1. An admin tool reports a topic as deleted.
+//  2. Clients send messages to a new topic of the same name.
+//  3. The slow master applies the deletion, and removes the new messages.
 func (a *Conn) isApplying(ctx context.Context, b *Broker, err error) bool {
 	if !errors.Is(err, context.DeadlineExceeded) {
 		return IsCode(err, protocol.SystemBusy)

@@ -31,7 +31,7 @@ type fieldKind uint8
 const (
 	notName fieldKind = iota
 	topicName
-	topicOrTemplate // like topicName, but all namespaces share TBW102, the template for auto-created topics
+	topicOrTemplate // a topic that gets the namespace unless it is TBW102, the template for auto-created topics
 	groupName
 	producerGroupName
 	topicList  // separated by semicolons
@@ -74,11 +74,10 @@ var (
 	orderSetting   = &entry{request: fullOrderKey}
 )
 
-// requests maps a request code to a description of where that request and its response contain topic and group names.
+// requests describes, for each request code, where the request and its response contain topic and group names.
 //
-// A request that is sent with a namespace is refused in two cases:
-//   - Its code maps to nil.
-//   - Its code is not in the map, and the request concerns topics, groups or messages.
+// A client with a namespace may send the requests that have a non-nil entry. It may also send a request that is missing
+// here, if that request does not concern topics, groups or messages. All other requests are refused.
 var requests = map[int32]*entry{
 	// These are the requests of producers.
 	//
@@ -153,8 +152,8 @@ var requests = map[int32]*entry{
 
 	// These are the requests of administration tools about groups.
 	//
-	// For some of them, such as GetConsumerRunningInfo, the broker asks a consumer for its state and returns the
-	// answer. That answer is not translated: it shows the names as the consumer uses them.
+	// GetConsumerRunningInfo and some others return a consumer's own report of its state. The broker passes that report
+	// on unchanged, so its names include the namespace only if the consumer's names do.
 	protocol.UpdateAndCreateSubscriptionGroup:     {request: inRequest(fullGroupConfig)},
 	protocol.UpdateAndCreateSubscriptionGroupList: {request: inRequest(fullGroupConfigs)},
 	protocol.DeleteSubscriptionGroup:              inHeader,

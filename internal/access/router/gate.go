@@ -53,11 +53,11 @@ type Gate struct {
 	// Namespaces adds a client's namespace to the topic and group names in its requests, and removes it from the
 	// responses. If it is nil, namespaces are ignored.
 	Namespaces *namespace.Edge
-	// OpenQueries lets anybody make read-only requests, even if access control is on. A request is read-only if its
-	// Access.Action is Get, List or Known.
+	// OpenQueries lets anybody make requests whose Access.Action is Get, List or Known, even if access control is on.
+	// These requests only read.
 	//
-	// OpenQueries is meant for a process without a broker, such as a separate name server. Such a process may not know
-	// the users that are defined at the brokers. Without OpenQueries, it would refuse the queries of those users.
+	// Set it in a process without a broker, such as a separate name server. The brokers' users may be unknown to that
+	// process, so it would refuse their queries.
 	OpenQueries bool
 	// AllowLocalAdmin is true if clients on this machine may read and change secret keys while access control is off.
 	AllowLocalAdmin bool
@@ -104,11 +104,12 @@ func (g Gate) reportRefusal(c Caller, what string, err error) error {
 	return err
 }
 
-// CheckSecretKeys returns an error if the caller c may not read or change the secret keys of users. fromServerMachine
-// is true if the request comes from a machine that runs a server of the cluster.
+// CheckSecretKeys returns an error unless the caller c may read or change the secret keys of users. While access
+// control is off, c needs the cluster key. With AllowLocalAdmin, it is also enough that the request comes from a
+// machine that runs a server of the cluster (fromServerMachine).
 //
-// Secret keys are protected even while access control is off or only logs its refusals. Otherwise anybody could read or
-// set a secret key now, and use the key later, when access control is enforced.
+// The check applies even while access control is off or log-only. Otherwise anybody could read or set a secret key
+// during that time, and use it after an operator has turned access control on.
 func (g Gate) CheckSecretKeys(c Caller, fromServerMachine bool, what string) error {
 	switch {
 	case g.Guard != nil:
@@ -154,11 +155,11 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	}
 	k := g.Guard.Begin(auth.Caller(c), r.codeName)
 	k.Signed(fields, req.Body)
-	// If the request names no user, identify the client by its TLS certificate. Skip that in two cases, in which the
-	// certificate identifies no user: the caller has the cluster key, or another server has forwarded the request.
+	// If the request names no user, identify the user by the connection's TLS certificate. That is not possible for a
+	// caller with the cluster key, whose certificate names no user. Nor is it possible for a forwarded request, because
+	// the connection belongs to the forwarding server.
 	//
-	// The condition on k.User() only avoids a needless lookup. Certified never replaces a user that the request has
-	// named.
+	// Testing k.User() only saves a lookup: Certified never replaces a user that the request has named.
 	if !c.HasKey && !identityInHeader && !forwarded && k.User() == "" {
 		if user, ok := g.certUser(x.Conn); ok {
 			k.Certified(user)
@@ -174,8 +175,8 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 			return err
 		}
 	}
-	// ForwardedMark alone does not prove that a replica has sent the request, because any client can set that remark.
-	// So believe it only for the kinds of request that replicas forward to their master.
+	// Any client can set the remark ForwardedMark. So ignore the remark on a request that any server can serve, because
+	// replicas have no reason to forward those.
 	fromReplica := identityInHeader || (forwarded && r.Access.ServedBy != AnyServer)
 	// Some requests run for a long time, such as a long-polling pull. Tell the Guard to watch their connection. If the
 	// user loses a needed right, the Guard ends the request by closing the connection.

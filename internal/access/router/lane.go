@@ -112,12 +112,11 @@ func (l *Lane) submit(r *Router, route *route, x *remoting.Exchange) error {
 	l.mu.Lock()
 	waiting := l.queue.n
 	full := false
-	// A client that floods the lane must not lock out other clients. So if the lane is full, make space for x by
-	// refusing the newest requests of the busiest connection. That is the connection with the most waiting requests, or
-	// with the most waiting bytes if only MaxBytes is exceeded.
+	// If the lane is full, make room for x by refusing the newest requests of the busiest connection. So one client
+	// that floods the lane cannot lock out the others. The busiest connection is the one with the most waiting requests
+	// or, if only MaxBytes is exceeded, the most waiting bytes.
 	//
-	// Refuse x itself if popLargest returns nil. That happens if the connection of x already has at least the average
-	// load of the waiting connections, or almost as much as the busiest one.
+	// If x comes from one of the busy connections, popLargest returns nil, and x itself is refused.
 	for !full && l.running >= l.cfg.Workers && (l.queue.n >= l.cfg.Capacity || l.queue.bytes+size > l.cfg.MaxBytes) {
 		if j := l.queue.popLargest(x.Conn.ID(), l.queue.n < l.cfg.Capacity); j != nil {
 			refused = append(refused, j)

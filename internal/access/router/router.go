@@ -236,9 +236,8 @@ func (r *Router) Close(d time.Duration) {
 
 // RefusalOf returns the response that refuses a request with err.
 //
-// Encoded as JSON, the response has an empty object "extFields", like most of RocketMQ's refusals. RocketMQ omits that
-// object for the request codes that have no response header. RefusalOf always includes it, because it does not know the
-// request code.
+// In JSON, the response always has an empty object "extFields". RocketMQ sends that object too, except for request
+// codes that have no response header. RefusalOf cannot make that exception, because it is not given the request code.
 func RefusalOf(err error) *remoting.Command {
 	if e, ok := errors.AsType[*protocol.Error](err); ok {
 		return &remoting.Command{Code: e.Code, Remark: e.Remark, EmptyFields: true}

@@ -49,13 +49,13 @@ type CutoverOptions struct {
 	// Settle is how long the command waits after it has changed the routes at the name servers. It must be long enough
 	// for all clients to refresh their routes.
 	Settle time.Duration
-	// Stopped lists the addresses of servers that the operator declares to be stopped. The cut-over does not check
-	// them.
+	// Stopped lists the addresses of servers that the cut-over assumes to be stopped, without checking. An operator
+	// lists a server here if its machine is switched off.
 	//
-	// The list matters if the source is a Java cluster. The operator must then stop the servers that could elect a new
-	// master there: the Java controllers, or all members of a DLedger group except the master. Normally the cut-over
-	// detects that a server has stopped, because its machine refuses connections. A machine that is switched off does
-	// not answer at all, so it must be listed here.
+	// A cut-over from a Java cluster waits until the operator has stopped the servers that could elect a new master
+	// there. These are the Java controllers, or all members of a DLedger group except the master. The cut-over accepts
+	// only a refused connection as proof that a server has stopped. A machine that is switched off does not refuse
+	// connections: it does not answer at all.
 	Stopped []string
 	// Accepted holds the values of --accept-loss. Each value names a difference between mirror and source that would
 	// normally stop the cut-over. Only two differences can be accepted (protocol.AcceptableLacks):
@@ -76,19 +76,17 @@ type CutoverOptions struct {
 type Cutover struct {
 	CutoverOptions
 	reporting sync.Mutex
-	// undoID lets the mirror detect that an operator has undone the cut-over while this command was running.
-	//
-	// The mirror stores the id of the last undo, or "" if there was none. The detection works as follows:
-	//  1. A cut-over command copies the stored id into undoID when it starts.
-	//  2. An undo replaces the stored id with a new random id.
-	//  3. The cut-over command sends undoID with its next request, see protocol.LeadMirrorHeader.
-	//  4. The mirror refuses the request, because undoID differs from the stored id.
+	// undoID stops a running cut-over command once an operator has undone the cut-over. It is the id of the latest undo
+	// that this command has seen, or "" if there was none. For example:
+	//  1. A cut-over command starts. The mirror's latest undo has the id "a", so undoID is "a".
+	//  2. An operator runs an undo, which stores a new random id "b" at the mirror.
+	//  3. The cut-over command sends "a" with its next request (protocol.LeadMirrorHeader). The mirror refuses it.
 	undoID string
-	// token is a number that lets the source cluster recognize an outdated command (a fencing token). The first
-	// cut-over has the token 1, its undo has 2, the next cut-over has 3, and so on.
+	// token is this command's fencing token, which keeps an outdated command from changing the source cluster. The
+	// first cut-over has the token 1, its undo has 2, the next cut-over has 3, and so on.
 	//
-	// Run sends the token when it tells the source to stop storing messages, or to redirect clients to the mirror. The
-	// source stores the token, and then refuses changes with a lower one.
+	// Run sends the token with its requests to stop storing messages and to redirect clients. After the source has
+	// stored a token, it refuses requests with a lower one.
 	token int64
 
 	saving   vsync.Mutex // guards the field redirect while the broker groups are promoted in parallel
@@ -150,9 +148,9 @@ func (c *Cutover) Run(ctx context.Context) error {
 	groups := c.Mirror.Groups
 	failures := make([]error, len(groups))
 	var running sync.WaitGroup
-	// Promote the groups in parallel, because promote may wait for the operator. At a Java source, the operator must
-	// stop the controllers or DLedger members, which could otherwise elect a new master that accepts writes again. If
-	// the groups were promoted one after another, the operator would have to stop these servers in the same order.
+	// Promote the groups in parallel, so that the operator can work on them in any order. At a Java source, promote
+	// waits until the operator has stopped the servers that could elect a new master for the group: the controllers or
+	// the other DLedger members.
 	for i, g := range groups {
 		running.Go(func() {
 			if err := c.promote(ctx, g); err != nil {
@@ -170,9 +168,8 @@ func (c *Cutover) Run(ctx context.Context) error {
 // checkNotUndone returns an error if an operator has run 'goddard mirror promote --undo' since this cut-over began. The
 // cut-over must then stop changing the source.
 //
-// If the mirror does not respond, checkNotUndone returns nil and the cut-over continues, so it may miss an undo. Even
-// then, the two clusters cannot both store messages, because after an undo the mirror's controllers refuse the
-// promotion.
+// If the mirror does not respond, checkNotUndone returns nil. Missing an undo in this way cannot make both clusters
+// store messages, because the mirror's controllers refuse to promote the mirror after an undo.
 func (c *Cutover) checkNotUndone(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -336,11 +333,11 @@ func (c *Cutover) Undo(ctx context.Context) error {
 		return fmt.Errorf("the mirror leads %s already, and may have messages that the source lacks: "+
 			"finish the cut-over", c.Mirror.Groups[i].Name)
 	}
-	// First record the undo at the mirror's controllers. From then on, they refuse any cut-over command that is still
-	// running. Without this record, that command could promote the mirror during the undo, and both clusters would
-	// store messages.
+	// Record the undo at the mirror's controllers before anything else. A cut-over command may still be running, and
+	// must not promote the mirror now, or both clusters would store messages.
 	//
-	// If the controllers have already recorded a promotion when this request arrives, they refuse the undo.
+	// The controllers accept whichever comes first. After the undo, they refuse that command's requests. After a
+	// promotion, they refuse the undo.
 	c.undoID = rand.Text()
 	request := protocol.LeadMirrorHeader{Group: c.Mirror.Groups[0].Name, Phase: protocol.MirrorUndoing, Undo: c.undoID}
 	if err := c.Mirror.change(ctx, request); err != nil {
@@ -355,15 +352,14 @@ func (c *Cutover) Undo(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	// Let the source store messages and serve its clients again, even if the call of unfence above has already done so.
-	// A 'goddard mirror promote' may still be running in another process. During the wait for the clients, it may have
-	// made the source read-only again, or redirected the clients again.
+	// Call unfence once more. A 'goddard mirror promote' that still runs in another process may have made the source
+	// read-only again, or redirected its clients again, while this command waited for the clients.
 	if err := c.unfence(ctx); err != nil {
 		return err
 	}
-	// Restore transactionCheckMax at the source's Java brokers. This setting is the number of unanswered checks after
-	// which a broker gives up an open transaction. The cut-over had raised it, because producers that are connected to
-	// the mirror cannot answer the source's checks.
+	// Set transactionCheckMax at the source's Java brokers back to its old value. The cut-over has raised it, so that
+	// these brokers would not give up open transactions while the producers were at the mirror and could not answer
+	// their checks.
 	if err := changeCheckLimits(ctx, c.Source, migration.ChecksBeforeMove); err != nil {
 		return err
 	}
@@ -381,12 +377,12 @@ func (c *Cutover) Undo(ctx context.Context) error {
 //  4. Run A continues. It must not remove the new fence.
 func (c *Cutover) unfence(ctx context.Context) error {
 	var token int64
-	// Ask the mirror for the fencing token of this undo command. The token is a number that is higher for each later
-	// command, so that an outdated command can be recognized.
+	// Get this undo's fencing token from the mirror. Each later command gets a higher token, so the source can refuse
+	// an outdated one.
 	//
-	// The response also has the id of the last undo that the server knows. It can differ from c.undoID for two reasons:
-	//   - The server has not learned of this undo yet. Retrying for a while solves that.
-	//   - Another undo has started after this one. The id then never matches, and this command must give up.
+	// The token is ours only if the mirror reports c.undoID as its latest undo. Retry for a while if it reports another
+	// id, because the server that answers may not have received our undo yet. If the id never matches, a later undo has
+	// started, and this one gives up.
 	if err := persist(ctx, func() error {
 		status, err := askMirrorStatus(ctx, c.Mirror.conn, "")
 		if err != nil {
