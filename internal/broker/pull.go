@@ -118,9 +118,9 @@ func (h *pullHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 // firstBroadcastOffset returns the offset at which a new client in broadcasting mode starts to read a queue. Usually
 // that is the end of the queue.
 //
-// In a new queue, the client starts at 0. A queue counts as new if its message at offset 0 still exists and is recent.
-// A message is recent if the log written after it is no larger than accessMessageInMemoryMaxRatio percent of the
-// machine's memory.
+// The client starts at 0 instead if the queue is new, which means that its message at offset 0 still exists and is
+// recent (see store.Store.Recent). "Recent" is measured in bytes, not in time. For example, with 10 GB of memory and
+// accessMessageInMemoryMaxRatio=40, a message is recent if it is within the last 4 GB of the log.
 func (b *Broker) firstBroadcastOffset(topic string, queue int32) int64 {
 	first, end := b.store.QueueRange(topic, queue)
 	if first <= 0 && b.store.Recent(topic, queue, 0) {
@@ -139,9 +139,9 @@ func (b *Broker) isMemberID(group, client string) bool {
 	return found
 }
 
-// subscriptionOf returns a consumer's subscription to a topic, as sent in heartbeats. If the members of the consumer
-// group subscribe differently, the connection id conn selects the member. The result is nil if there is no such
-// subscription, or if the group may not read the topic.
+// subscriptionOf returns the subscription to a topic that a consumer group has sent in its heartbeats. If the group's
+// members have different subscriptions, it returns that of the member on the connection conn. The result is nil if
+// there is no such subscription, or if the group must not read the topic.
 func (b *Broker) subscriptionOf(conn uint64, group, topic string) *protocol.SubscriptionData {
 	consumers := b.members.Consumers(group)
 	if consumers == nil || !b.groups.Readable([]byte(group), []byte(topic)) {

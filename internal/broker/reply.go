@@ -58,8 +58,8 @@ type replyHandler struct {
 // serve checks a reply message, and pushes it to the client that waits for it. With storeReplyMessageEnable, it also
 // stores the reply. The sender of the reply gets its response when both steps have ended.
 //
-// A push ends when the client confirms it, or when it fails. The broker does not keep the reply in memory until then.
-// So a client that never confirms replies cannot fill the broker's memory.
+// The broker waits until the client confirms the reply, or the push fails. While it waits, it does not keep the reply
+// in memory. So a client that never confirms replies cannot fill the broker's memory.
 func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	var req produce.Request
 	if err := decodeSend(&req, x, false); err != nil {
@@ -69,11 +69,11 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	if h.producers.ProducerMoves(requester) && time.Since(x.Arrived) < requesterWait {
 		return nil, h.serveAfterReconnect(x, slices.Clone(requester))
 	}
-	// A broker that has given up the master role (resigned) cannot store the reply. It still pushes the reply to the
-	// waiting client, even during the election of the new master. Both alternatives could lose the reply:
-	//   - If the broker forwarded the reply to the new master, the waiting client might not be connected there yet.
-	//   - If the broker refused the reply, the sender would try other brokers. Those might refuse too, because all
-	//     masters on a stopping server resign. The sender could run out of retries before the election ends.
+	// A broker that has just given up the master role cannot store the reply, but it still pushes the reply to the
+	// waiting client. Forwarding or refusing the reply could lose it:
+	//   - The waiting client may not be connected to the new master yet, so a forwarded reply might not reach it.
+	//   - After a refusal, the sender tries other brokers. If they are on the same stopping server, they have given up
+	//     the master role too. The sender could run out of retries before new masters are elected.
 	pushOnly := h.role.Resigned()
 	m, result, err := h.sender.PrepareReply(&req, pushOnly)
 	if err != nil {
@@ -100,8 +100,8 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 // serveAfterReconnect postpones a reply while the requester, the client that waits for it, is reconnecting. It does not
 // block: a goroutine serves the reply when the client is back, or at the latest after requesterWait.
 //
-// This happens if the requester was connected to the broker through another Goddard server (see package listener). When
-// that server stops, the requester has to connect again through a different one.
+// A requester has to reconnect if it reaches this broker through another Goddard server (see package listener), and
+// that server stops.
 func (h *replyHandler) serveAfterReconnect(x *remoting.Exchange, requester []byte) error {
 	memory, ok := x.ReserveCopy()
 	if !ok {

@@ -19,9 +19,10 @@ func (b *Broker) Gate() router.Gate { return b.gate }
 // routes returns the tables that map request codes to handlers, for the main port and for the fast port (RocketMQ's VIP
 // channel).
 //
-// A handler may block only if it runs on a Lane, a pool of worker goroutines:
-//   - Handle runs on the route's Lane. If the route has none, it runs on the goroutine that reads the connection.
-//   - Inline always runs on the goroutine that reads the connection.
+// A route can have two handlers, Inline and Handle. Whether they may block depends on where they run:
+//   - Inline runs on the goroutine that reads the connection, and must not block.
+//   - Handle runs on the route's Lane, a pool of worker goroutines, and may block there. If the route has no Lane,
+//     Handle runs on the goroutine that reads the connection, and must not block either.
 func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 	h := b.newHandlers(d)
 	l := b.lanes

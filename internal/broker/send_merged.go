@@ -78,8 +78,8 @@ func (h *mergedHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	reply.memory = x.Conn.Account().Reservation()
 	if !reply.memory.GrowExact(len(req.Messages) * produce.MergedBytes) {
 		reply.release()
-		// There is not enough memory for the merged request. Decline it, so that the client sends each message
-		// separately. A single small message is accepted even when memory is short.
+		// Memory is short, so decline the merged request. The client then sends each message separately. That can still
+		// succeed, because the broker keeps a reserve of memory for small requests.
 		return nil, produce.ErrDeclined
 	}
 	if err := h.sender.StartMerged(req, reply); err != nil {
@@ -111,7 +111,7 @@ func decodeMerged(req *produce.MergedRequest, x *remoting.Exchange) error {
 type mergedReply struct {
 	to          remoting.ReplyTo
 	arrived     time.Time
-	memory      budget.Reservation // covers the memory that the messages need until the response is sent
+	memory      budget.Reservation // reserves memory for the request's messages until the response is sent
 	sendMetrics *routeMetrics
 	stored      int64 // the number of results with the code SUCCESS
 	response    multisend.Response

@@ -181,9 +181,9 @@ func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 	if err != nil {
 		return err
 	}
-	// Create any missing retry topics before the store recovers its log. The log may hold messages of a retry topic
-	// that topics.json does not list, and recovery would ignore these messages. A slave creates no retry topics,
-	// because it gets them from its master.
+	// Recovery of the log ignores messages whose topic does not exist. The log may hold retries for a retry topic that
+	// is missing from topics.json, so create the retry topics of all groups now, before recovery. A slave skips this
+	// step, because it gets its topics from the master.
 	if cfg.Identity.Role != Slave {
 		state.EnsureRetryTopics(b.topics, b.groups)
 	}
@@ -200,8 +200,8 @@ func (b *Broker) openGroups(d *Deps, dir string) (err error) {
 		Consumers: b.members.Consumers,
 		Keep:      func() time.Duration { return b.cfg.Load().Filter.Keep },
 		Bloom:     filter.NewBloom(int(cfg.Filter.BloomErrors), int(cfg.Filter.BloomGroups)),
-		// The callback runs only for the heartbeats of clients. These arrive after the store is opened, so b.store is
-		// set by then.
+		// b.store is still nil here. That is safe, because LogEnd is called only for the heartbeats of clients, which
+		// arrive after the store has been opened.
 		LogEnd: func() int64 { return b.store.Info().LogMax },
 	})
 	return nil
@@ -365,22 +365,21 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 // startRole brings the broker's tables (topics, offsets and so on) up to date, by replaying the changes that are
 // recorded in the log. It then starts the broker in its initial replication role, such as master or slave.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// When a topic is deleted and created again, its consumer groups must be reset to the new topic's first message.
-	// The hook Created of the topic table does that. But b.state.Open below replays topic changes from the log before
-	// the normal hooks are set. So set a temporary hook for the replay.
+	// b.state.Open replays changes from the log, and may delete a topic and create it again. The topic's consumer
+	// groups must then be reset to the first message of the new topic. The hooks that normally do this are not set yet,
+	// so set a temporary one.
 	//
-	// Without this hook, the groups would get messages twice:
-	//  1. The replay deletes a topic and creates it again. The offset table still lists the topic as deleted.
-	//  2. The groups read the new topic.
-	//  3. At the next start, openTables finds that the deleted topic exists again, and only now resets the groups.
+	// Without it, the reset would come too late, and the groups would get messages twice:
+	//  1. The replay creates the topic again, but the offset table still lists the topic as deleted.
+	//  2. The groups consume the new topic.
+	//  3. At the next start, openTables notices that the deleted topic exists, and resets the groups to its beginning.
 	b.topics.SetHooks(topic.Hooks{
 		Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) },
 	})
 	if err := b.state.Open(b.store); err != nil {
 		return err
 	}
-	// b.state.Open has replayed the topic changes from the log, so remove the temporary hook that was set above.
-	// createParts later sets the hooks for normal operation.
+	// Remove the temporary hook. createParts later sets the hooks for normal operation.
 	b.topics.SetHooks(topic.Hooks{})
 	return b.role.Start()
 }

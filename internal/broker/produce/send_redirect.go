@@ -43,12 +43,13 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	if err != nil {
 		return protocol.Errorf(protocol.SystemError, "delay level %.64q is not a number", p.delay)
 	}
-	// A send to a retry topic always waits for the disk and the slaves, even with the property WAIT=false. The retry
-	// must not be lost, because after the response the consumer commits an offset past the failed message.
+	// Ignore the property WAIT=false in a send to a retry topic, and always wait for the disk and the slaves. After the
+	// response, the consumer commits an offset past the failed message, so a lost retry would be a lost message.
 	//
-	// A consumer can send WAIT=false without meaning to:
-	//  1. The broker sets that property on a message that is sent back for a retry, as RocketMQ does.
-	//  2. The retry fails too. The consumer sends it directly to the retry topic, with all its properties.
+	// Retries can have WAIT=false by accident:
+	//  1. A consumer asks for a retry. As in RocketMQ, the broker stores the retry with WAIT=false.
+	//  2. The consumer fails to process the retry too. It sends the message to the retry topic itself, with all the
+	//     properties that it has received.
 	s.message.NoWait = p.noWait && !s.topic.IsRetry()
 	s.half = p.transaction && !(s.req.ReconsumeTimes > 0 && level > 0)
 	if s.half {
@@ -67,8 +68,8 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	}
 	switch message.Transaction(s.message.SysFlag) {
 	case message.TransactionPrepared, message.TransactionRollback:
-		// The message is not a half message, but its system flag says "prepared" or "rolled back". Consumers never get
-		// such a message, so ignore any delay that it asks for.
+		// The sender has set the system flag "prepared" or "rolled back" on a message that is not a half message. The
+		// broker stores such a message, but never gives it to consumers. So there is no delivery to delay.
 		return nil
 	}
 	s.level = max(h.d.Levels().Clamp(level), 0)
@@ -115,8 +116,8 @@ var errNoKey = &protocol.Error{Code: protocol.MessageIllegal, Remark: "Required 
 // topic. The broker refuses all other messages without a body.
 func (h *Sender) isTombstone(s *sending, t *topic.Config) bool {
 	if t.IsRetry() || s.dead {
-		// A consumer can fail to process a tombstone. The retry or dead letter then has no body either, and must be
-		// accepted. So check whether the topic of the original message is compacted.
+		// The retry or dead letter of a tombstone has no body either, and must be accepted too. For these, check the
+		// topic to which the original message was sent.
 		origin, _ := message.FindProperty(s.req.Properties, message.PropRetryTopic)
 		t = h.d.Topics.GetBytes(origin)
 	}
@@ -129,10 +130,11 @@ func (h *Sender) deadLettered(group, topic string) {
 	h.d.Stats.Dead(group, topic)
 }
 
-// checkLimits checks a message that was not sent in a batch. It returns an error in these cases:
-//   - The body is too large.
-//   - The message is marked as an inner batch, which is a whole batch stored as one record.
-//   - Light message queues are enabled, the message names some, and checkLMQs refuses it.
+// checkLimits returns an error if a single message (not a batch) is too large or malformed:
+//   - The body is larger than maxMessageSize.
+//   - The message claims to be an inner batch, which is a whole batch stored as one record.
+//   - The message fails checkLMQs. This check applies only if light message queues are enabled and the message names at
+//     least one.
 func (h *Sender) checkLimits(s *sending) error {
 	m := &s.message
 	if len(m.Body) > int(s.cfg.Store.MaxMessageBytes) || s.sent.innerNum || m.SysFlag&message.FlagInnerBatch != 0 {

@@ -64,11 +64,11 @@ func illegalTime(c *TimerSettings) error {
 // RecallTime returns the time to put into the recall handle of a timed message. A client uses the handle to cancel the
 // message.
 //
-// Timed messages are grouped by due time into intervals called slots. The time in the handle tells the broker which
-// slot to search, so it must lie inside the message's slot.
+// The broker groups timed messages by due time into intervals, called slots. It uses the time in the handle to find the
+// message's slot, so that time must lie inside the slot.
 //
-// The argument is the slot's lower bound, as stored in the property TIMER_OUT_MS. That bound is not part of the slot
-// (see timer.SlotOf), so RecallTime adds 1 ms. For the slot (1000, 2000], it returns 1001.
+// For example, a slot covers the times 1001 to 2000. The argument is then 1000, the value of the property TIMER_OUT_MS
+// (see timer.SlotOf), and the result is 1001.
 func RecallTime(slot int64) int64 { return slot + 1 }
 
 // writeTimed addresses a timed message to rmq_sys_wheel_timer, the system topic in which it waits until it is due. It

@@ -26,9 +26,9 @@ var errNoHalf = &protocol.Error{Code: protocol.SystemError, Remark: string(proto
 //   - If it is true, End takes care of the response, which it sends through the given Reply.
 //   - If it is false, the caller must respond: with the returned error, or with success if the error is nil.
 //
-// Once a commit or rollback has succeeded, it cannot be changed. The broker records it by appending an op message,
-// which marks the transaction as ended. For a commit, the message for the consumers is appended together with the op
-// message.
+// To end the transaction, End appends an op (operation) message to the log, which marks the transaction as ended. For a
+// commit, End also appends the message that consumers receive, in the same call. Once a commit or rollback has
+// succeeded, it cannot be changed.
 func (h *Sender) End(req *protocol.EndTransactionRequest, from Origin, reply redelivery.Reply) (taken bool, err error) {
 	if !h.d.Role.IsMaster() {
 		return false, &protocol.Error{
@@ -98,10 +98,12 @@ func (h *Sender) endAt(
 	}
 	taken, err = e.begin(&half, decision)
 	if err != nil {
-		// The request may have failed because its half message has a new position. That can happen if a Java broker has
-		// used this store earlier. When a Java broker checks a transaction, it replaces the half message with a copy,
-		// but the producer knows only the old position. So if there is such a copy, repeat the request with the copy's
-		// position.
+		// The producer may have named an outdated position of the half message:
+		//  1. A Java broker ran on this store earlier, and checked the transaction.
+		//  2. For that check, it replaced the half message with a copy at a new position.
+		//  3. The producer knows only the old position, so its request fails.
+		//
+		// If such a copy exists, repeat the request with the position of the copy.
 		if queueOffset, physicalOffset, ok := h.d.Transactions.JavaCopy(&half); ok {
 			ofCopy := *req
 			ofCopy.TranStateTableOffset = queueOffset
@@ -112,11 +114,12 @@ func (h *Sender) endAt(
 	return taken, err
 }
 
-// tooLateToEnd reports whether a producer has missed the deadline to commit or roll back a transaction on its own.
-// After the deadline, it can end the transaction only by answering a check from the broker, as in RocketMQ.
+// tooLateToEnd reports whether a producer has missed the deadline to commit or roll back a transaction. As in RocketMQ,
+// the producer must then wait until the broker checks the transaction, and send its decision as the answer.
 //
-// Only a half message with an immunity time (a delay before its first check) has a deadline. The deadline is the longer
-// of that time and the transaction timeout, counted from the creation of the message.
+// There is a deadline only if the producer has given the half message an immunity time, which is a delay before the
+// first check. For example, with an immunity time of 60 s and a transaction timeout of 6 s, the deadline is 60 s after
+// the message was created. The longer of the two times applies.
 func (h *Sender) tooLateToEnd(half *transaction.Half, now time.Time) bool {
 	immunity, ok := half.Immunity()
 	return ok &&
@@ -143,14 +146,13 @@ func (s *sending) writeHalf() (drop func(name []byte) bool) {
 
 // notStoredHalf reports whether the broker removes the named property from a half message before storing the message.
 //
-// The delay level is removed because a Java broker may later run on this store. If a half message has a delay level, a
-// Java broker never delivers it to consumers.
+// The delay level is removed for the sake of a Java broker that may later run on this store. A Java broker would never
+// deliver a half message that has a delay level.
 //
-// PropCheckTimes and PropPreparedQueueOff mark the copy of a half message that a Java broker stores during a
-// transaction check. They are removed so that a client cannot forge such a copy. Otherwise this could happen:
-//  1. A client sends a half message with these properties, and with the id of another half message.
-//  2. At its next start, Goddard assumes that a Java broker has written this message as a copy.
-//  3. Goddard replaces the other half message with the client's message.
+// PropCheckTimes and PropPreparedQueueOff are removed so that a client cannot overwrite another client's half message.
+// When a Java broker checks a transaction, it stores a copy of the half message with these two properties. At its
+// start, Goddard uses each such copy in place of the half message with the same id. A client that could store the
+// properties could forge a copy.
 func notStoredHalf(name []byte) bool {
 	switch string(name) {
 	case message.PropDelay, message.PropCheckTimes, message.PropPreparedQueueOff:
@@ -266,7 +268,7 @@ func (e *ending) begin(half *transaction.Half, d transaction.Decision) (taken bo
 	}
 	inline := e.inline
 	h.inFlight.Add(1)
-	e.users.Add(1) // the store uses e until it calls Flush
+	e.users.Add(1) // keep e out of the pool until the store has called e.Flush
 	h.d.Store.AppendTogether(messages, e)
 	if !inline {
 		h.d.Store.Commit()
@@ -278,11 +280,12 @@ var _ store.Waiter = (*ending)(nil)
 
 // Appended queues the response to a commit or rollback. The store calls it with the outcome of the append.
 //
-// The outcome also decides what happens to the transaction, and to duplicate requests that arrived during the append:
-//   - The commit or rollback is stored. The transaction ends, and the duplicates get the same response.
-//   - It is not stored. The transaction stays pending, and the duplicates get the same response.
-//   - It is in the log, but the replicas have not confirmed it. The transaction stays pending, and the duplicates wait
-//     for that confirmation.
+// The client may have repeated its request during the append. What happens to the transaction and to these duplicate
+// requests depends on the outcome:
+//   - The append succeeded. The transaction ends, and the duplicates get the same response as the first request.
+//   - The append failed. The transaction stays pending, and the duplicates get the same error as the first request.
+//   - The commit or rollback is in the log, but the replicas have not confirmed it. The transaction stays pending, and
+//     the duplicates wait for the confirmation.
 func (e *ending) Appended(a *store.Appended) {
 	h := e.handler
 	h.inFlight.Add(-1)

@@ -16,10 +16,9 @@
 //	queue of a system topic ──> Follower ──> Deliverer ──> append ──> wait until stored ──> move the Position
 //	request of a client ──────> Requests ──> Copy ───────> append ──> wait until stored ──> answer
 //
-// Delayed messages wait in the queues of a system topic, such as SCHEDULE_TOPIC_XXXX. The type Follower reads such a
-// queue, starting at a Position that survives restarts. The type Deliverer takes the messages that are due, restores
-// their original form, and appends them to the log together. Each system topic has its own function to restore a
-// message.
+// Delayed messages wait in the queues of a system topic, such as SCHEDULE_TOPIC_XXXX. A Follower reads such a queue,
+// starting at the saved Position. The Deliverer takes the messages that are due, restores their original form, and
+// appends them to the log together. How a message is restored depends on the system topic.
 //
 // A Position records how far a queue of a system topic has been delivered. It advances when the delivered messages are
 // stored: written to the log with ASYNC_FLUSH, or synced to disk with SYNC_FLUSH.
@@ -27,9 +26,9 @@
 // A Position is saved to disk only after the log is synced. So after a crash it may be too low, but never too high:
 // some messages may be delivered twice, but none is lost.
 //
-// After a failover, the new master must find out which delayed messages the old master has already delivered. For this
-// purpose, each delivered copy records the physical offset of its original in the system topic. The new master calls
-// FindDelivered to read these offsets from its log.
+// After a failover, the new master should not deliver the same delayed messages again. So when a master delivers a
+// message, it writes the physical offset of the waiting original into the delivered copy. The new master finds these
+// offsets in its log with FindDelivered.
 //
 // If a consumer asks twice for the retry of the same message, only one copy is stored. The type Requests detects such
 // duplicates. The consumer gets its response only after the store has reported whether the copy was stored.

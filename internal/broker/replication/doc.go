@@ -42,9 +42,10 @@
 //     replica's lag shrinks, not how many bytes it receives. For example, with a limit of 10 MB/s and producers that
 //     send 20 MB/s, the replica receives 30 MB/s. Reason: at 10 MB/s in total, it would never catch up.
 //
-//   - A master concludes that it is cut off from the cluster (Replica.Isolated) when three conditions hold. A follower
-//     does not respond. The master's request to remove that follower from the in-sync set gets no answer. And the
-//     master's lease, its time-limited right to act as master, has expired. Reason for relying on this request, and not
-//     on heartbeats: only the controllers' leader can answer the request. Any controller answers heartbeats, even one
-//     that is itself cut off from the others.
+//   - A master assumes that it is cut off from the cluster (Replica.Isolated) after these steps. First, a follower
+//     stops responding. Second, the master asks the controllers to remove that follower from the in-sync set, and gets
+//     no answer. Third, the master's lease (a time-limited right to act as master) has expired.
+//
+//   - To test whether it reaches the controllers, the master uses that request and not its heartbeats. Reason: only the
+//     controllers' leader can answer the request. Any controller answers heartbeats, even one that is itself cut off.
 package replication

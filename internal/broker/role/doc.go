@@ -61,8 +61,8 @@
 // Only a master can serve some requests, such as sends. Another broker that receives such a request can forward it to
 // the master. The code is in forward.go.
 //
-// The exception is a replaced master that is still in the in-sync set. It forwards only oneway requests, because a
-// request that needs a response would hang:
+// A replaced master that is still in the in-sync set forwards only oneway requests. A request that needs a response
+// would hang:
 //  1. The replaced master forwards a send to the new master.
 //  2. The new master waits until all in-sync replicas have copied the message.
 //  3. The replaced master is one of these replicas, but it copies nothing until it has been reopened as a slave.
@@ -105,10 +105,10 @@
 //     (failover.callControllers). Reason: a frozen controller then delays nothing. Every controller passes the request
 //     on to the controllers' leader, which accepts it only once.
 //
-//   - A slave that fails to apply a change to its tables reports itself as suspect, although it has lost no messages
-//     (failover.watchTables). Reason: a broker with outdated tables must not be elected, and controllers of earlier
-//     releases would not understand a new flag for this fault. The broker can still be elected if an operator forces
-//     it, or if the group has no other broker.
+//   - A slave with outdated tables must not be elected. So a slave that fails to apply a change to its tables reports
+//     itself as suspect, although it has lost no messages (failover.watchTables). Reason: controllers of earlier
+//     releases would not understand a separate flag for this fault. The slave can still be elected if an operator
+//     forces the election, or if the group has no other broker.
 //
 //   - A slave keeps track of the pending transactions (transaction/follow.go). Reason: as a new master, it must accept
 //     commits and rollbacks at once.

@@ -32,9 +32,9 @@ import (
 //
 // A follower becomes the master without closing its store.
 //
-// A replaced master must be reopened: it closes, opens again and registers again, while the process keeps running (see
-// ReopenError). Its log, queues and tables may contain messages that the new master lacks. Reopening recovers the store
-// in the same way as a restart.
+// A master cannot become a follower in the same way, because its log, queues and tables may contain messages that the
+// new master lacks. So a replaced master is reopened (see ReopenError): the process keeps running, but the broker
+// closes, recovers its store as after a restart, and registers again.
 type failover struct {
 	*member
 	identity *replication.Identity
@@ -45,34 +45,36 @@ type failover struct {
 	// instance is a random id that tells the current run of the broker from its earlier runs. The broker chooses it
 	// when it starts, and saves it on its disk.
 	instance string
-	// previous holds the ids of the broker's earlier starts, separated by commas. The broker reads them from its disk.
+	// previous lets the controllers detect that this broker runs on an old copy of its data. It lists the values that
+	// failover.instance had at earlier starts, separated by commas, and is stored on disk (see replication.Saved).
 	//
-	// The controllers use this list of start ids to detect a broker that runs on an old copy of its data. For example,
-	// the controllers have seen the starts A and B, and the disk is then restored from a copy made before B. The broker
-	// now reports only A, so the controllers know that its data is old. See replication.Saved.
+	// For example, the broker starts with the instance A, and later with B. Its disk is then restored from a backup
+	// that was made before B. The broker now reports only A. The controllers remember B, so they see that the data is
+	// old.
 	previous string
 	// suspect is the reason why this broker may have lost messages that it had confirmed, or "" if there is none. A
 	// broker with such a reason is called suspect.
 	suspect string
 	// asyncFlush is true if this broker confirms messages before they are on disk (ASYNC_FLUSH).
 	asyncFlush bool
-	// partialAcks is true if a master may acknowledge a message before all in-sync replicas have it
-	// (allAckInSyncStateSet=false). The master then needs a lease, which is the controllers' promise to elect no other
-	// master for a short time. See replication.Replica.Leased.
+	// partialAcks is true with the setting allAckInSyncStateSet=false. A master may then acknowledge a message before
+	// all in-sync replicas have it, but only while it has a lease (replication.Replica.Leased). A lease is the
+	// controllers' promise to elect no other master for a short time.
 	partialAcks bool
 
 	// savedLog is a copy of identity.Log, the id of the commit log, that any goroutine may read. All replicas of one
 	// log have the same id, and unrelated logs have different ids.
 	savedLog atomic.Pointer[string]
-	// noRoom is true if this broker is a replica that is being moved here from another server, and the master's log
-	// does not fit on the local disk. The method roomFor sets it. The broker's heartbeats then report the disk as full.
+	// noRoom is true if the master's log does not fit on this broker's disk. Heartbeats then report the disk as full,
+	// so the controllers rate this broker as unfit to be the master. The method roomFor checks the space only while
+	// this replica is being moved here from another server.
 	noRoom atomic.Bool
 
 	// Each field below limits how often one kind of fault is logged.
 	unreachable faultlog.Fault // The controllers cannot be reached.
 	foreign     faultlog.Fault // A controller that this broker contacts belongs to another cluster.
 	disk        faultlog.Fault // The disk of this master does not work.
-	kept        faultlog.Fault // All followers lag, but the controllers leave followers in the in-sync set.
+	kept        faultlog.Fault // Sends wait for lagging followers that the controllers keep in the in-sync set.
 	unelected   faultlog.Fault // This master has resigned, but no other master was elected.
 
 	// ready is closed when the controllers have admitted the broker to its broker group.
@@ -86,16 +88,19 @@ type failover struct {
 	lost chan struct{}
 	// handOver receives a value when the controllers want this master to hand over to another broker.
 	handOver chan struct{}
-	// fullSince is the time at which this master found its disk full. A master with a full disk may delete messages
-	// before they expire, but it is better that a broker with free space takes over. The controllers' health advice
-	// normally says whether there is such a broker. Without that advice, the master deletes nothing early until
-	// handOverWait has passed since fullSince.
+	// fullSince is the time at which this master found its disk full.
+	//
+	// A master with a full disk may free space by deleting messages before they expire. That loss is needless if a
+	// broker with free space can take over, and the controllers normally tell the master whether one can. If they do
+	// not tell it, the master waits for handOverWait after fullSince, and only then starts to delete.
 	//
 	// Only the store's cleaner uses the field, in mayRemoveEarly, so it needs no lock.
 	fullSince time.Time
-	// registration is the number that the controllers have assigned to the broker when it registered. The broker gets a
-	// new number each time it starts or reopens. It sends the number in heartbeats and in reports to the master, so
-	// that the receivers can recognize data from an earlier start. The field is set before f.ready is closed.
+	// registration numbers the runs of this broker: the controllers assign a new number each time the broker starts or
+	// reopens. The broker puts the number into its heartbeats and into its progress reports to the master. So the
+	// controllers and the master can recognize a heartbeat or report from an earlier run.
+	//
+	// The field is set before f.ready is closed.
 	registration int64
 
 	mu vsync.Mutex
@@ -117,27 +122,26 @@ type failover struct {
 	// failed is the error that failover.run has to return, or nil.
 	failed error
 	// logEndAtRoleStart is the offset at which the log ended when the broker took its current role. A new master delays
-	// requests such as pops and send-backs until its log is readable up to this offset (see failover.settling).
-	//
-	// The last messages of the log become readable only when the other replicas confirm them. A consumer may already
-	// have received such a message from the old master, and may send it back for a retry. The new master cannot create
-	// that retry until it can read the message.
+	// some requests, such as POP and retry requests, until its log is readable up to this offset (see
+	// failover.settling). For example:
+	//  1. A consumer receives a message from the old master.
+	//  2. This broker is elected. It has the message, but cannot read it until the other replicas have confirmed it.
+	//  3. The consumer asks for a retry of the message. The request has to wait until the message is readable.
 	logEndAtRoleStart int64
-	// registrations maps the id of each broker in the group to its newest registration number, as reported by the
-	// controllers. A broker gets a new number at each start.
+	// registrations lets a master recognize progress reports that a follower sent before it restarted. The map holds
+	// the newest registration number (see failover.registration) that the controllers have reported for each broker id.
 	//
-	// The master uses the map to keep a follower from joining the in-sync set because of an outdated progress report.
-	// For example, the map has 5, and a report carries the number 4. The follower sent that report before its restart,
-	// and may have had other data then, so the report does not count. The controllers check the number as well, and
-	// would not add the follower to the set with the number 4.
+	// For example, the map has the number 5 for a follower, and a report carries 4. The follower has restarted since
+	// that report, and may have other data now. So the master does not use the report to add the follower to the
+	// in-sync set. The controllers would refuse that change anyway, because they compare the numbers too.
 	registrations map[int64]int64
 
 	// stops is true once the broker has begun a planned stop. The broker's heartbeats pass this flag to the
 	// controllers.
 	stops atomic.Bool
-	// stopsSent counts the finished heartbeats, answered or failed, that have announced the planned stop. Before it
-	// stops, the broker waits briefly until it has sent one to each controller. A controller that misses the
-	// announcement could mistake the stop for a failure.
+	// stopsSent counts the heartbeats that have announced the planned stop, whether they succeeded or failed. The
+	// method leave waits briefly until the count reaches the number of controllers. Without that wait, a controller
+	// could miss the announcement and mistake the stop for a failure.
 	stopsSent atomic.Int32
 }
 
@@ -172,8 +176,8 @@ func (f *failover) open(
 		return err
 	}
 	f.savedLog.Store(new(f.identity.Log))
-	// When the broker is reopened, d.Reopened may say that the log must be truncated, or that confirmed messages may be
-	// lost. Save these facts before acting on them, so that they survive a crash.
+	// The broker may have closed because its log must be truncated, or because it may have lost messages. That reason
+	// (d.Reopened) is only in memory. Save it before changing the log, so that it survives a crash.
 	if e := d.Reopened; e != nil && (e.truncate || e.suspect != "") {
 		if err := f.saveReopening(e); err != nil {
 			return err
@@ -216,9 +220,8 @@ func (f *failover) open(
 	st.SameBoot = f.identity.Boot == d.Boot.ID()
 	st.End = max(f.identity.End, 0)
 	st.Group = storeGroup{f}
-	// A consumer must not read a message that later disappears in a failover. So the option Wait hides each message
-	// from consumers until the replicas have confirmed it. With the option Keep, the message stays hidden even after
-	// its send has timed out.
+	// Hide each message from consumers until the replicas have confirmed it (Wait), even if its send has already timed
+	// out (Keep). An unconfirmed message could disappear in a failover after a consumer has read it.
 	f.replicas.release = store.Release{Wait: true, Keep: true}
 	master.Group = f
 	master.Timing = groupTiming
@@ -230,11 +233,10 @@ func (f *failover) open(
 	return nil
 }
 
-// saveReopening saves two facts in config/replica.json, so that the broker still knows them after a crash:
+// saveReopening writes to config/replica.json why the broker is being reopened, so that the reason survives a crash. It
+// takes these values from e, if e has them:
 //   - the offset at which the log must be truncated,
-//   - the reason why the broker may have lost messages.
-//
-// Both come from e, the error that made the broker close and open again, for example because its log was damaged.
+//   - the reason why the broker may have lost messages, such as a damaged log.
 func (f *failover) saveReopening(e *ReopenError) error {
 	change := func(s *replication.Saved) {
 		s.Suspect = cmp.Or(e.suspect, s.Suspect)
@@ -247,11 +249,10 @@ func (f *failover) saveReopening(e *ReopenError) error {
 	if !vfs.Exhausted(err) || !e.truncate || e.end >= 0 || !e.tooFarBehind {
 		return err
 	}
-	// The disk is too full to write config/replica.json. Delete this broker's log to free space, and try again. With an
-	// empty suffix, SetAside deletes the files instead of renaming them.
+	// The disk is too full to write config/replica.json, so make room by deleting this broker's log. The log was going
+	// to be deleted anyway: it cannot be continued, because the master has already removed the messages that come next.
 	//
-	// The broker would delete this log anyway when it reopens, because the log is too far behind: the master has
-	// already removed the messages that come next.
+	// With an empty suffix, SetAside deletes the files instead of renaming them.
 	if err := store.SetAside(f.d.FS, &f.d.Files, ""); err != nil {
 		return err
 	}
@@ -283,10 +284,12 @@ func (f *failover) logOpened() error {
 		return err
 	}
 	newest := f.identity.Epoch
-	// Check whether a Java broker has run on this store. Goddard writes each new epoch to config/replica.json first,
-	// and then to the epoch file. A Java broker writes only the epoch file, so it can leave a newer epoch there.
+	// If a Java broker has run on this store, assume that messages may be lost: a Java broker does not record its
+	// losses.
 	//
-	// After such a run, assume that messages may be lost, because a Java broker does not record its losses.
+	// The sign of a Java broker is an epoch that is in the epoch file, but is newer than the one in
+	// config/replica.json. Goddard never causes that, because it writes config/replica.json first. A Java broker writes
+	// only the epoch file.
 	if e := f.epochs.All(); len(e) > 0 && e[len(e)-1].Number > newest {
 		newest = e[len(e)-1].Number
 		f.suspect = cmp.Or(f.suspect, "its newest epoch is not known to it")
@@ -383,9 +386,8 @@ func (f *failover) masterAddr() string {
 	return f.master
 }
 
-// delaysMaster reports whether this broker is a replaced master that holds up the sends of the new master. It does so
-// while it is still in the in-sync set, because it copies nothing until it has been reopened as a follower. The result
-// is false if the broker is about to stop.
+// delaysMaster reports whether sends at the new master have to wait for this broker. That is the case if this broker is
+// the replaced master and is still in the in-sync set. The result is false if the broker is about to stop.
 //
 // While the result is true, this broker should not forward a client's send to the new master, because the client would
 // never get the response:
@@ -533,14 +535,13 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	if err := f.state.CatchUp(); err != nil {
 		return nil, err
 	}
-	// Refuse to become the master if this broker has failed to apply a change to its tables (topics, offsets and so
-	// on). The other brokers copy the master's tables, so the whole group would lose that change.
+	// Do not become the master if a change is missing from this broker's tables (topics, offsets and so on). The other
+	// brokers copy the master's tables, so the whole group would lose that change.
 	//
-	// The broker may become the master despite a missing change if the controllers elected it knowingly, for example
-	// because an operator forced the election. The broker assumes this if both conditions hold:
-	//   - It registered as suspect, so the controllers knew that it may have lost data.
-	//   - It has not had a complete copy of a master's tables since it was opened (WasComplete). Such a copy repairs
-	//     the reported loss, so a change that is missing afterwards is a new loss.
+	// The exception is a loss that the controllers have accepted, for example because an operator forced the election.
+	// They know of the loss if the broker reported one when it registered (f.suspect). But that report is out of date
+	// if the broker has since made a complete copy of a master's tables (WasComplete). A change that is missing after
+	// such a copy is a new loss.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}
@@ -549,8 +550,8 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	}
 	promoted := f.endsInMirror()
 	if len(f.epochs.All()) == 0 {
-		// The log has no epochs (terms of a master) yet, but it may already hold messages. Let the first epoch start
-		// where the log begins, so that every message belongs to an epoch.
+		// Normally a new epoch (the term of one master) starts at the end of the log. The first epoch starts at the
+		// beginning instead, so that any messages that are already in the log belong to an epoch too.
 		end = begin
 	}
 	if err := f.epochs.Begin(replication.Epoch{Number: epoch, Start: end}); err != nil {
@@ -599,13 +600,13 @@ func (f *failover) unready() string {
 	return ""
 }
 
-// refusalOfGroup tells the store's metrics whether the broker is writable. It returns nil if this broker can accept a
-// message now, or can forward it to the master. Otherwise it returns the reason for the refusal. It implements
-// store.Group.Refusal.
+// refusalOfGroup returns the reason why a send to this broker would be refused now. It returns nil if the broker can
+// store the message, or can forward it to the master. The result is used for the metric goddard_store_writable (see
+// store.Group.Refusal).
 func (f *failover) refusalOfGroup() error {
 	if f.mirroring.Load() {
-		// This broker is a mirror: it copies a broker of another cluster, and refuses all sends from clients. That is
-		// normal for a mirror and not a fault of the replica group, so report no error.
+		// A broker of a mirror only copies another cluster, and stores no messages from clients. That is not a fault,
+		// so the metric must not report one.
 		return nil
 	}
 	select {

@@ -13,17 +13,16 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// A mirror is a cluster that copies another cluster, the source cluster. Each broker of the mirror copies one broker
-// group of the source cluster. The copying ends when the mirror is promoted, which means that it takes over from the
-// source cluster. Only then does the broker register with the mirror's own controllers. From then on, the broker takes
-// part in elections like any other broker. The file failover.go describes these elections.
-//
-// Every message in a log must belong to an epoch, the term of one master. After an election, brokers compare their
-// epochs to find the part that their logs have in common. So the promotion puts all messages that the mirror has copied
-// into a single epoch, with the number protocol.MirrorEpoch.
+// This file handles a broker that belongs to a mirror. A mirror is a cluster that copies another cluster, its source.
+// Such a broker goes through these steps:
+//  1. It copies one broker group of the source. It is not registered with the mirror's controllers yet.
+//  2. The mirror is promoted, which means that it takes over from the source. The broker stops copying.
+//  3. The broker assigns all copied messages to one epoch (the term of one master), protocol.MirrorEpoch. Every message
+//     needs an epoch, because after an election, brokers compare epochs to find the common part of their logs.
+//  4. The broker registers with the mirror's controllers, and takes part in elections like any other (failover.go).
 
-// attachMirror prepares a broker of a mirror cluster to copy messages from the source cluster. It gives the broker's
-// store, which must be open, to the component that does the copying. On other brokers, attachMirror does nothing.
+// attachMirror passes the broker's open store to Deps.Mirror, which later copies the source cluster's messages into
+// that store. It does nothing if the broker has never been part of a mirror.
 func (f *failover) attachMirror() {
 	if m := f.d.Mirror; m != nil {
 		m.Attach(mirror.Member{
@@ -50,9 +49,8 @@ func (f *failover) runMirror(ctx context.Context) error {
 	return f.epochs.Begin(replication.Epoch{Number: protocol.MirrorEpoch})
 }
 
-// endsInMirror reports whether the log comes from a promoted mirror, and no elected master has continued it yet. All
-// messages in such a log were copied from another cluster, and protocol.MirrorEpoch is its only epoch. The result
-// changes over time:
+// endsInMirror reports whether this broker belongs to a mirror that has been promoted, and its log has not been
+// continued by an elected master yet. The result changes over time:
 //  1. It is false while the mirror copies, because the copied messages have no epoch yet.
 //  2. It becomes true at the promotion, which puts these messages into protocol.MirrorEpoch.
 //  3. It becomes false again when the log gets the epoch of an elected master.
@@ -61,9 +59,9 @@ func (f *failover) endsInMirror() bool {
 	return f.d.Mirror != nil && len(all) == 1 && all[0].Number == protocol.MirrorEpoch
 }
 
-// describeMirror sets the broker id that a broker of a mirror cluster reports to the name servers. A mirror has no
-// master, because all its brokers only copy another cluster. But admin tools send their requests only to masters, so
-// one broker in each group reports the id of a master.
+// describeMirror sets the broker id with which a broker of a mirror registers at the name servers. One broker of each
+// group uses the master's id, although a mirror has no real master. Otherwise admin tools could not work with the
+// mirror, because they send their requests only to masters.
 func (f *failover) describeMirror(b *registration.Broker) {
 	b.ID = f.d.Mirror.Standing().BrokerID
 	if b.ID == protocol.MasterID {
@@ -71,13 +69,12 @@ func (f *failover) describeMirror(b *registration.Broker) {
 	}
 }
 
-// mirrorPhase returns the phase of a broker that mirrors (copies) another cluster:
-//   - protocol.MirrorFollowing: it copies that cluster.
-//   - protocol.MirrorForwarding: it also serves clients, and forwards their writes to that cluster.
-//   - protocol.MirrorPromoted: it has taken over from that cluster.
+// mirrorPhase returns how far this broker's cluster, a mirror, has taken over from the source cluster that it copies:
+//   - protocol.MirrorFollowing: the mirror only copies the source.
+//   - protocol.MirrorForwarding: the mirror also serves clients, and forwards their writes to the source.
+//   - protocol.MirrorPromoted: the mirror has taken over, but this broker has not registered with the controllers yet.
 //
-// It returns "" if the broker is not part of a mirror. It also returns "" once the broker has taken over and has
-// registered with the controllers.
+// After that registration, the broker is an ordinary broker. For an ordinary broker, the result is "".
 func (m *member) mirrorPhase() string {
 	if !m.mirroring.Load() {
 		return ""
@@ -99,11 +96,11 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// The caller has the cluster key, so it is one of the mirror's own servers, such as the gRPC endpoint. It has
-		// already checked its client's rights. Only for such a caller may the request be signed with the mirror's
-		// credentials for the source cluster.
+		// Have the request signed with the mirror's credentials for the source cluster. router.Signer skips requests
+		// with the remark ForwardedMark, so clear the remark.
 		//
-		// router.Signer does not sign a request whose remark is ForwardedMark, so clear the remark.
+		// This is safe only because the caller has the cluster key. Such a caller is one of the mirror's own servers,
+		// such as the gRPC endpoint, and has already checked the rights of its client.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

@@ -56,8 +56,9 @@ type Deps struct {
 	// groups, and all of them report this id to the controllers.
 	Server string
 	// Groups is the number of broker groups that this server is configured to run. The broker reports it to the
-	// controllers, which keep one such number for the whole cluster (controller.State.GroupCount). They raise that
-	// number if Groups is higher.
+	// controllers when it registers. If the cluster's number of groups (controller.State.GroupCount) is lower, the
+	// controllers raise it. That number says how many groups each server runs, unless the groups are placed on only
+	// some of the servers.
 	Groups int
 	// Copying describes the move of a replica from another server to this one. The function may be nil. Its results:
 	//   - moving is true if this broker is such a replica, and so must first copy the master's log.
@@ -82,9 +83,11 @@ type Deps struct {
 	State      *state.State
 	Inventory  *inventory.Inventory
 	Background *background.Group
-	// Isolated is called repeatedly while this master is cut off from the cluster. By then, another broker may be the
-	// master and receive the new messages, so consumers should stop waiting here. The function wakes all pending pulls.
-	// The broker then refuses them, which makes the consumers look up the master again.
+	// Isolated wakes all pulls that wait for messages. The broker then refuses these pulls, which makes their consumers
+	// look up the master again.
+	//
+	// Role calls it repeatedly while this master is cut off from the cluster. Another broker may have been elected by
+	// then, and new messages would arrive there.
 	Isolated func()
 	// Subscription returns a client's subscription to a topic. The client is identified by the id of its connection.
 	// The result is nil if the broker knows no such subscription, or if the consumer group must not read the topic.
@@ -130,8 +133,8 @@ type member struct {
 	// forwarded is the number of client requests that this broker is forwarding to its master at the moment.
 	forwarded atomic.Int64
 	// dismissing is the set of client connections (*remoting.Conn) that Role.dismissLater will close after a delay.
-	// Closing helps a client that wanted the master, but reached this broker because DNS still had an old address for
-	// the master's host name. When the client reconnects, it looks up that name again.
+	// These clients want the master, but may have reached this broker through an outdated DNS entry. Closing a
+	// connection makes its client reconnect, and look up the master's host name again.
 	dismissing sync.Map
 
 	slave    slave
@@ -179,8 +182,8 @@ type mode interface {
 	// have delivered. These messages are already in its log, but they become readable only when the other replicas have
 	// confirmed them.
 	settling() bool
-	// inSync reports whether the slave with the given id counts as in sync. The second argument is the slave's lag in
-	// bytes.
+	// inSync reports whether the slave with the given id is in sync. With controllers, that means that the slave is in
+	// the in-sync set. Without controllers, it depends on the second argument, the slave's lag in bytes.
 	inSync(id, behind int64) bool
 	// unready returns the reason why the broker is not ready, for example that it is not in sync with its master. It
 	// returns "" if the broker is ready.
@@ -280,12 +283,11 @@ func (r *Role) Run(ctx context.Context) error {
 // Clients stay connected during the promotion. The slave may still hold client requests that it could not forward to
 // the old master. It serves these requests itself as soon as it is the master.
 //
-// When the broker's tables (topics, offsets and so on) are complete, promote calls checkReady. That function can report
-// two kinds of problem:
-//   - Its first result is a reason to refuse sends, for example that too few replicas are in sync. The broker still
-//     becomes the master, but answers sends with that error. A background task checks regularly whether the broker can
-//     accept sends again.
-//   - Its second result is an error that makes the promotion fail.
+// promote calls checkReady when the broker's tables (topics, offsets and so on) are complete. The results of checkReady
+// decide what happens next:
+//   - If the second result is not nil, the promotion fails with that error.
+//   - If the first result is not nil, the broker becomes the master, but refuses sends with that error. An example is
+//     that too few replicas are in sync. A background task checks regularly whether the broker can accept sends again.
 func (m *member) promote(kind Kind, checkReady func() (*protocol.Error, error)) error {
 	m.advance(following, promoting, ErrFollower)
 	if err := m.d.Assign(Identity{kind, protocol.MasterID}); err != nil {
@@ -347,9 +349,9 @@ func reopenForQueueType(err error) error {
 // when the other replicas confirm that they have stored them, too.
 func (r *Role) Settling() bool { return r.mode.settling() }
 
-// LacksTables reports whether the broker is a slave that has not copied the master's tables (topics, offsets and so on)
-// since it was opened. Its own tables may then be wrong, so it must refuse requests that need them, with ErrFollower.
-// Answering them could make a consumer skip messages:
+// LacksTables reports whether the broker must refuse requests that need its tables (topics, offsets and so on), with
+// ErrFollower. That is the case for a slave that has not yet copied the master's tables since the slave was opened. Its
+// own tables may be wrong, and an answer from them could make a consumer skip messages:
 //  1. A master loses its disk, and restarts as a slave with empty tables.
 //  2. A consumer with an old route asks this broker for its offset, and gets the answer "not found".
 //  3. The consumer acts as if its group were new. It may start at the end of the queue, and skip unread messages.
@@ -420,16 +422,15 @@ func (r *Role) Leave() { r.mode.leave() }
 // log.
 type ReopenError struct {
 	Reason string
-	// UseEdits tells the reopened broker to load state files, such as topics.json, that an operator has edited. A
-	// single broker cannot tell an edit from damage. So it accepts a changed file only if that file has changed on the
-	// other brokers of its group too:
-	//  1. An operator stops the brokers of a group, and edits a state file on each of them.
-	//  2. Each broker notices the change when it starts. At first, it loads its own duplicate of the file, which still
-	//     has the old content.
-	//  3. The broker asks the others whether their file has changed too. The changes need not be the same.
-	//  4. If any of them reports an unchanged file, the broker rejects the edit.
-	//  5. Otherwise, once a majority of the group (including this broker) has a changed file, the broker reopens with
-	//     UseEdits.
+	// UseEdits tells the reopened broker to load state files, such as topics.json, that an operator has edited.
+	//
+	// One broker alone cannot tell an edit from damage, so it asks the other brokers of its group:
+	//  1. An operator stops the brokers of a group, and edits topics.json on each of them. The edits may differ.
+	//  2. Each broker notices at its start that the file has changed. For now it uses the old content, from its second
+	//     copy of the file.
+	//  3. The broker asks the others whether their topics.json has changed too. If one of them says no, the broker
+	//     rejects the edit.
+	//  4. If a majority of the group, including this broker, has a changed file, the broker reopens with UseEdits.
 	//
 	// See inventory.Options.UseEdits.
 	UseEdits bool

@@ -24,9 +24,9 @@ const (
 	// adviceLifetime is how long a broker follows the latest advice from the controllers' leader. The advice says, for
 	// example, which slow brokers to keep out of the in-sync set.
 	//
-	// Advice must expire, because a new leader may run an older release that sends none. The broker would then follow
-	// the previous leader's advice forever. But the advice must outlast an election of the leader, during which no
-	// advice arrives.
+	// The time is long enough to last through the election of a new leader, during which no advice arrives. It is
+	// limited because the new leader may run an older release that sends no advice. The broker would otherwise follow
+	// the old leader's advice forever.
 	adviceLifetime = 5 * time.Second
 	// clockTolerance is how far a clock may differ from those of the other servers before it counts as wrong.
 	clockTolerance = 2 * time.Second
@@ -114,9 +114,9 @@ func (f *failover) healthReport() health.Report {
 
 // noteRoundTrip stores how long a heartbeat to a controller took.
 //
-// A heartbeat that failed before its timeout (failedEarly), such as a refused connection, says nothing about the speed
-// of the network. In that case noteRoundTrip only deletes the previous duration, so that health samples do not keep
-// reusing it while the controller is down.
+// failedEarly is true if the heartbeat failed quickly, for example because the controller is down and the connection
+// was refused. That duration says nothing about the speed of the network, so it is not stored. The controller's
+// previous duration is deleted too, so that health reports do not keep repeating an old value.
 func (v *vitals) noteRoundTrip(controller string, took time.Duration, failedEarly bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -30,9 +30,9 @@ func (s *State) Lacks() []protocol.Lack {
 	return lacks
 }
 
-// Compare asks the master for its state, and returns the reasons why this broker cannot replace it without losing data.
-// It checks each [Table] that has a Compare function, and blocks while it sends requests. [State.Lacks] returns the
-// reasons that can be found without asking the master.
+// Compare compares this broker's tables with the master's, and returns what this broker lacks to replace the master
+// without losing data. It calls the Compare function of each [Table] that has one. These functions send requests to the
+// master, so Compare blocks. For the checks that need no request, see [State.Lacks].
 func (s *State) Compare(ctx context.Context, m Master) (lacks []protocol.Lack) {
 	if !m.Copying() || !s.Copied() {
 		err := errors.New("the messages and topics of the master are not being copied, or are far behind")

@@ -5,9 +5,9 @@
 // planned switch makes the replica or mirror the new master. A mirror is a broker that copies a master in another
 // cluster.
 //
-// Before a switch, the broker checks each part of its state, by calling the Compare function of every registered
-// state.Table. To be called in the same way, this package's check is wrapped in a state.Table (see Queues.Table). That
-// table holds no data, and has no callback other than Compare.
+// Before a switch, the broker calls the Compare function of each table that is registered with package state. This
+// package has no data to register. But Queues.Table returns a state.Table with only a Compare function, so that the
+// check of the messages runs together with the others.
 //
 // The master may be a Java broker or run an earlier release of Goddard. The check sends only requests that these
 // brokers also serve.

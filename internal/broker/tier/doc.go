@@ -20,9 +20,9 @@
 //  3. The master appends a record to its log that announces the new object.
 //  4. When that record is committed, the master and each replica add the object to their catalog.
 //
-// Brokers use only objects that are in the catalog. This makes it harmless if an old master has not noticed a failover
-// and keeps uploading. It can no longer commit changes to the catalog, so its new objects stay unused, and the next
-// master deletes them.
+// A replaced master may not have noticed the failover, and may keep uploading. That does no harm, because brokers use
+// only objects that are in the catalog. The replaced master can no longer commit a record, so its new objects never
+// enter the catalog. The next master deletes them.
 //
 // A broker removes a log file only when all messages of tiered topics in that file are safe in the archive. It checks
 // two conditions:

@@ -63,8 +63,8 @@ func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 		return nil, err
 	}
 	template := t.names.Get(s.Template)
-	// The Java client 4.3.0 calls the default template AUTO_CREATE_TOPIC_KEY instead of TBW102. Use TBW102 for it,
-	// unless an operator has created a template topic that really has the name AUTO_CREATE_TOPIC_KEY.
+	// The Java client 4.3.0 asks for the template AUTO_CREATE_TOPIC_KEY, where other clients ask for TBW102. Treat the
+	// two names as the same, unless an operator has created a template named AUTO_CREATE_TOPIC_KEY.
 	if s.Template == protocol.TopicOldDefault && (template == nil || !protocol.CanInherit(template.Perm)) {
 		s.Template = protocol.TopicDefault
 		template = t.names.Get(s.Template)
@@ -119,9 +119,9 @@ func (t *Table) EnsureRetry(group string, queues int32, order bool, sysFlag int3
 	return t.EnsureRetryIf(func(string) bool { return true }, group, queues, order, sysFlag)
 }
 
-// EnsureRetryIf is like EnsureRetry, but creates no retry topic for a consumer group that has just been deleted. If the
-// topic is missing, it calls exists(group) with the lock of the topic table held. If the group is gone, it creates
-// nothing and returns nil.
+// EnsureRetryIf is like EnsureRetry, but it creates a missing retry topic only if exists(group) is true. Otherwise it
+// returns nil. This keeps it from creating a retry topic for a consumer group that has just been deleted. The callback
+// runs with the lock of the topic table held.
 //
 // EnsureRetry and EnsureRetryIf both return nil for a group whose name contains "/", because the name of a retry topic
 // must not contain that character.

@@ -23,9 +23,9 @@
 //   - Copied data keeps its upgrade status (finished or unfinished). A slave gets the status from its master. A mirror
 //     gets it from the source cluster. A restored store gets it from the backup.
 //
-//   - A cluster that was made by adding controllers to an existing broker group does not count as new. If that original
-//     group has already finished its upgrade, the cluster finishes without waiting for Config.Delay. A group that joins
-//     the cluster later has no such effect, even if its own upgrade is finished.
+//   - A cluster does not count as new if it was made by adding controllers to an existing broker group. It finishes its
+//     upgrade without waiting for Config.Delay if that group had already finished its own. Only this first group
+//     matters: the upgrade status of groups that join later does not finish the cluster's upgrade.
 //
 // In a cluster with controllers, the controllers finish the upgrade for all broker groups at once. Each master then
 // allows its group to write the data format of the new version.

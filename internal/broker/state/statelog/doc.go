@@ -12,18 +12,13 @@
 // a change gets its response once the record is committed.
 //
 // A state record describes one change. It consists of the record's kind, a newline, and the complete new state of the
-// changed item, usually in JSON. For example, the record for a changed topic contains all settings of the topic. So it
-// is safe to apply a record twice.
-//
-// A master starts to write state records when the first slave asks for a copy of its tables. So a broker without slaves
-// writes none.
+// changed item, usually in JSON. For example, the record for a changed topic contains all settings of the topic.
 //
 // # Decisions
 //
-// The design rests on three decisions:
-//
-//   - A slave copies all tables when it connects, with the code in broker/state/copy.go. The copy includes every
-//     earlier change, so the master does not have to write state records while it has no slave.
+//   - A master writes no state records until the first slave asks for a copy of its tables. So a broker without slaves
+//     writes none. Earlier changes need no records, because a slave copies all tables when it connects
+//     (broker/state/copy.go).
 //
 //   - A state record contains the complete new state of an item, so applying it twice does no harm. A slave therefore
 //     needs no version numbers to track what it has applied. It only keeps a log position from which to continue.
@@ -44,10 +39,10 @@ const (
 	Lock    = "lock"    // the queue locks of a client
 	Delay   = "delay"   // the delivery progress of delayed messages
 	Timer   = "timer"   // the delivery progress of timed messages
-	// Mark is a kind of record whose content a slave may skip if it does not understand it. It has two uses.
+	// Mark is a kind of record that a slave skips if it does not understand the content. It has two uses.
 	//
-	// First, Mark lets a release add a table without breaking older slaves, which would fail on an unknown kind of
-	// record. The master wraps each record of the new kind in a Mark record:
+	// First, a new release can add a table without breaking older slaves. Such slaves would fail on the table's new
+	// kind of record, so the master wraps each of these records in a Mark record:
 	//   - A slave that knows the new kind applies the inner record.
 	//   - An older slave skips the record, and misses the change. So use Mark in this way only if a broker can work
 	//     without the added table.
