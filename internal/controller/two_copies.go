@@ -5,10 +5,9 @@ package controller
 
 // This file keeps messages on at least two brokers for as long as possible.
 //
-// A master that has lost contact with all its followers asks the controllers whether it may continue without them. The
-// controllers agree once they too find that the followers are gone. Until then, producers wait. The reason is that the
-// fault may be at the master, for example in its network link. Messages that only this master stores would then be at
-// risk.
+// A master that has lost contact with all its followers asks the controllers whether it may continue without them. But
+// the fault may be at the master, for example in its network link, and messages that only this master stores would be
+// at risk. So the controllers agree only when they also find that the followers are gone. Until then, producers wait.
 //
 // To limit the producers' wait, the followers count as gone once none of them has copied anything for 10 s
 // (unreachableAfter), even if they still send heartbeats.
@@ -35,13 +34,13 @@ const (
 	// strandedAfter is how long the controllers wait before they replace a master whose followers are alive but receive
 	// nothing. After this time, the controllers assume that the fault is at the master.
 	strandedAfter = 4 * time.Second
-	// unreachableAfter is how long the controllers keep followers in the in-sync set if these followers send
-	// heartbeats, but copy nothing. After this time, the master may continue without them.
+	// unreachableAfter limits how long producers wait for followers that send heartbeats, but copy nothing. After this
+	// time, the controllers let the master remove these followers from the in-sync set.
 	//
-	// The value is longer than strandedAfter, so that the controllers try another master first. Both times count from
-	// the start of the outage:
-	//  1. At 4 s (strandedAfter), the controllers replace the master.
-	//  2. At 10 s, if the followers still copy nothing, the new master continues alone.
+	// It is longer than strandedAfter, so that the controllers first try another master:
+	//  1. At 0 s, the followers stop copying.
+	//  2. At 4 s (strandedAfter), the controllers replace the master.
+	//  3. At 10 s (unreachableAfter), if the followers still copy nothing, the new master continues alone.
 	unreachableAfter = 10 * time.Second
 )
 
@@ -55,36 +54,34 @@ type loneMaster struct {
 	// logEnds maps each broker id to the end offset of that broker's log. It is updated at each request of the master.
 	// A higher offset at the next request shows that a follower is still copying.
 	logEnds map[int64]int64
-	// copyingUntil is the start of the followers' stall: the time after which they count as copying nothing (see
-	// stalled). The controller postpones it in two cases:
-	//   - A follower's log has grown.
-	//   - An in-sync follower reports a hung disk operation. That follower waits for its own disk, so its lack of
-	//     progress does not show that the master is unreachable.
+	// copyingUntil is the time until which the controller assumes that the followers are still copying.
+	// Liveness.stalled measures the outage from this time on.
 	//
-	// The new value is the present time plus twice that follower's disk sync time, so that a slow disk can finish its
-	// next write. For example, if a sync takes 300 ms, the value becomes now + 600 ms.
+	// The controller moves the time forward whenever a follower's log has grown. It also does so while an in-sync
+	// follower reports a hung disk operation, because the follower's disk is then at fault and not the master.
+	//
+	// The new time allows for two of the follower's disk syncs, so that a slow disk can finish its next write. For
+	// example, if a sync takes 300 ms, copyingUntil becomes now + 600 ms.
 	copyingUntil time.Time
-	// replacedEpoch is the epoch of the master that the controller has decided to replace, or 0 before that decision.
-	// The controller replaces only one master per outage. If the followers receive nothing from the next master either,
-	// the cause is elsewhere.
+	// replacedEpoch keeps the controller from replacing more than one master in the same outage. If the followers
+	// receive nothing from the second master either, another change would not help. The value is the epoch of the first
+	// master that the controller has decided to replace, or 0 before that decision.
 	replacedEpoch int32
 }
 
-// Keep checks a request e in which a master asks to remove all its followers from the in-sync set. It returns the ids
-// of the followers that must stay in the set, because they may still be running. For any other request, Keep returns
-// nil.
+// Keep returns the ids of the followers that must stay in the in-sync set, although the master's request e asks to
+// remove all followers. A follower must stay if it may still be running. For any other request, Keep returns nil.
 //
-// If trustTimeouts is true, a follower whose heartbeat has timed out counts as failed, and may leave the set. The
-// caller passes false if this controller may itself be cut off from the network, because a missing heartbeat then
-// proves nothing.
+// If trustTimeouts is true, Keep treats a follower whose heartbeat has timed out as failed. If it is false, Keep
+// assumes that such a follower still runs. Pass false if this controller may itself be cut off from the network,
+// because a missing heartbeat then proves nothing.
 func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trustTimeouts bool) (kept []int64) {
 	master := g.Replica(g.Master)
 	if master == nil || e.Epoch != g.Epoch || e.SetEpoch != g.SetEpoch || !slices.Equal(e.InSync, []int64{g.Master}) {
 		return nil
 	}
-	// master.Lease is true if the master runs with allAckInSyncStateSet=false. Such a master acknowledges messages
-	// without waiting for the whole in-sync set. So let the followers leave: keeping them in the set would not protect
-	// the messages.
+	// Keep no followers if the master runs with allAckInSyncStateSet=false (master.Lease). Such a master does not wait
+	// for the whole in-sync set, so keeping followers in the set would not protect the messages.
 	if master.Lease {
 		return nil
 	}
@@ -152,9 +149,10 @@ func (l *Liveness) stranded(now time.Time, g *Group) bool {
 	return m.replacedEpoch == g.Epoch
 }
 
-// proposeSet handles a master's request e to change the in-sync set: it proposes the change to raft, and passes the
-// result to the callback. If the master asks to remove all its followers, Liveness.Keep decides which of them stay, so
-// that new messages still get a second copy.
+// proposeSet proposes a master's request e to change the in-sync set to raft, and calls done with the result.
+//
+// If the master asks to remove all its followers, some of them may stay in the set anyway (see Liveness.Keep). New
+// messages then still get a second copy.
 func (reg *registry) proposeSet(e *Alter, arrived time.Time, done func(Result)) {
 	now := time.Now()
 	var kept, before []int64
@@ -168,19 +166,18 @@ func (reg *registry) proposeSet(e *Alter, arrived time.Time, done func(Result)) 
 		// The followers that the master wants to remove still seem to run. But they may have crashed a moment ago,
 		// before the controller could notice. So delay the answer and check again.
 		//
-		// The first pause is only 1 ms, because producers are waiting, and the controller notices a crash within
-		// milliseconds. Later pauses grow up to one raft tick (50 ms).
+		// Check again after 1 ms at first, because producers are waiting, and a crash is usually noticed within
+		// milliseconds. The pauses then grow, up to one raft tick (50 ms).
 		pause := min(max(now.Sub(arrived), time.Millisecond), tick)
 		time.AfterFunc(pause, func() { reg.consensus.call(func() { reg.proposeSet(e, arrived, done) }) })
 		return
 	}
-	// If followers must stay in the in-sync set (kept), do not refuse the master's request to remove them. Add them to
-	// the requested set, and let the request succeed. This is safe, because the master uses the set in the response,
-	// and not the set that it asked for.
+	// Let the request succeed, but with the followers that must stay added to the new set. The master learns from the
+	// response which brokers are really in the set.
 	//
-	// A refusal would leave the version of the set (SetEpoch) unchanged. A delayed duplicate of the request would then
-	// still be valid, and could remove the followers without the master's knowledge. A success increases the version,
-	// which makes all duplicates invalid.
+	// Refusing the request would be unsafe, because a delayed duplicate of it could later remove the followers without
+	// the master's knowledge. A successful request increases the version of the set (SetEpoch), which makes all its
+	// duplicates invalid.
 	e.InSync = append(e.InSync, kept...)
 	reg.proposer.propose(Event{Alter: e}, func(r Result) {
 		if r.Err == nil {

@@ -18,16 +18,17 @@ import (
 )
 
 const (
-	// reportLifetime is how long the controller uses the health report from a broker's last heartbeat.
+	// reportLifetime is how long the controller keeps using the health report from a broker's last heartbeat.
 	//
-	// A slow server's heartbeats often arrive late, and the health check can detect that server only while it has a
-	// report from it. So the value is longer than the heartbeat timeout (masterTimeout).
+	// It is longer than the heartbeat timeout (masterTimeout), because the heartbeats of a slow server often arrive
+	// late. If the server's report expired between two heartbeats, the health check could not detect that the server is
+	// slow.
 	reportLifetime = 3 * time.Second
-	// verdictLifetime is how long the result of a health check stays valid. An older result is not sent to brokers.
+	// verdictLifetime keeps a controller from sending an old result of the health check to the brokers.
 	//
-	// The check normally runs several times a second, so an older result means that this controller was blocked,
-	// probably by its disk. The other controllers may have elected a new leader meanwhile. The old result could
-	// contradict what that leader tells the brokers.
+	// The check normally runs several times a second. If its last result is older than verdictLifetime, this controller
+	// was blocked, probably by its disk. Another controller may have become the leader meanwhile, and the old result
+	// could contradict what the new leader tells the brokers.
 	verdictLifetime = time.Second
 )
 
@@ -55,9 +56,9 @@ func (l *Liveness) Judge(now time.Time, s *State) bool {
 			}
 			b := health.Broker{ID: r.ID, Server: serverOf(r), Master: r.ID == g.Master, Report: new(c.Health)}
 			if b.Master {
-				// If the followers cannot copy from this master, count the length of that outage as their lag. The lag
-				// that the master reports may not show the outage. The master measures how long new messages take to
-				// reach a follower, so without new messages it measures nothing.
+				// The master measures its followers' lag only with new messages, so the lag in its report may not show
+				// that the followers have stopped copying. Raise the lag to at least the time for which they have
+				// copied nothing.
 				stalled := l.stalled(now, g).Milliseconds()
 				b.LagMillis = max(b.LagMillis, stalled)
 				b.LagFloorMillis = max(b.LagFloorMillis, stalled)
@@ -95,10 +96,11 @@ func (l *Liveness) handicapOf(now time.Time, g *Group, r *Replica) handicap {
 	return healthy
 }
 
-// healthier reports whether broker a is healthier than broker b. This is true in two cases:
-//   - Broker a has the better rating. From best to worst, the ratings are healthy, impaired and disabled.
-//   - Both are healthy, or both are impaired, but only a has free disk space. The disk usage of a must be well below
-//     its limit, and that of b above its limit.
+// healthier reports whether broker a is healthier than broker b.
+//
+// The rating decides first: healthy is better than impaired, and impaired is better than disabled. If both brokers are
+// healthy, or both are impaired, disk space decides: a is healthier if its disk usage is well below its limit, while
+// the disk usage of b is above its limit.
 //
 // The controllers replace a master if another broker is healthier. So code that changes the master for another reason,
 // such as balancing, must not choose a less healthy broker. The controllers would undo that change at once.
@@ -107,9 +109,9 @@ func (l *Liveness) healthier(now time.Time, g *Group, a, b *Replica) bool {
 	if ratingA != ratingB || ratingA == disabled {
 		return ratingA < ratingB
 	}
-	// Both brokers have the same rating, so compare their disk usage. The rating alone can hide a nearly full disk,
-	// because health.Judge can rate only a minority of the servers as impaired. For example, if two of three servers
-	// lack space, at most one is rated impaired.
+	// A broker can be rated healthy although its disk is nearly full, because health.Judge rates only a minority of the
+	// servers as impaired. For example, if two of three servers lack space, at least one of the two stays healthy. So
+	// compare the disk usage directly.
 	return health.LacksRoom(&l.contactOf(now, g, b).Health) && health.HasRoom(&l.contactOf(now, g, a).Health)
 }
 
@@ -166,14 +168,14 @@ func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 	return t.relief
 }
 
-// startingSet returns the in-sync set with which a new master begins. It takes the given live brokers, and leaves out
-// those that would slow the new master down:
+// startingSet returns the in-sync set with which a new master begins. The set consists of the given live brokers,
+// except those that would slow the new master down:
 //   - A broker whose server is slow.
-//   - The old master, if it is unhealthy. A replaced master must reopen its store before it can copy messages. The new
-//     master should not have to wait while an unhealthy server does that.
+//   - The old master, if it is unhealthy. It cannot copy messages until it has reopened its store, and sends would have
+//     to wait for that.
 //
-// The set needs at least two members, or more if the new master requires more copies (MinCopies). If too few brokers
-// would remain, startingSet leaves none out.
+// If too few brokers would remain, startingSet returns all live brokers. The minimum is two, or the number of copies
+// that the new master requires (MinCopies) if that is higher.
 func (l *Liveness) startingSet(now time.Time, g *Group, master *Replica, live []*Replica) []int64 {
 	prompt := slices.DeleteFunc(slices.Clone(live), func(r *Replica) bool {
 		if r == master {
@@ -236,9 +238,9 @@ func (l *Liveness) compareCandidates(now time.Time, g *Group, a, b *Replica) int
 	} else if l.preferable(now, g, b, a) {
 		byHealth = 1
 	}
-	// Normally, health counts more than the length of the log. But with allAckInSyncStateSet=false (r.Lease), a master
-	// may acknowledge a message before all in-sync replicas have it. The shorter log may then lack acknowledged
-	// messages, so the length counts more if any broker of the group has that setting.
+	// Normally every in-sync replica has all acknowledged messages, so choose by health first. With
+	// allAckInSyncStateSet=false (r.Lease), a shorter log may lack acknowledged messages. So if any broker of the group
+	// has that setting, choose by the length of the log first.
 	if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Lease }) {
 		return cmp.Or(byLog, byHealth)
 	}
@@ -258,7 +260,7 @@ func (l *Liveness) MissesMajority(now time.Time, s *State) bool {
 			}
 		}
 	}
-	// Return early in the usual case. A single late server is no sign that this controller's own link has failed.
+	// Usually at most one server's heartbeats are overdue, which points to that server and not to this controller.
 	if len(late) < 2 {
 		return false
 	}

@@ -33,15 +33,15 @@ import (
 //     server.
 
 const (
-	// queryWait is the longest time that a client's query waits for a missing broker to register. It is shorter than
-	// the 3 s after which Java clients give up.
+	// queryWait is the longest time that a client's query waits for a missing broker to register. The name server must
+	// answer before Java clients give up, which they do after 3 s.
 	queryWait = 2 * time.Second
-	// outdatedTime is how long the route table may disagree with the controller about a master. After that time, the
-	// routes count as outdated, and clients are sent to another name server. In an ordinary election, the new master
-	// registers within this time, so the clients stay.
+	// outdatedTime is how long the name server tolerates a wrong or missing master in its routes. After that time, it
+	// treats its routes as outdated, and sends its clients to another name server. The delay keeps an ordinary election
+	// from sending the clients away, because the new master registers sooner than that.
 	outdatedTime = time.Second
-	// clientTime is how long a client's connection stays open while the routes are outdated. The name server then
-	// closes the connection, so that the client asks another name server.
+	// clientTime is how long a name server with outdated routes waits before it closes a client's connection. Closing
+	// makes the client ask another name server.
 	clientTime = 500 * time.Millisecond
 	// checkEvery is how often watchRoutes compares the route table with the masters that the controllers have elected.
 	checkEvery = 250 * time.Millisecond
@@ -73,8 +73,9 @@ type masterCheck struct {
 	// controller.
 	masters Masters
 	last    comparison
-	// since is when the routes became doubtful, or zero if they are not. They are doubtful while they disagree with the
-	// elected masters, or while this server's controller has no contact with the raft leader.
+	// since is when the name server first found that its routes may be wrong, or zero if they seem right. They may be
+	// wrong if they disagree with the elected masters, or if this server's controller has no contact with the raft
+	// leader. If that lasts for outdatedTime, the name server treats the routes as outdated.
 	since time.Time
 	// waitUntil is the time until which route queries may wait for brokers that have not registered yet.
 	waitUntil time.Time
@@ -103,9 +104,10 @@ func (s *Server) SetMasters(masters Masters) {
 	close(m.mastersSet)
 }
 
-// compare compares the route table with the masters that the controllers have elected. Its two results are independent:
-//   - wait is true if the caller should delay route queries, because a missing broker is expected to register soon.
-//   - outdated says why the routes count as outdated. It is nil if they do not.
+// compare compares the route table with the masters that the controllers have elected. It answers two separate
+// questions:
+//   - Should route queries wait? wait is true if a missing broker is expected to register soon.
+//   - Should clients ask another name server? If so, outdated is the reason. Otherwise it is nil.
 func (m *masterCheck) compare() (wait bool, outdated error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -151,19 +153,22 @@ type comparison struct {
 	// noLeader is true if this process's controller has no contact with the raft leader of the controllers. The
 	// controller may then have missed the election of a new master.
 	noLeader bool
-	// noMaster names a broker group whose routes lack a usable master, or is "" if there is no such group. Either the
-	// group has no elected master, or that master has not yet registered all its topics here. Only groups that are in
-	// the route table count.
+	// noMaster is the name of a broker group for which the route table has no usable master, or "" if there is no such
+	// group. The cause is one of these:
+	//   - The group has no elected master.
+	//   - The elected master has not registered here yet, or has not registered all its topics.
+	//
+	// A group that is not in the route table at all is counted in comparison.absent instead.
 	noMaster string
-	// absent counts the broker groups that are not in the route table at all. Such a group may never register here,
-	// because it may use other name servers, or may no longer exist. So queries wait for it only briefly, and its
-	// absence does not make the routes outdated.
+	// absent counts the broker groups that the controllers know, but that are not in the route table at all. Queries
+	// wait only briefly for such a group, and the routes do not become outdated because of it. The group may never
+	// register here: it may use other name servers, or may no longer exist.
 	absent int
 }
 
-// initialTopics is used to recognize a master that has not finished registering its topics. A new master's first
-// registration has only this many topics: one named after the cluster, and one named after the broker group. A master
-// that has finished registering has more, because it adds the system topics.
+// initialTopics is the number of topics in a new master's first registration: one named after the cluster, and one
+// named after the broker group. A complete registration always has more, because it includes the system topics. So a
+// master with no more than initialTopics topics has not finished registering.
 const initialTopics = 2
 
 // compare returns the difference between the route table and the elected masters. The given map holds the address of
@@ -182,8 +187,8 @@ func (t *routeTable) compare(masters map[string]string) (c comparison) {
 	return c
 }
 
-// query wraps the handler of a request that reads the route table. It returns an entry for the request dispatcher
-// (package router). The wrapper adds these steps:
+// query returns the router.Route for a request that reads the route table, such as a client's route query. The
+// router.Route calls the given handler through a wrapper, which adds these steps:
 //   - It records the connection as a client's connection, for closeClients.
 //   - It delays the request for at most queryWait if a missing broker is expected to register soon.
 //   - It adds protocol.OutdatedField to the response if the routes are outdated. The field tells the client that
@@ -273,8 +278,7 @@ func (s *Server) watchRoutes(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		// It is safe to read masterCheck.masters without locking masterCheck.mu. SetMasters writes the field only once,
-		// and the select at the start of this function has waited for that write.
+		// masterCheck.masters needs no lock here: it never changes after mastersSet has been closed.
 		if masters, known := s.masterCheck.masters(); known {
 			s.table.forgetLostGroups(masters)
 		}
@@ -292,13 +296,13 @@ func (s *Server) watchRoutes(ctx context.Context) {
 // closeClients closes the connections of clients, so that they send their next route query to another name server. It
 // skips registered brokers. It also skips Go clients, which switch to another name server by themselves.
 //
-// Call closeClients repeatedly while the routes are outdated. It closes a connection only if all its requests are
-// answered, and an earlier call saw the connection at least 500 ms ago (clientTime). The result maps each connection id
-// to the time when the connection was first seen. Pass this map to the next call as firstSeen.
+// Call closeClients repeatedly while the routes are outdated, and pass the result of each call to the next one as
+// firstSeen. That map records when each connection was first seen. A connection is closed once it was first seen at
+// least 500 ms ago (clientTime), and all its requests are answered.
 //
-// If closeUnused is true, closeClients also closes connections on which nothing was ever sent. Java clients of version
-// 5 open such connections: after a name server has disconnected them, they reconnect to it every 3 s. If that
-// connection stayed open, the client could use it for its next query, and get the outdated routes again.
+// If closeUnused is true, closeClients also closes connections that have never sent anything. This is for Java clients
+// of version 5, which reconnect every 3 s to a name server that has disconnected them. Such a client could otherwise
+// send its next query over the new connection, and get the outdated routes again.
 func (s *Server) closeClients(firstSeen map[uint64]time.Time, closeUnused bool) map[uint64]time.Time {
 	now := time.Now()
 	open := map[uint64]time.Time{}

@@ -42,10 +42,10 @@ const (
 	// maxRedirectBytes is the size of the largest body of SET_REDIRECT.
 	maxRedirectBytes = 1 << 20
 	// redirectTimeout is how long this name server waits for a response after it has forwarded a client's query to
-	// another cluster. It is shorter than the timeout of Java clients, which is 3 seconds.
+	// another cluster. Java clients give up after 3 s, so the shorter timeout lets them still receive the error.
 	redirectTimeout = 2500 * time.Millisecond
-	// maxRedirected limits the client queries that this name server forwards to another cluster. At most this many
-	// queries may wait for a response at the same time.
+	// maxRedirected is how many forwarded queries may wait for the other cluster's response at the same time. The name
+	// server answers further queries with an error.
 	maxRedirected = 10_000
 )
 
@@ -234,8 +234,8 @@ func (r *redirect) ask(req *remoting.Command) *remoting.Command {
 		return router.RefusalOf(fmt.Errorf("pass the query on to %s: %w", r.To, err))
 	}
 	body := resp.Body
-	// The mirror has answered in standard JSON, because the forwarded query carried this server's protocol version. A
-	// client older than 4.9.4 needs RocketMQ's old JSON dialect, so convert the route for such a client.
+	// Clients older than 4.9.4 need routes in RocketMQ's old JSON dialect, so convert the route for them. The mirror
+	// has answered in standard JSON, because it saw the version of this name server and not that of the client.
 	if req.Code == protocol.GetRouteInfoByTopic && req.Version < protocol.V4_9_4 &&
 		req.Fields.Text("acceptStandardJsonOnly") != "true" {
 		var data protocol.TopicRouteData
@@ -246,9 +246,11 @@ func (r *redirect) ask(req *remoting.Command) *remoting.Command {
 	return &remoting.Command{Code: resp.Code, Remark: resp.Remark, Fields: resp.Fields, Body: body}
 }
 
-// SiteFiles returns the paths of the files that hold the name server's key-value settings and its redirect (the cluster
-// to which it forwards clients' queries). When this cluster restarts as a mirror of another cluster, package oldsite
-// renames these files, so that the name server no longer uses them.
+// SiteFiles returns the paths of the files in which the name server keeps data between restarts: its key-value
+// settings, and the addresses to which it forwards queries (the redirect). The list includes the .bak copies.
+//
+// When a cluster restarts as a mirror of another cluster, this data no longer applies. Package oldsite then renames the
+// files.
 func SiteFiles(cfg *Config) []string {
 	kv := cfg.Files.KV
 	if kv == "" {

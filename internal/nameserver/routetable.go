@@ -29,8 +29,7 @@ import (
 type routeTable struct {
 	// changeMu lets only one change of the table run at a time. It is locked before mu.
 	changeMu vsync.Mutex
-	// steps counts the topics that changes have handled, so that pauseLocked can let queries run after every 256
-	// topics. It is guarded by changeMu.
+	// steps counts the calls of pauseLocked, which lets queries run at every 256th call. It is guarded by changeMu.
 	steps int
 
 	// mu guards all following fields.
@@ -44,8 +43,9 @@ type routeTable struct {
 	// mapped holds the client-facing address of each broker that is behind a forwarded port. Clients connect to this
 	// address, while other servers use the address that the broker has registered.
 	mapped map[brokerKey]string
-	// conns maps the id of each connection to the brokers that have registered through it. The bool is true if the
-	// broker still uses this connection, and false if it has since registered through another one.
+	// conns records which brokers have registered through which connection, so that they can be unregistered when the
+	// connection closes. conns[id][broker] is true if the broker's latest registration came through the connection with
+	// that id. It is false if the broker has since registered through another connection.
 	conns map[uint64]map[brokerKey]bool
 	// seq counts the registrations of brokers, and so gives each registration a sequence number. An unregistration
 	// waits in a queue before it is applied, and the broker may register again during that wait. The broker's higher
@@ -73,8 +73,8 @@ type topic struct {
 	queues []brokerQueues
 	// mappings holds the queue mappings of a static topic, by broker name. Other topics have none.
 	mappings map[string]*protocol.TopicQueueMappingInfo
-	// encoded is a cache of the topic's route. One entry is standard JSON, and the other is the JSON dialect of old
-	// RocketMQ clients. The cache is cleared when one of the two fields above changes.
+	// encoded caches the topic's route in two encodings: standard JSON, and the JSON dialect of old RocketMQ clients.
+	// The cache is cleared when topic.queues or topic.mappings changes.
 	//
 	// The pointers are atomic, because route queries fill the cache while they hold only the read lock of
 	// routeTable.mu.
@@ -92,8 +92,9 @@ type brokerGroup struct {
 	data protocol.BrokerData
 	// topics holds the topics that have queues in this group, by name.
 	topics map[string]*topic
-	// ordered maps the name of each ordered topic to the number of its write queues in this broker group. A topic is
-	// ordered if each sharding key must stay in the same queue, even during a failover.
+	// ordered maps the name of each ordered topic to the number of its write queues in this broker group. In an ordered
+	// topic, each sharding key must stay in the same queue. So the route still needs this number while the group has no
+	// master (see order.go).
 	ordered map[string]int32
 	// since is the time of the first registration under this broker name.
 	since time.Time
@@ -103,8 +104,8 @@ type brokerGroup struct {
 	// group is outdated if it was cached at a lower value.
 	changed  uint64
 	replaced replacementLog
-	// complete is true if each registration of the master lists all its topics. A topic that is missing from a
-	// registration is then removed from the route table.
+	// complete is true if the group's master lists all its topics when it registers. The name server can then tell that
+	// a topic which the master does not list was deleted, and removes that topic from the group's routes.
 	complete bool
 }
 
@@ -128,11 +129,11 @@ type liveBroker struct {
 	//  2. The broker registers again, and gets a higher number.
 	//  3. The task runs. The higher number shows that the broker is back, so the task does not remove it.
 	seq uint64
-	// deletedRoutes holds the topics whose route was deleted, but which this broker may still have. Clients cannot
-	// reach such a topic until its route is restored, which happens as follows:
-	//  1. deleteTopic removes a topic's route, and adds the topic to this set.
-	//  2. While the set has entries, the name server tells the broker that its registration is outdated.
-	//  3. The broker registers its topics again. Each topic that it still has gets its route back.
+	// deletedRoutes makes a master register again after a request has deleted the route of one of its topics. The
+	// master may still have the topic, and clients could not reach it without a route. The steps are:
+	//  1. deleteTopic removes the route, and adds the topic's name to this set.
+	//  2. While the set has entries, the name server tells the master that its registration is outdated.
+	//  3. The master registers again. If it still has the topic, the topic gets its route back.
 	deletedRoutes map[string]bool
 }
 
@@ -280,13 +281,13 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 // deleteTopic removes a topic's queues in the given cluster from the route table. The cluster name "" means all
 // clusters. If a broker still has the topic, the broker's next registration adds it again.
 //
-// abandoned is true if the sender of the delete request has already disconnected. The request may then be old, for
-// example because this process was paused. The topic may have been created again since, and deleting its route would be
-// wrong.
+// abandoned is true if the sender of the request has already disconnected. Such a request may be too old to trust:
+//  1. A tool sends the request while this process is paused, and gives up.
+//  2. The topic is created again.
+//  3. This process continues, and would now delete the route of the new topic.
 //
-// So if abandoned is true, deleteTopic skips each broker group whose registrations list all its topics
-// (brokerGroup.complete). Such a group does not need the request: if the topic is really gone, the group's next
-// registration lacks it, which removes its queues.
+// So an abandoned request skips each broker group whose master lists all its topics when it registers
+// (brokerGroup.complete). If the topic is really gone, that master's next registration removes the queues anyway.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()

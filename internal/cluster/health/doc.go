@@ -34,7 +34,7 @@
 //     disk from being idle.
 //   - If the followers of a master lag, Judge may rate the master's server as impaired. The usual cause is a slow
 //     network link at that server.
-//   - If the followers of masters on two servers lag within the same minute, Judge blames neither server. Reason: the
-//     cause is probably high load, and replacing the masters would not help. A server that is already on probation
-//     still stays impaired until the probation ends.
+//   - If two servers each have a master with lagging followers within the same minute, Judge blames neither server.
+//     Reason: the cause is probably high load, and replacing the masters would not help. This rule does not end a
+//     probation early: a server that is already impaired stays so until its probation ends.
 package health

@@ -22,9 +22,9 @@ const maxDeletions = 30_000
 // depends only on the table and the change. The zero value is an empty table. A Table is not safe for concurrent use.
 type Table struct {
 	revision int64
-	// forgotten is the highest revision among the tombstones that the table has removed. A tombstone is an entry that
-	// records a deletion, and old tombstones are removed to save space. A copy of the table at a lower revision may
-	// have missed such a deletion, so it must fetch the whole table.
+	// forgotten is the revision of the newest deletion that the table no longer remembers. The table records each
+	// deletion in an entry, called a tombstone, but removes old tombstones to save space. If a copy of the table has a
+	// lower revision than this, it may have missed a deletion, and must fetch the whole table.
 	forgotten int64
 	entries   map[name]*Entry
 	size      int
@@ -110,17 +110,17 @@ func (t *Table) accepts(e *Entry) bool {
 	return sameSource && old.Origin.Revision < e.Origin.Revision
 }
 
-// SetOrigin prepares the table for the recovery of a lost cluster, in which servers may offer different versions of an
-// entry. It sets each entry's Origin to the given cluster id and the entry's present revision, so that an import can
-// tell which version is newer. If keep is true, entries that already have an Origin stay unchanged. For example:
-//  1. The cluster is rebuilt from server A's copy of the table. A topic in that copy gets the Origin.Revision 7.
-//  2. Server B joins later with a newer copy. B offers the same topic for import, with the Origin.Revision 9.
-//  3. Both numbers are revisions of the lost cluster, so they can be compared. B's version replaces A's.
+// SetOrigin marks each entry with the id of its cluster (source) and the revision that the entry has there. It is
+// called when a lost cluster is rebuilt from this table. Servers that join later may have newer versions of some
+// entries, and the mark, Entry.Origin, lets the table recognize them:
+//  1. The cluster is rebuilt from server A's table. A topic in that table gets the Origin.Revision 7.
+//  2. Server B joins, and offers the same topic for import, with the Origin.Revision 9.
+//  3. Both numbers are revisions of the lost cluster, so B's version is newer, and replaces A's.
 //
-// Each Origin adds to the table's size. Once that size exceeds MaxTable, the remaining topics and consumer groups get
-// no Origin. All other entries, such as users and settings, are handled first and always get one.
+// If keep is true, entries that already have an Origin stay unchanged.
 //
-// An import never replaces an entry that has no Origin, because the table cannot tell which version is newer.
+// The marks take space. Once the table is larger than MaxTable, the remaining topics and consumer groups get none, and
+// an import can never replace them. All other entries, such as users and settings, are marked first and always get one.
 func (t *Table) SetOrigin(source string, keep bool) {
 	for _, definitions := range []bool{false, true} {
 		for _, e := range t.entries {
