@@ -21,8 +21,8 @@ type Target struct {
 	// process cannot share a port. So the name server's Target has listenPort in Except, and only the broker gets that
 	// setting.
 	Except []string
-	// Extra is true if the settings belong to the whole process, and not to one role such as the broker. Loaded.Print
-	// omits such a setting if the user has not set it anywhere.
+	// Extra is true if this Config struct holds settings of the whole process, such as those for TLS, and not of one
+	// role such as the broker. Of such a struct, Loaded.Print prints only the settings that the user has set.
 	Extra bool
 }
 
@@ -33,9 +33,9 @@ type Source string
 const (
 	FromDefault Source = "default"
 	FromFile    Source = "file"
-	// FromJavaOptions is a -DKEY=VALUE option for RocketMQ's JVM, in an environment variable such as JAVA_OPT. Such an
-	// option overrides a configuration file only if it asks for a safety or security feature, or sets a limit of disk
-	// usage. See JavaOptions.
+	// FromJavaOptions is a -DKEY=VALUE option for RocketMQ's JVM, in an environment variable such as JAVA_OPT. Most of
+	// these options have a lower priority than the configuration file. The exceptions are options that turn on a safety
+	// or security feature, or that limit disk usage. See JavaOptions.
 	FromJavaOptions Source = "Java option"
 	FromRequest     Source = "changed while running"
 	FromEnvironment Source = "environment"
@@ -57,11 +57,11 @@ type Setting struct {
 type Layer struct {
 	Source   Source
 	Settings []Setting
-	// Only limits this layer to one Config struct, and points to that struct. If Only is nil, the layer applies to all
-	// Config structs.
+	// Only is nil if the layer applies to all Config structs. Otherwise it points to the one struct that gets the
+	// layer's settings.
 	//
-	// A layer for one struct can also set the keys in that struct's Target.Except. For example, this is how a name
-	// server in a broker's process gets its own listenPort.
+	// That struct then gets even the keys that its Target.Except lists. For example, a name server in a broker's
+	// process ignores listenPort in all other layers, and gets its own port from a layer with Only.
 	Only any
 	// Warnings describe problems in the file or other source from which the settings were read, such as a key that
 	// occurs twice.
@@ -148,12 +148,12 @@ func (l *Loaded) Lay(layers ...Layer) error {
 		}
 		for _, s := range layer.Settings {
 			hasField, processWide, err := l.applySetting(layer, s)
-			// Remember the setting if it asks for a safety feature that Goddard lacks, such as DLedger. The server then
-			// refuses to start, unless the operator gives a flag such as --ignore-setting.
+			// A server must not silently ignore a safety feature that Goddard lacks, such as DLedger. So record
+			// settings that ask for one. The server then refuses to start without a flag such as --ignore-setting.
 			//
-			// Skip this check for a setting from an admin request, because a request must not make the next start fail.
-			// Also skip it if the setting was just applied to the whole process (Target.Extra), because Goddard then
-			// handles the setting.
+			// Two kinds of settings are not recorded:
+			//   - A setting from an admin request, because a request must not make the next start fail.
+			//   - A setting that was just applied to the whole process (Target.Extra), because Goddard supports it.
 			isSafetyKey := layer.Source != FromRequest && !processWide && l.trackUnsupported(layer.Source, s)
 			if err == nil && !isSafetyKey && !hasField && !l.warned[s.Key] {
 				l.warned[s.Key] = true
@@ -173,11 +173,10 @@ func (l *Loaded) Lay(layers ...Layer) error {
 	return errors.Join(faults...)
 }
 
-// trackUnsupported keeps track of the settings that ask for a safety or security feature of RocketMQ that Goddard
-// lacks, such as DLedger. If s turns such a feature on, s is added to Loaded.unsupported. If s turns it off, the key is
-// removed from that map.
+// trackUnsupported reports whether s is a setting for a safety or security feature of RocketMQ that Goddard lacks, such
+// as DLedger. The result does not depend on the value of s.
 //
-// The result is true in both cases, and false for any other setting.
+// It also updates Loaded.unsupported: it adds s if s turns the feature on, and removes the key if s turns it off.
 func (l *Loaded) trackUnsupported(source Source, s Setting) bool {
 	k := knownKeys()[s.Key]
 	if k == nil && source == FromJavaOptions {
@@ -280,9 +279,10 @@ func (l *Loaded) validate() []error {
 	return faults
 }
 
-// discard lets a server start despite an invalid value that RocketMQ tolerates too, such as a wrong deleteWhen in a
-// configuration file. If the given validation errors mention the setting, discard resets it to its default and adds a
-// warning. It returns the validation errors that remain, or nil.
+// discard resets the setting that "at" identifies to its default, if one of the validation errors in faults mentions
+// that setting. It then adds a warning. It returns the validation errors that remain, or nil.
+//
+// This lets Goddard start with the same mistakes in a configuration file as RocketMQ, such as an invalid deleteWhen.
 func (l *Loaded) discard(at place, faults error) error {
 	for fault := range strings.Lines(faults.Error()) {
 		if !strings.Contains(fault, at.key) {

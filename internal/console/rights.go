@@ -3,9 +3,9 @@
 
 package console
 
-// The role of a user decides which operations the user may call. If access control is on, ACL entries of the type
-// "deny" can restrict the user further. The brokers cannot apply these entries, because the console sends its requests
-// to them with the rights of a server, not of the user. So the console checks the entries itself.
+// This file checks the ACL entries of a console user. The user's role decides which operations the user may call, but
+// with access control on, ACL entries of the type "deny" can forbid some of them. The brokers cannot check these
+// entries, because the console sends its requests with the rights of a server and not with those of the user.
 
 import (
 	"cmp"
@@ -29,16 +29,18 @@ type names struct {
 	Name  string `json:"name"`
 	Key   string `json:"key"`
 
-	// DeadLetter is true if the operation copies a message from the named topic to a dead-letter queue. The user then
-	// needs the right to read that topic (auth.Sub).
+	// DeadLetter is true if the operation skips a message of the named topic, and stores a copy as a dead letter. The
+	// user then needs the right to read that topic (auth.Sub).
 	DeadLetter bool `json:"deadLetter"`
 	// ToTopic is true if the operation resends dead letters to their original topics.
 	ToTopic bool `json:"toTopic"`
 
-	// everyTopic is the topic name to check if an operation can reach any topic. Normally it is "", which stands for
-	// all topics. If the user is confined to the namespace "test" and the operation reaches only that namespace, it is
-	// "test%", which stands for all topics there. But if an ACL entry may deny the user one of these topics, it is ""
-	// again.
+	// everyTopic is the name that stands for "all topics" in the access check, for an operation that can reach any
+	// topic. Normally it is "", so the user needs the right on every topic of the cluster.
+	//
+	// For a user who is confined to the namespace "test", it is "test%", so the right on that namespace is enough. This
+	// requires that the operation stays inside the namespace, and that no "deny" entry of the user can match a topic
+	// there. See call.everyTopic.
 	everyTopic string
 	confinedTo string // the namespace to which the user is confined, or ""
 }
@@ -131,13 +133,13 @@ func (o *operation) require(k *auth.Check, n names) {
 	}
 }
 
-// caller returns the guard that checks the user's ACL entries, and the user's name and address for that check.
+// caller returns what is needed to check the user's ACL entries: the guard that does the check, and the user's name and
+// address.
 //
-// Normally the user's console role alone decides what the user may do, and restricted is false. In two cases,
-// restricted is true, and the ACL entries must be checked:
-//   - The user has authenticated with a secret key. The console checks no role for this user, so the ACL entries alone
-//     decide.
-//   - Access control is on, and the user has a "deny" entry, which can forbid something that the role allows.
+// restricted reports whether that check is needed. For most users it is not, because their console role alone decides.
+// It is needed for two kinds of users:
+//   - A user who has authenticated with a secret key. The console checks no role for this user.
+//   - A user with a "deny" entry, if access control is on. The entry can forbid something that the role allows.
 func (c *call) caller() (guard *auth.Guard, caller auth.Caller, restricted bool) {
 	stored, _ := c.users.directory.Find(c.user.Name)
 	guard = c.users.directory.Guard()
@@ -166,9 +168,9 @@ func (c *call) checkRights(o *operation, params any) error {
 	o.require(k, n)
 	holdsCopies := protocol.IsRetryTopic(n.Topic) || protocol.IsDeadLetterTopic(n.Topic)
 	if c.user.byKey && strings.HasSuffix(o.path, "/messages") && holdsCopies {
-		// Sending to a retry or dead-letter topic needs the right Pub on all topics. A message there has a property
-		// that names its original topic, and consumers treat it as a message of that topic. The sender could set the
-		// property to any topic.
+		// Require the right to send (Pub) to all topics. A message in a retry or dead-letter topic names its original
+		// topic in a property, and consumers treat it as a message of that topic. So the sender could make the message
+		// appear to come from any topic.
 		k.Need(auth.Pub, auth.Topic, nil)
 	}
 	if e, ok := errors.AsType[*protocol.Error](k.End()); ok {

@@ -57,10 +57,10 @@
 //   - A planned stop begins with a drain: the server keeps serving while clients move to other servers (drain.go).
 //     Reason: a load balancer needs time to notice the stop, and remoting clients find a new master only at their next
 //     route refresh.
-//   - By default, only three kinds of servers drain. The first is a server with listeners, and the second is a gRPC
-//     endpoint without a broker. Both usually run behind a load balancer (Config.UsuallyBalanced). The third is a
-//     master that hands over its role while RocketMQ's remoting clients are connected directly to it.
-//     Reason: a drain helps only if clients can move, and the clients of a single server cannot.
+//   - By default, a server drains if it usually runs behind a load balancer (Config.UsuallyBalanced). This means a
+//     server with listeners, or a gRPC endpoint without a broker. A master also drains if it hands over its role while
+//     RocketMQ's remoting clients are connected directly to it. Other servers do not drain. Reason: a drain helps only
+//     if clients can move, and the clients of a single server cannot.
 //   - With or without a drain, requests in progress get up to 700 ms to finish. Reason: a single server should end
 //     within a second, and acknowledged messages are on disk anyway.
 //   - Requests to the gRPC endpoint or to a listener (an extra port for clients) get up to 2 s more, if clients can

@@ -76,15 +76,15 @@ type Addresses struct {
 	// shares the port of the name server.
 	Controller string
 	Broker     string
-	// Fast is the broker's second port (VIP channel), whose number is that of the main port minus 2. Old clients send
-	// all requests except pulls to it.
+	// Fast is the address of the broker's second port, which RocketMQ calls the VIP channel. Its number is the main
+	// port minus 2. Old clients send all requests except pulls to this port.
 	Fast string
 	HTTP string
 	// GRPC is the address of the gRPC port. If that port could not be opened, GRPC is the address of the name server,
 	// whose port serves gRPC too.
 	GRPC string
-	// Further lists the additional brokers of a server that runs several broker groups, each as "NAME at HOST:PORT".
-	// The broker of the first group is not included.
+	// Further lists this server's brokers other than the first, each as "NAME at HOST:PORT". It is empty unless the
+	// server runs several broker groups. The address of the first broker is in the field Broker.
 	Further     []string
 	Groups      []string // the names of the broker groups on this server
 	Advertised  string   // the address of the broker that name servers give to clients
@@ -128,7 +128,7 @@ type node struct {
 	// configured.
 	key        *clusterkey.Key
 	audit      *audit.Log          // nil if the process keeps no audit log
-	process    uint64              // a random id; if two ports report the same id, they belong to one process
+	process    uint64              // a random id that tells this process from others, on all of its ports
 	backups    *schedule.Scheduler // nil if no backups are scheduled
 	quotas     *quota.Limiter
 	metadata   *metadata.Store
@@ -148,19 +148,20 @@ type node struct {
 	// joinRequests carries the requests of other servers that want to join this server while it runs alone. The node's
 	// main loop, followChanges, receives such a request and turns this server into a member of a cluster.
 	joinRequests chan protocol.ControllerJoinRequest
-	// controllerHandlers is used by a server that has started alone. Its controller starts only when a second server
-	// asks to join, and by then its name server is already running. The name server finds the controller's request
-	// handlers here, by request code. The pointer is nil until the controller starts.
+	// controllerHandlers lets a server that has started alone add a controller later, when a second server asks to
+	// join. The name server is already running by then, with a placeholder for each controller request (see
+	// growRoutes). The placeholders look up the real handlers here, by request code. The pointer is nil until the
+	// controller starts.
 	controllerHandlers atomic.Pointer[map[int32]router.HandlerFunc]
 	// ownID identifies this server to the other servers. It is the id of the server's controller. If the server runs no
 	// controller, it is a random number.
 	ownID         int64
 	memberAtStart bool // the server already belonged to a cluster when it started
-	// joinedEarlier is true if the controller's files show that the server belonged to a cluster before this start. The
-	// server can then start even if its metadata files are damaged, because the cluster has a copy of the metadata.
+	// joinedEarlier is true if the controller's files show that the server has been in a cluster before. The server can
+	// then start even if its metadata files are damaged, because the cluster has a copy of the metadata.
 	//
-	// joinedEarlier and memberAtStart differ if the controller has to join its cluster again, for example because its
-	// state file is damaged. joinedEarlier is then true, and memberAtStart is false.
+	// Usually memberAtStart has the same value. But if the controller has to join its cluster again, for example
+	// because its state file is damaged, only joinedEarlier is true.
 	joinedEarlier bool
 	// joinFailures limits the rate of the log lines about servers that could not join this one.
 	joinFailures faultlog.Fault
@@ -169,7 +170,7 @@ type node struct {
 	diagnostics *diagnostics.Service
 	scrubbing   vsync.Mutex // prevents two checks for damaged files (scrubFiles) from running at once
 
-	stopFollowing func() // stops the goroutine that keeps n.metadata a copy of the controller's metadata
+	stopFollowing func() // stops copying the controller's metadata into n.metadata
 
 	roles map[string]role // the running roles, by name
 	// brokers holds the running brokers, one for each broker group on this server. The broker of the server's first
@@ -179,9 +180,9 @@ type node struct {
 	// entrances holds the parts that pass the requests of clients on to the brokers: the gRPC endpoint, and the
 	// listeners of package listener. These parts are stopped together.
 	entrances []*part
-	// restored names the broker group whose backup was restored into the directory storePathRootDir. That directory
-	// then holds the store of the restored group. Normally restored is "", and the directory holds the store of the
-	// cluster's first broker group.
+	// restored is the name of the broker group whose backup was restored into the directory storePathRootDir. That
+	// group keeps using the directory. Normally restored is "", and the directory belongs to the cluster's first broker
+	// group.
 	restored       string
 	brokerPort     int32          // the configured main port of the first broker
 	slavesPort     int32          // the configured replication port of the first broker

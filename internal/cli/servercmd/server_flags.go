@@ -194,9 +194,8 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 	}
 }
 
-// canJoin reports whether a process with these roles can join a cluster with --join. A process joins through its own
-// controller, so it must be able to run one. The command "controller" can do that, and so can every process with a name
-// server.
+// canJoin reports whether a process with these roles can join a cluster with --join. To join, a process must run a
+// controller. Only the command "controller" and processes with a name server can run one.
 func (r roles) canJoin() bool { return r.nameServer || r.controller }
 
 // hasData reports whether a process with these roles needs a data directory. Every process needs a data directory,

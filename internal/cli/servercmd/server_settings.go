@@ -39,13 +39,13 @@ type settings struct {
 	warnings []string
 	data     string // data is the absolute path of the data directory.
 
-	// firstKey is true if the server must make sure that an administrator exists. If there is none yet, the server
-	// creates the first one, with a secret key.
+	// firstKey is true if the server must create the first administrator and that user's secret key, unless an
+	// administrator exists already. The flag --auth turns this on.
 	firstKey bool
 	// accessFault is the reason why access control cannot be enforced, or nil.
 	//
-	// This error prevents a start, but it must not prevent a running server from reloading its settings. So
-	// serverFlags.load stores it here instead of returning it.
+	// serverFlags.load stores this error here instead of returning it, because load runs both at the start and when a
+	// running server reloads its settings. Only the start must fail because of the error.
 	accessFault error
 
 	// bootLines is true if the startup banner must end with the "boot success" lines that RocketMQ's servers print.
@@ -245,15 +245,17 @@ func (f *serverFlags) completeNode(s *settings, flags *pflag.FlagSet, r roles, e
 	return nil
 }
 
-// completeBroker sets the parts of the broker's configuration that depend on the loaded settings. It also fills two
-// lists:
-//   - s.node.Pinned names the settings from flags or the environment. Cluster-wide values do not override them.
-//   - s.node.InFile names the settings from the configuration file or Java options. A slave does not inherit them from
-//     its master.
+// completeBroker sets the parts of the broker's configuration that depend on the loaded settings.
+//
+// It also records which settings the operator has set for this server, so that values from elsewhere do not replace
+// them:
+//   - s.node.Pinned lists those from flags or the environment. Cluster-wide values do not override them.
+//   - s.node.InFile lists those from the configuration file or Java options. A slave does not take its master's values
+//     for them.
 func (s *settings) completeBroker() {
 	b := s.node.Broker
-	// Both the broker's configuration and the metrics exporter's configuration have a field for the exporter's type.
-	// Make them agree. The broker's value wins, because it includes any change that was made at run time.
+	// The setting metricsExporterType is loaded into two structs. Use the broker's value in both, because only that one
+	// includes the changes made at run time.
 	s.extras.exporter.Type = b.Metrics.Exporter
 	for _, kv := range config.List(b) {
 		source, _ := s.loaded.Source(config.Target{Config: b}, kv.Key)
@@ -266,15 +268,15 @@ func (s *settings) completeBroker() {
 	}
 	source, _ := s.loaded.Source(config.Target{Config: b}, "mappedHost")
 	if source == config.FromRequest && slices.Contains(s.node.Pinned, "brokerIP1") {
-		// The setting mappedHost replaces brokerIP1 as the address that clients get. Here an admin request has set
-		// mappedHost, but the operator has set brokerIP1 with a flag or in the environment. Flags and the environment
-		// have priority over admin requests, so ignore mappedHost.
+		// An admin request has set mappedHost, which would replace brokerIP1 as the address that clients get. But
+		// brokerIP1 comes from a flag or the environment, and those have priority over admin requests. So ignore
+		// mappedHost.
 		b.Identity.MappedHost = ""
 	}
 	s.node.MetadataDir = filepath.Join(s.data, "metadata")
 	if b.Store.Root != filepath.Join(s.data, "store") {
-		// storePathRootDir is not the default, so keep the metadata (topics, groups, settings and users) inside that
-		// store. Brokers with different stores may share one --data directory, and each needs its own metadata.
+		// Several brokers may share one --data directory, each with its own storePathRootDir. Each of them needs its
+		// own metadata (topics, groups, settings and users), so keep the metadata inside the store.
 		s.node.MetadataDir = filepath.Join(b.Store.Root, "metadata")
 	}
 }
@@ -417,9 +419,9 @@ func (f *serverFlags) layersAbove(
 	}
 	layers := []config.Layer{listen, env, namedByEnv, set, named}
 	if r.nameServer && r.broker {
-		// Give the name server its own address, from --listen and --nameserver-listen. The name server and the broker
-		// both have the settings bindAddress and listenPort, so the name server would otherwise get the broker's
-		// values.
+		// The name server and the broker both have the settings bindAddress and listenPort, but cannot share an
+		// address. So add layers that apply only to the name server, with the values of --listen and
+		// --nameserver-listen.
 		listen.Only = s.node.NameServer
 		nameServer := config.Layer{Source: config.FromDefault, Only: s.node.NameServer}
 		if flags.Changed("nameserver-listen") {

@@ -16,9 +16,8 @@
 // Compact frees the disk space of records that newer ones have replaced. It copies the records that are still valid
 // from the oldest file to the newest file, and then removes the oldest file.
 //
-// Compact does not copy a record that says "this page was removed". The only purpose of that record is to cancel the
-// page's earlier records. Since Compact works on the oldest file, any earlier records are in that same file, and are
-// removed with it. So nothing is left to cancel.
+// Compact drops the records that say "this page was removed". Such a record is needed only while older records of the
+// page exist. Those can only be in the same file, because it is the oldest, so they are removed together with it.
 //
 // Changes become durable at each Sync, and whenever a file becomes full. A crash undoes all changes that have not
 // become durable yet.

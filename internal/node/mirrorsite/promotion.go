@@ -89,11 +89,10 @@ func (p *promotion) leads(ctx context.Context) bool {
 	})
 }
 
-// lastServerWait limits how long slow servers can delay the choice of a mirror's first master. Once one server has
-// finished copying the source cluster, the others get this much time to finish too.
-//
-// The server that runs the promotion prefers itself as the master. If another server is ahead when the time ends, the
-// promoting server gets the same time again to finish its own copy.
+// lastServerWait keeps a slow server from delaying the choice of a mirror's first master. chooseFirst uses it twice:
+//  1. When the first server has finished copying the source cluster, the others get this long to finish too.
+//  2. If the best candidate is then another server, the server that runs the promotion gets this long again to finish.
+//     It is the preferred master.
 //
 // 'goddard mirror promote --force' does not use this limit. It waits up to 3 s (reportTimeout) for all servers.
 const lastServerWait = 300 * time.Millisecond
@@ -101,9 +100,9 @@ const lastServerWait = 300 * time.Millisecond
 // chooseFirst returns the server of the mirror that will become the group's first master. Normally it asks all servers
 // to finish copying the source, and chooses one that has finished.
 //
-// With 'goddard mirror promote --force', the chosen server may lack some of the source's data. chooseFirst then prefers
-// servers that have copied the source's topics, consumer groups and offsets. Among those, it takes the one with the
-// longest log.
+// With 'goddard mirror promote --force', it may have to choose a server that lacks some of the source's data. It then
+// takes the server with the longest log among those that have copied the source's topics, consumer groups and offsets.
+// If no server has copied these, it takes the longest log of all.
 func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 	timeout := finishTimeout + reportTimeout
 	if p.request.Force {
@@ -152,14 +151,12 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 			rank[a.Server == self]-rank[b.Server == self],
 		)
 	})
-	// Without --force, prefer this server as the first master, because the clients are already connected to it. A
-	// promotion runs at the leader of the mirror's controllers, and until the promotion, the routes send clients to
-	// that same leader.
+	// Prefer this server as the first master, because the clients are already connected to it. This server is the
+	// leader of the mirror's controllers, and until the promotion, the routes send clients to that leader.
 	//
-	// Choosing this server loses nothing, even if another server has a longer log. A successful response to
-	// FinishMirror proves that this server has all messages, topics, consumer groups and offsets of the source. So the
-	// additional records in a longer log are not messages. They only describe topics, offsets and other state that this
-	// server already has.
+	// Another server may have a longer log, but without --force, choosing this server loses nothing. If FinishMirror
+	// succeeds here, this server has all messages, topics, consumer groups and offsets of the source. The additional
+	// records in a longer log can then only describe topics, offsets and other state that this server has too.
 	if first.Server != self && !p.request.Force {
 		again, cancel := context.WithTimeout(ctx, lastServerWait)
 		defer cancel()
