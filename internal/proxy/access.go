@@ -153,8 +153,8 @@ func (s *service) beginCheck(ctx context.Context, name string) *auth.Check {
 // authenticate returns an error if the caller is not a known user. It uses only the call's headers and certificate, so
 // it can run before the request is read.
 //
-// If access control is off or only logs violations, authenticate accepts everyone. In the second case, service.admit
-// logs an unknown caller later.
+// authenticate accepts everyone if access control is off. It also accepts everyone if violations are only logged;
+// service.admit then logs an unknown caller.
 func (s *service) authenticate(ctx context.Context, method string) error {
 	if s.guard == nil || s.guard.LogOnly() {
 		return nil

@@ -42,9 +42,9 @@ type masterCalls struct {
 	// lastTarget holds the broker name, address and topic of the latest request. checkMaster looks up the route of that
 	// topic to learn whether the master is still at that address.
 	lastTarget atomic.Pointer[remote]
-	// closeCount is the number of times that the proxy has closed its connections to this master, because the master
-	// hung and was replaced. When a request fails, the proxy checks whether the count has changed since the request
-	// began. If so, it treats the closed connection as the cause of the failure.
+	// closeCount counts how often checkMaster has closed the connections to this master, because the master hung and
+	// was replaced. If the count changes during a request and the request fails, the caller gets errFormerMaster
+	// instead of a plain connection error.
 	closeCount atomic.Uint32
 	// wake is signaled when this master gets a request after being idle. The goroutine in followMasters then starts to
 	// check whether the master hangs. All masters share this channel.
@@ -66,10 +66,8 @@ func (m *masterCalls) begin(r *remote) (closesBefore uint32) {
 	return m.closeCount.Load()
 }
 
-// end counts a request to this master as finished. It reports whether the proxy has closed its connections to the
-// master during the request, because the master hung and was replaced.
-//
-// closesBefore is the value of m.closeCount at the start of the request, which m.begin has returned. m may be nil.
+// end records that a request to this master has finished. Pass it the result of m.begin. It returns true if checkMaster
+// has given up on the master during the request, and closed the connections to it. m may be nil.
 func (m *masterCalls) end(closesBefore uint32) bool {
 	if m == nil {
 		return false

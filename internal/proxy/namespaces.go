@@ -126,9 +126,8 @@ func leaveNamespace(name string, resp any) any {
 		return resp
 	}
 	if command, ok := resp.(*pb.TelemetryCommand); ok {
-		// Change a copy, because the original command is still in the stream's send queue (outbox). That queue counts
-		// its bytes: it adds the command's size before the send, and subtracts the size afterwards. If the size changed
-		// in between, the count would be wrong.
+		// Change a copy, because the size of the original command must stay the same. The stream's send queue (outbox)
+		// has added that size to its byte count, and subtracts the command's size again after the send.
 		resp = proto.CloneOf(command)
 	}
 	eachResource(resp, func(r **pb.Resource, _ resourceKind) {
@@ -147,8 +146,8 @@ func leaveNamespace(name string, resp any) any {
 // enterNamespace adds the client's namespace to the topic and group names in a request of the stream. It remembers the
 // namespace, so that SendMsg can remove it from the responses.
 //
-// On a telemetry stream, only the command with the client's settings has such names. Other commands leave the
-// remembered namespace unchanged, because SendMsg still needs it.
+// It skips all telemetry commands except the client's settings. The other commands name no topic or group, and must not
+// clear the remembered namespace.
 func (r *readingStream) enterNamespace(req any) error {
 	if command, ok := req.(*pb.TelemetryCommand); ok && command.GetSettings() == nil {
 		return nil
@@ -205,11 +204,11 @@ func (c *cluster) fetchNamespaces(ctx context.Context, _ struct{}) (bool, error)
 	return false, cmp.Or(err, errors.New("no broker is registered"))
 }
 
-// namespacesAtNameServer asks a name server whether namespaces are turned on. The name server knows this because the
-// brokers report their setting enableNamespaces to it. The request needs no access rights.
+// namespacesAtNameServer asks a name server whether the brokers have the setting enableNamespaces turned on. The
+// brokers report that setting to the name servers. The request needs no access rights.
 //
-// The request is a route query with an extra field, and the name server answers in the same field. A name server
-// without support for namespaces ignores the field, and the result is then false.
+// The request is a route query with the extra field namespace.QueryField. If namespaces are on, the response has that
+// field with the value "true". A name server that does not support namespaces omits the field, so the result is false.
 func (c *cluster) namespacesAtNameServer(ctx context.Context) (bool, error) {
 	req := &remoting.Command{Code: protocol.GetRouteInfoByTopic}
 	req.Fields.Add("topic", protocol.TopicDefault)
@@ -241,14 +240,14 @@ func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d deliver
 	if err != nil {
 		return err
 	}
-	// Accept the stored message if one of these conditions holds:
-	//   - It is in the topic that the handle refers to: the topic that the client consumes, or the group's retry topic
-	//     for it.
-	//   - Its topic belongs to the client's namespace.
+	// Accept the message if it is in the topic that the handle refers to. That is the topic that the client consumes,
+	// or the group's retry topic for it. Accept a message in any other topic only if it belongs to the client's
+	// namespace.
 	//
-	// The second condition alone could refuse a valid handle, because the name of a retry topic does not always show
-	// its namespace. For example, %RETRY%a_b%c can mean group c in namespace a_b, or group a with topic c in namespace
-	// b.
+	// The topic is compared first because the namespace of a retry topic can be ambiguous, so a valid handle could fail
+	// the namespace test. For example, %RETRY%a_b%c has two readings:
+	//   - the group c, in the namespace a_b
+	//   - the group a and the topic c, in the namespace b
 	if string(record.Topic) != d.StoredTopic(d.group, d.topic) && !namespace.Holds(name, record) {
 		return errHandleSyntax
 	}

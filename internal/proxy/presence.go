@@ -20,11 +20,11 @@ import (
 
 // presence tells the masters which clients are connected to this proxy.
 //
-// The masters need this information for transaction checks, in which a broker asks a member of a message's producer
-// group for the outcome of an open transaction. For a gRPC client, this works as follows:
-//  1. The producer group of the client's message has the same name as the topic.
-//  2. The proxy itself joins that producer group, for each topic that its clients send to.
-//  3. So the broker sends the check to the proxy, which passes it on to a client.
+// A broker needs this for transaction checks. It asks a member of a message's producer group for the outcome of an open
+// transaction. The proxy takes the place of its gRPC clients in that group:
+//  1. A client sends to the topic "orders". Its messages get the topic's name, "orders", as their producer group.
+//  2. The proxy joins the producer group "orders" at the topic's masters.
+//  3. A master sends its check to the proxy, which passes it on to a client.
 //
 // The proxy also sends the masters a list of its individual clients, in the request protocol.RelayConsumers. A Goddard
 // broker uses the list to show each client as a member of its producer or consumer group. A Java broker does not
@@ -51,8 +51,8 @@ type announcement struct {
 	// producers holds the clients that send to a topic of this broker. The key is the client id.
 	producers map[string]producer
 
-	// conn is the connection on which the broker got this list of topics and clients, or nil if the list was not sent.
-	// The broker forgets the list when that connection closes.
+	// conn is the connection on which this announcement was sent, or nil if it was not sent. The broker forgets the
+	// announcement when the connection closes, so on a new connection the proxy sends everything again.
 	conn *remoting.Conn
 	sent time.Time // when the broker last got the complete announcement, and not only the changes
 }

@@ -29,13 +29,12 @@ import (
 // consumers' messages one last time.
 const handOverTime = 2 * time.Second
 
-// noteRenewing records that a client reads a topic as a push consumer. The proxy then keeps the client's
-// unacknowledged messages invisible. This includes messages that the client received through another proxy before it
-// moved here.
+// noteRenewing records that a client reads a topic as a push consumer. From then on, renewInherited keeps the client's
+// unacknowledged messages invisible, even if the client got them through another proxy.
 //
-// The proxy calls noteRenewing as soon as the client asks for messages or for its queue assignment. It cannot wait for
-// the list of topics in the client's telemetry settings. Some clients take minutes to send these to a new proxy, and
-// their messages would become visible in the meantime.
+// The proxy calls noteRenewing as soon as the client asks for messages or for its queue assignment. The client's
+// telemetry settings list its topics too, but some clients take minutes to send their settings to a new proxy. The
+// messages would be visible again by then.
 func (all *sessions) noteRenewing(id string, k groupKey) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -44,11 +43,11 @@ func (all *sessions) noteRenewing(id string, k groupKey) {
 	}
 }
 
-// noteSubscription records a subscription that a ReceiveMessage call has named, and reports whether it was added.
+// noteSubscription adds the subscription in a ReceiveMessage call to a consumer that has not sent its telemetry
+// settings yet. It reports whether the subscription was added.
 //
-// The proxy must know a consumer's topics, so that it can report the consumer to the brokers of these topics. Normally
-// it learns them from the client's telemetry settings. noteSubscription covers the time until these settings arrive,
-// and does nothing afterwards.
+// The proxy needs a consumer's subscriptions to report the consumer to the brokers of its topics. Once the settings
+// have arrived, the subscriptions come from there, and noteSubscription does nothing.
 func (all *sessions) noteSubscription(id, group string, subscription *protocol.SubscriptionData) bool {
 	old, _ := all.consumer(id)
 	if old == nil || !old.withoutSettings || old.group != group {
@@ -102,9 +101,10 @@ func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {
 // This proxy has no receipt handles for inherited messages. So it sends the ids of its clients to the brokers, and each
 // broker looks up these clients' messages and extends their invisible time.
 //
-// The brokers extend only messages that will soon become visible: by default, those with at most 20 s of their 60 s
-// left. This leaves out the messages for which some proxy has the receipt handle. That proxy extends them when 30 s are
-// left, so they do not get down to 20 s.
+// A message whose receipt handle some proxy still has needs no such help, and the timing leaves it out. With the
+// default invisible time of 60 s:
+//   - A proxy that has the handle extends the message when 30 s are left.
+//   - For renewInherited, a broker extends only the messages that have at most 20 s left.
 //
 // Errors are ignored, because this method is called again periodically.
 func (s *service) renewInherited(ctx context.Context) {

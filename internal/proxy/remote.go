@@ -25,9 +25,10 @@ type remote struct {
 	bulk       *bulk
 	stopping   context.Context
 	name, addr string
-	// topic and calls are set only for a master that the proxy has found in the route of that topic. calls counts the
-	// requests in progress. While there are any, the proxy regularly reads the route again, to notice if the master has
-	// been replaced (failover.go).
+	// The next two fields let the proxy notice that a failover has replaced this broker while requests wait for it
+	// (failover.go). They are set only for a master that was found in a topic's route.
+	//
+	// topic names the route to read again, and calls counts the waiting requests.
 	topic string
 	calls *masterCalls
 }
@@ -128,8 +129,8 @@ func (r *remote) Send(
 
 // Pop asks the broker for messages. It ignores the context, and waits for the response even if the client has gone.
 //
-// The reason is that a request cannot be canceled at the broker, which may still make messages invisible for that
-// client. To make them visible again, the caller needs the receipt handles in the response.
+// A pop cannot be canceled at the broker, so the broker may take messages for a client that has gone. These messages
+// stay invisible to other consumers. The caller can release them early only with the receipt handles in the response.
 func (r *remote) Pop(_ context.Context, _ netip.AddrPort, req *protocol.PopHeader) (*protocol.PopResult, error) {
 	result, records, err := r.poll(protocol.PopMessage, req, req.PollTime)
 	if err != nil {
@@ -147,8 +148,8 @@ func (r *remote) Pop(_ context.Context, _ netip.AddrPort, req *protocol.PopHeade
 	return result, nil
 }
 
-// poll sends a request that waits up to pollMs milliseconds for messages. The first result has the header and the body
-// of the response. The second result has the messages that were decoded from that body.
+// poll sends a request that waits up to pollMs milliseconds for messages. It returns the response in result, and the
+// decoded messages of its body in records. If no message arrives in time, records is empty and the error is nil.
 func (r *remote) poll(
 	code int32, reqHeader any, pollMs int64,
 ) (result *protocol.PopResult, records []message.Record, err error) {

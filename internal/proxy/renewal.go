@@ -31,8 +31,8 @@ type renewal struct {
 	// stopped is true if the proxy no longer extends this message's invisible time, for example because the client has
 	// acknowledged the message. handles.take sets it.
 	stopped bool
-	// holderKnown is true if the broker knows which client has this message. The broker learns the client id when the
-	// proxy extends the message's invisible time for the first time.
+	// holderKnown is true once the proxy has extended the message's invisible time. An extension stores the client id
+	// at the broker, so that another proxy can keep the message invisible if the client moves there (reconnect.go).
 	holderKnown bool
 }
 
@@ -53,11 +53,11 @@ func (h *handles) add(clientHandle string, d delivery) {
 	h.resume(clientHandle, &renewal{delivered: time.Now(), broker: d.Broker, ordered: d.Ordered(), delivery: d})
 }
 
-// resume adds a message to h, under the receipt handle that the client knows. From then on, the proxy regularly extends
-// the message's invisible time.
+// resume makes the proxy extend a message's invisible time regularly. It stores r under the receipt handle that the
+// client has.
 //
-// resume is called for a newly delivered message, and also to undo handles.take. For example, the proxy calls take
-// before it sends an acknowledgement to the broker, and calls resume if the broker cannot be reached.
+// Call resume for a newly delivered message, or to undo handles.take. For example, the proxy takes a message out before
+// it acknowledges the message. If the broker cannot be reached, resume puts the message back.
 func (h *handles) resume(clientHandle string, r *renewal) {
 	r.mu.Lock()
 	r.stopped = false
@@ -116,9 +116,11 @@ func (s *session) deliveredBefore(t time.Time) (list []dueRenewal) {
 func (s *service) renewAll(ctx context.Context, now time.Time) {
 	alive, silent := s.sessions.expire(now.Add(-s.cfg.Timings.Expiry))
 	for _, session := range silent {
-		// Do not make this client's ordered messages visible early. The client may have moved to another proxy and
-		// still be processing them, and a second consumer would then break the order. So remove them from the session
-		// before releaseAll runs. If no other proxy extends their invisible time, they become visible when it ends.
+		// Release only the unordered messages of this client. The client may have moved to another proxy, and may still
+		// be processing its ordered messages. Giving those to a second consumer would break the order.
+		//
+		// So take the ordered messages out of the session before releaseAll runs. They become visible when their
+		// invisible time ends, unless another proxy extends it.
 		for _, r := range session.deliveredBefore(now) {
 			if r.ordered {
 				session.handles.take(r.clientHandle, delivery{})
@@ -131,9 +133,8 @@ func (s *service) renewAll(ctx context.Context, now time.Time) {
 	s.renewDelivered(ctx, alive, now.Add(-s.cfg.Timings.Renewal/60), s.cfg.Timings.Renewal/2)
 }
 
-// renewDelivered extends the invisible time of the messages that the given clients are processing. It skips messages
-// that were delivered after the time deliveredBy. Normally it also skips messages that will stay invisible for longer
-// than maxLeft; service.renew has the exact rule.
+// renewDelivered calls service.renew, with maxLeft, for each message that the given clients are processing. That method
+// decides whether to extend the message's invisible time. Messages that were delivered after deliveredBy are skipped.
 func (s *service) renewDelivered(
 	ctx context.Context, clients []*session, deliveredBy time.Time, maxLeft time.Duration,
 ) {
@@ -159,19 +160,20 @@ func (s *service) renewDelivered(
 	running.Wait()
 }
 
-// renew extends the invisible time of a message if at most maxLeft of that time remains. Extensions end 3 hours
-// (maxRenewal) after the delivery. renew returns false if the message no longer belongs to this client, for example
-// because its receipt handle has expired.
+// renew extends the invisible time of a message if at most maxLeft of that time remains. A message that was delivered
+// more than 3 hours ago (maxRenewal) gets no further extension.
+//
+// The result says whether the message still belongs to this client, not whether it was extended. It is false, for
+// example, if the receipt handle has expired.
 func (s *service) renew(ctx context.Context, from caller, r *renewal, maxLeft time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	left := time.UnixMilli(r.delivery.VisibleAt()).Sub(s.now())
-	// An ordered message gets its first extension early, because each extension tells the broker the consumer's client
-	// id. Without that id, a crash could break the order:
+	// Extend an ordered message once even if much of its time is left. The extension stores the consumer's client id at
+	// the broker. Without that id, a crash could break the order:
 	//  1. This proxy crashes while the consumer processes message A. The consumer connects to another proxy.
-	//  2. The new proxy cannot keep A invisible. It has no receipt handle for A, and the broker cannot find A by the
-	//     consumer's client id (reconnect.go).
-	//  3. A becomes visible. A second consumer processes A, and then the next message, B.
+	//  2. The new proxy has no receipt handle for A. It could keep A invisible only by the client id (reconnect.go).
+	//  3. So A becomes visible. A second consumer processes A, and then the next message, B.
 	//  4. The first consumer finishes A after B.
 	//
 	// An unordered message needs no early extension. After a crash, it is at worst delivered twice.

@@ -24,9 +24,9 @@ import (
 const (
 	maxWatches = 100_000
 	maxCredit  = 256
-	// watchUnused is how long the proxy keeps a watch, the state that ReceiveMessage calls share while they wait for
-	// the same messages. The time counts from when the last call began to use the watch. Every call is shorter than
-	// watchUnused, so a watch in use is never removed.
+	// watchUnused is the time after which the proxy removes a watch that no new ReceiveMessage call has joined. A watch
+	// holds the long polls that such calls share. No call lasts this long, so the watch of a running call is never
+	// removed.
 	watchUnused = time.Minute
 )
 
@@ -36,14 +36,16 @@ type watchKey struct {
 	// liteClient is the client id if the ReceiveMessage calls read lite topics, otherwise "". Each client subscribes to
 	// its own set of lite topics, so such clients cannot share their long polls.
 	liteClient string
-	// member is normally the zero value, so that the clients of a consumer group share their long polls. If member
-	// names a client, that client gets long polls of its own. This is needed in two cases:
-	//   - The consumer group's settings pause delivery to this client, while other clients may still get messages.
+	// member is set if one client needs long polls of its own, because the broker's answer depends on which client
+	// asks:
+	//   - The consumer group's settings pause delivery to this client, but not necessarily to the others.
 	//   - The consumer group delivers every message to all its clients (the group attribute deliver.to=all).
+	//
+	// Normally member is the zero value, and the clients of a consumer group share their long polls.
 	member caller
-	// since is set only if the consumer group delivers every message to all its clients. It is the time at which this
-	// client first asked for messages of the topic. A broker that does not know the client yet delivers the messages
-	// that were stored after that time.
+	// since is the starting point for the client in member: the time at which it first asked for messages of the topic.
+	// A broker that sees the client for the first time delivers the messages that were stored after that time. since is
+	// zero unless the consumer group has the attribute deliver.to=all.
 	since time.Time
 	// filter is a checksum of the filter expression, or 0 if all messages match.
 	//
@@ -76,15 +78,14 @@ type watch struct {
 	turn    int
 }
 
-// notifier is a function that asks a master whether it has messages. It sends that notification request in the
-// background, and calls w.notified when the request has ended.
+// notifier is a function that asks a master whether it has messages. It sends a notification request in the background,
+// and calls w.notified when the request has ended. There are two kinds of requests:
+//   - With longPoll, the master holds the request until it has a message or the poll times out.
+//   - Without longPoll, the master responds at once. This tests whether the master is alive. It also makes the master
+//     set the start offsets of a new consumer group.
 //
-// If longPoll is true, the master responds when it has a message. If longPoll is false, the master responds at once.
-// The proxy sends this second kind to test whether the master is alive, and to make the master set the start offsets of
-// a new consumer group.
-//
-// minDuration slows down retries. For example, if it is 8 ms and the master responds after 1 ms, the notifier waits
-// another 7 ms before it calls w.notified.
+// The notifier lets at least minDuration pass before it calls w.notified, even if the master responds sooner. This
+// slows down retries.
 type notifier func(w *watch, from *source, longPoll bool, minDuration time.Duration)
 
 // source describes one master from which ReceiveMessage calls can read a topic: whether the master may have messages,
@@ -119,12 +120,13 @@ type source struct {
 // visit is the state of one ReceiveMessage call while that call waits for messages from several masters.
 type visit struct {
 	began time.Time
-	// mayBeRetry is true if this call may repeat an earlier call whose response was lost. That applies to every call
-	// that asks for ordered messages and has an attempt id.
+	// mayBeRetry is true if this call asks for ordered messages and has an attempt id. Such a call may be a retry,
+	// which must get the same messages as the first attempt:
+	//  1. The first attempt pops messages, but its response is lost.
+	//  2. The client repeats the call with the same attempt id.
+	//  3. The messages are already popped, so no master reports them as new.
 	//
-	// A repeated call must get the same messages as the lost response. Normally a call pops only after a master has
-	// reported new messages. But the lost messages were already popped, so no master reports them. The call therefore
-	// sends one pop to each healthy master without waiting for a report.
+	// So the call sends one pop to each healthy master, without waiting for the master to report messages.
 	mayBeRetry bool
 	tried      []*source
 }
@@ -182,8 +184,9 @@ func (w *watch) signal() {
 
 // followLocked updates w.sources, the list of masters that are asked for messages, to match the given route.
 //
-// Normally a master must report a message before it gets a pop. A newly added master may get one pop at once (its
-// credit starts at 1). If the consumer group is new, that pop also makes the master set the group's start offsets.
+// A master that is new in the list starts with a credit of 1. So the proxy can pop from it once, without first asking
+// whether it has messages. For a new consumer group, this first pop also makes the master set the group's start
+// offsets.
 func (w *watch) followLocked(route *topicRoute) {
 	if route == w.route {
 		return
@@ -255,12 +258,11 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 	return claimed, nil
 }
 
-// pause returns the backoff time for a master whose recent requests have brought no messages. After the proxy has asked
-// that master whether it has messages, at least this time passes before the next pop. The backoff prevents a busy loop
-// if the master keeps failing, or keeps reporting messages that a pop does not find.
+// pause returns the backoff for a master whose recent requests have failed or found no messages. The backoff prevents a
+// busy loop, for example if the master keeps reporting messages that a pop does not find. The caller passes it to the
+// notifier as minDuration.
 //
-// The time is 0 for up to 4 unsuccessful requests in a row, and 2 ms after the fifth. It then doubles with each further
-// one, up to 256 ms.
+// The first 4 such requests in a row cause no backoff. The fifth causes 2 ms, the sixth 4 ms, and so on up to 256 ms.
 func (w *watch) pause(s *source) time.Duration {
 	const usualMisses = 4
 	switch {
@@ -275,17 +277,18 @@ func (w *watch) pause(s *source) time.Duration {
 	return time.Millisecond << min(s.misses-usualMisses, 8)
 }
 
-// refusedSince reports whether s.err is a rejection that the master has sent at or after the time t. Errors that a
-// failover can cure, such as "service not available", do not count as rejections.
+// refusedSince reports whether the master's last error is a refusal that arrived at or after t. A refusal is an error
+// response that a retry at the next master would not cure. So a timeout is not a refusal, and neither is the response
+// "service not available".
 func (s *source) refusedSince(t time.Time) bool {
 	_, answered := errors.AsType[*protocol.Error](s.err)
 	return answered && !repeatable(s.err) && !s.failedAt.Before(t)
 }
 
-// failure returns the error to report when a ReceiveMessage call ends without messages, or nil if the call has simply
-// found none. It returns an error in three cases:
-//   - A master has rejected a request since the given time.
-//   - All masters are failing: at each of them, a request has failed and no pop has succeeded since.
+// failure decides whether a ReceiveMessage call that ends without messages reports an error. It returns nil if the call
+// has simply found no messages. It returns an error in these cases:
+//   - A master has refused a request since the given time (see refusedSince).
+//   - Every master is failing, which means that its source.err is set.
 //   - No broker group of the topic has a master.
 func (w *watch) failure(since time.Time) error {
 	w.mu.Lock()
@@ -322,8 +325,8 @@ func (w *watch) popped(s *source, found bool, err error) {
 	w.signal()
 }
 
-// missed is called when a request to this master has brought no message. It stops further pops for now. err is the
-// error of the request, or nil if a pop has succeeded but found nothing.
+// missed records that a request to this master has failed with err, or that a pop has found nothing (err is nil). It
+// sets the credit to 0, so that the proxy asks the master whether it has messages before it pops again.
 func (s *source) missed(err error) {
 	s.credit = 0
 	s.misses++
@@ -331,8 +334,9 @@ func (s *source) missed(err error) {
 	s.failedAt = time.Now()
 }
 
-// stalled is called when a pop at the given master takes too long. The ReceiveMessage calls that share w then send no
-// new pop to that master, until one of the running pops there has ended.
+// stalled is called when a pop at the given master takes too long. It marks the master as slow and sets its credit to
+// 0, so that the waiting ReceiveMessage calls pop from other masters. The mark is removed when any pop at that master
+// ends.
 func (w *watch) stalled(s *source) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -342,12 +346,11 @@ func (w *watch) stalled(s *source) {
 	}
 }
 
-// notified is called when a notification request to the given master has ended. That request is a long poll that asks
-// whether the master has messages.
+// notified is called when the proxy has asked a master whether it has messages, and that request has ended. err is nil
+// if any response has arrived, even an error response. It is non-nil after a timeout, for example.
 //
-// err is non-nil only if no response arrived, for example after a timeout. After any response, even one with an error
-// code, a waiting ReceiveMessage call may send a pop to the master. The pop then returns either the messages or the
-// master's reason for refusing.
+// Every response allows a pop at the master. The content of the response is not needed, because the pop returns the
+// messages, or the master's reason for refusing.
 func (w *watch) notified(s *source, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

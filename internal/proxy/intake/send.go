@@ -30,9 +30,8 @@ const (
 	// maxUsualEntries is the maximum number of keys that decodeUsualSend accepts in a message, and also the maximum
 	// number of user properties.
 	//
-	// This limit lets decodeUsualSend skip the pass that estimates how much memory decoding will need. The proxy
-	// reserves 4 KiB for every request in addition to the request's size, and that is enough for this many keys and
-	// properties.
+	// With so few entries, decoding fits into the 4 KiB that the proxy reserves for every request on top of the
+	// request's size. So decodeUsualSend needs no extra pass to estimate its memory.
 	maxUsualEntries = 24
 )
 

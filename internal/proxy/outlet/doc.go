@@ -8,7 +8,8 @@
 // after its call has ended. So the response must count against the memory budget until package grpc has written or
 // discarded it.
 //
-// Package grpc has no callback for a written or discarded response. But when it has finished with a buffer, it calls
-// Put on the buffer's pool. So Codec gives the last buffer of each response a special pool, whose Put method returns
-// the response's memory to the budget.
+// Package grpc has no callback for that moment, so this package uses a buffer pool as the callback:
+//  1. Codec gives the last buffer of each response a special pool.
+//  2. When package grpc has written or discarded that buffer, it calls the pool's method Put.
+//  3. Put returns the memory of the whole response to the budget.
 package outlet
