@@ -264,8 +264,8 @@ func (a *appender) draft(d *commitlog.Draft, q *queue, m *Message, body, propert
 type draftList struct {
 	list       []commitlog.Draft
 	properties []byte
-	// ordered sorts a message's properties as a Java HashMap does, so that Goddard stores the same bytes as a Java
-	// broker. lmqProperties reuses this map, to avoid an allocation for each message.
+	// ordered is a map that lmqProperties reuses for each message, to avoid an allocation. The map sorts properties as
+	// a Java HashMap does, so that Goddard stores the same bytes as a Java broker.
 	ordered message.PropertyMap
 }
 

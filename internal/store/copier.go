@@ -66,9 +66,9 @@ func (c *Copier) Cut(offset int64) error {
 // larger.
 const replayBytes = 1 << 20
 
-// appendAgain hides the records at the physical offsets [from, end) from consumers until the followers confirm them. A
-// store with replication calls it after a restart, because it does not know whether the followers have its newest
-// records. The log hides only newly appended records, so appendAgain appends these records a second time.
+// appendAgain appends the log's own records at the physical offsets [from, end) a second time, to hide them from
+// consumers until the followers confirm them. The log can hide only records that are newly appended. A store with
+// replication needs this after a restart, because the followers may lack its newest records.
 //
 // The store has already moved the log's write position back to the first of these records. So each record overwrites
 // itself with the same bytes, and a crash during the call does no harm.
@@ -80,11 +80,10 @@ func (c *Copier) appendAgain(from, end int64, damagedOffsets []int64) error {
 	limit := int64(replayBytes)
 	for from < end {
 		rest := min(end, files.Start(from)+files.FileSize()) - from
-		// Read only up to the next damaged record, so that it is not passed to AppendReplicated. That method verifies
-		// only the checksum of the body, and would accept a record whose topic, for example, is damaged. This would
-		// have two bad effects:
-		//   - The damaged record would be added to a queue.
-		//   - The store would compute new checksums from the damaged bytes, and could never detect the damage again.
+		// Stop before the next damaged record, and keep it away from AppendReplicated. That method verifies only the
+		// checksum of the body, so it would miss damage in a field such as the topic. It would add the record to a
+		// queue. The store would also compute new checksums from the damaged bytes, which would hide the damage
+		// forever.
 		if i, _ := slices.BinarySearch(damagedOffsets, from); i < len(damagedOffsets) {
 			rest = min(rest, damagedOffsets[i]-from)
 		}
@@ -130,14 +129,16 @@ func (c *Copier) appendAgain(from, end int64, damagedOffsets []int64) error {
 //
 // If an error occurs, the returned size is the number of bytes that were appended before the error.
 //
-// A follower may receive messages before the settings of their topic. So on a follower, Topics.TopicExists must return
-// true even for an unknown topic. Otherwise these messages would be added to no queue.
+// A follower may receive messages before the settings of their topic. AppendReplicated creates a queue only if
+// Topics.TopicExists returns true. So on a follower, that method must return true for a topic that is not known yet.
 func (c *Copier) AppendReplicated(offset int64, data []byte) (size int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// Check the position before parsing, because parsing data that is already in the log could delete a queue. Suppose
-	// that the master sends the first message of a queue twice. parseCopies sees queue offset 0 for a queue that
-	// already has messages. It concludes that the master has re-created the queue, and deletes the local one.
+	// Check the position first, because parseCopies must never see data that is already in the log. It could delete a
+	// queue by mistake:
+	//  1. The master sends the first message of a queue a second time.
+	//  2. parseCopies finds queue offset 0 for a queue that already has messages.
+	//  3. That looks as if the master had re-created the queue, so parseCopies deletes the local queue.
 	begin, end := c.log.Min(), c.log.Max()
 	startsEmptyLog := begin == end && offset > end
 	if offset != end && !startsEmptyLog {
@@ -193,8 +194,8 @@ func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 		n, err := checkCopy(pos, rest, fileSize, &rec)
 		switch {
 		case err != nil && size > 0:
-			// This record is invalid, but the records before it are valid. Return them without an error, because the
-			// caller appends nothing after an error. Its next call begins at the invalid record, and gets the error.
+			// This record is invalid. Return the valid records before it without an error, so that the caller appends
+			// them. The caller's next call starts at the invalid record, and returns the error.
 			return size, nil
 		case err != nil || n == 0:
 			return size, err
@@ -249,11 +250,12 @@ func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size i
 // mayRecreateQueue reports whether a record from the master may be the first message of a re-created queue: the record
 // has queue offset 0, and its queue already exists on this follower.
 //
-// The caller must append all earlier records before it handles that record. The follower detects a re-created queue by
-// seeing that offset 0 is already used, so its queue must be up to date. This is what could go wrong:
+// The caller must append all earlier records before it handles such a record. The follower recognizes a re-created
+// queue by the second use of offset 0, so the first use must already be in the local queue. Otherwise this could
+// happen:
 //  1. The master stores message A at queue offset 0, re-creates the queue, and stores message B at queue offset 0.
 //  2. The follower gets both in one piece of the log. It parses B before it has appended A.
-//  3. The local queue is still empty, so B looks like its first message, and the follower keeps the queue.
+//  3. The local queue is still empty, so the follower does not re-create it.
 //  4. A takes offset 0 in that queue, and B cannot be added there.
 func (c *Copier) mayRecreateQueue(rec *message.Record) bool {
 	if c.cfg.Load().dispatchesLMQs() {
@@ -360,8 +362,8 @@ func (c *Copier) copiedLMQs(rec *message.Record) (*commitlog.LMQs, error) {
 // the log position at which it was deleted. A queue with messages after that position stays, because it belongs to a
 // new topic with the same name.
 //
-// Call RemoveOldQueues even if the master has created the topic again. AppendReplicated replaces an old queue only when
-// a new message arrives for it. Until then, the queue would still have the messages of the deleted topic.
+// Include a deleted topic even if the master has since created a topic with the same name. Otherwise an old queue keeps
+// the deleted topic's messages until the new topic's first message for that queue arrives.
 func (c *Copier) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	for topics := range slices.Chunk(slices.Collect(maps.Keys(physicalOffsets)), c.deleter.removedTogether()) {
 		if err := c.removeOldQueuesOf(topics, physicalOffsets); err != nil {

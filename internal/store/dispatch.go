@@ -21,8 +21,8 @@ type dispatched struct {
 	end        int64 // is a physical offset; all records below it are in their queues, at least in memory
 	lastRecord int64 // is the physical offset of the last dispatched record
 	lastTime   int64 // is the store time of the last dispatched record, in milliseconds
-	// Each checkpoint tells recovery where to start reading the log, which must be at the start of a record. scanStarts
-	// lists such physical offsets in ascending order, and scanFrom chooses one when a checkpoint is written.
+	// scanStarts lists the physical offsets of some record boundaries, in ascending order. Recovery can start to read
+	// the log only at such a boundary. scanFrom chooses one of them for each checkpoint.
 	scanStarts []int64
 	bits       []byte // is a reusable buffer for the result of Deps.FilterBits
 
@@ -34,9 +34,9 @@ type dispatched struct {
 	saveBytes int
 }
 
-// maxSaveBytes and minSaveBytes bound how many bytes of new entries one queue buffers in memory (dispatched.saveBytes).
-// Within these bounds, the queues that buffer entries share 8 MiB (maxUnsavedBytes) equally. For example, each of 2,048
-// queues may buffer 4 KiB.
+// A queue buffers its new entries in memory until they reach dispatched.saveBytes. That size is 8 MiB (maxUnsavedBytes)
+// divided by the number of queues that buffer entries, for example 4 KiB with 2,048 queues. These constants are its
+// upper and lower bound.
 const (
 	maxSaveBytes = 8 << 10
 	minSaveBytes = 24 * consumequeue.UnitSize
@@ -131,12 +131,11 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	}
 }
 
-// findSuperseded finds the new messages for which waiting consumers need not be woken. A message is superseded if the
-// next message of its queue in entries has the same tag, because that message wakes the same consumers. Element i of
-// the result is true if entries[i] is superseded.
+// findSuperseded finds the new messages that need not wake waiting consumers, because a later message wakes the same
+// consumers. Element i of the result is true if entries[i] is such a message.
 //
-// For example, four messages of one queue have the tags A, A, B, A. Only the first is superseded. The second is not,
-// although the fourth has the same tag, because only the next message is compared. The extra wake-up does no harm.
+// It compares each message only with the next message of the same queue. For example, if a queue gets the tags A, A, B,
+// A, only the first message is superseded. So findSuperseded can miss a case, which costs only an extra wake-up.
 func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 	d.superseded = slices.Grow(d.superseded[:0], len(entries))[:len(entries)]
 	var following [32]*commitlog.Entry // holds the nearest later entry of each queue, indexed by queue ID % 32
@@ -160,9 +159,8 @@ func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 // offset 8 arrives right after offset 6. putLocked then adds a placeholder for 7, so that each record has the same
 // queue offset as at the master.
 //
-// In an ordinary queue, putLocked adds placeholders only if the missing records could have fit into the log between the
-// queue's last record and the new one (isPlausibleGap). Otherwise it logs an error and does not add the record. A batch
-// queue accepts a gap of any size.
+// A batch queue accepts a gap of any size. An ordinary queue accepts a gap only if lost messages can explain it
+// (isPlausibleGap). For a larger gap, putLocked logs an error and does not add the record.
 func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	result, pending := q.put(r)
 	if result == consumequeue.Gap &&
@@ -240,9 +238,9 @@ func (d *dispatched) takeUnsavedLocked() []*queue {
 	return list
 }
 
-// scanFrom returns the physical offset at which recovery should start to scan the log, for a new checkpoint at
-// checkpointOffset. The scan starts about scanBack bytes before the checkpoint, so that recovery also detects damage in
-// the last records before it.
+// scanFrom returns the physical offset at which recovery will start to read the log after a crash. The result is saved
+// in the new checkpoint at checkpointOffset. It lies about scanBack bytes before that checkpoint, so that recovery also
+// checks the last records before the checkpoint for damage.
 func (d *dispatched) scanFrom(checkpointOffset, logMin int64) int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -89,8 +89,9 @@
 //   - The log was synced beyond the record.
 //   - The record has a field checksum. The store adds that checksum only after it has written the record.
 //
-// With ASYNC_FLUSH, a power cut may keep the checksum and lose the record. So in that mode, a checksum is proof only if
-// the machine is known not to have rebooted (Deps.SameBoot).
+// With ASYNC_FLUSH, the checksum can reach the disk before its record does, and a power cut then loses only the record.
+// So in that mode, recovery accepts a checksum as proof only if the machine has been running ever since
+// (Deps.SameBoot).
 //
 // # Rules for callers
 //
@@ -161,8 +162,8 @@
 //	checkpointer.mu, Log.writing, Repairer.restoring > checksums.frame.mu > checksums.Table.mu > segment.Handles.mu
 //	checkpointer.mu, Log.writing > checksums.Table.saving > checksums.frame.mu
 //
-// The lock releaser.releasing has one more rule. A goroutine must take it before any other lock that the list shows
-// after Log.writing. For example, the order is Log.writing > releaser.releasing > dispatched.mu.
+// Every other lock that comes after Log.writing in this list also comes after releaser.releasing. For example, the
+// order is Log.writing > releaser.releasing > dispatched.mu.
 //
 // # Decisions
 //
@@ -170,9 +171,9 @@
 // large sync would keep the disk busy, and would delay the next sync of the commit log. For the same reason, the
 // background sync of the key index pauses between pieces.
 //
-// The key index is synced in small pieces, and each piece costs a system call even if it has not changed. So the
-// frequent syncs (keyindex.Index.SyncEntries) visit only the pieces with new entries. The pieces of the hash table at
-// the start of the file are visited only after that table has been written (keyindex.Index.Sync).
+// Syncing a piece of the key index costs a system call even if the piece has not changed. So the frequent sync,
+// keyindex.Index.SyncEntries, covers only the pieces with new entries. It leaves out the hash table at the start of the
+// file. keyindex.Index.Sync covers that table, after the table has been written.
 //
 // One goroutine adds keys to the key index, and another syncs the index to disk, so that indexing continues during a
 // sync. This matters because the store slows down senders when the index falls far behind the log.
@@ -204,9 +205,9 @@
 // exist. The likely cause is a disk that is not mounted, and the broker would otherwise run without the messages on
 // that disk.
 //
-// The messages of a deleted topic must not appear in a new topic with the same name after a crash. Recovery adds only
-// the records after the last checkpoint to the queues. So Deleter.DeleteTopic waits until the topic's pending messages
-// are written, and then writes a checkpoint that lies after them.
+// Deleter.DeleteTopic waits until the topic's pending messages are written, and then writes a checkpoint after them.
+// Recovery adds only the records after the last checkpoint to the queues. So after a crash, it does not add the deleted
+// topic's messages to a new topic with the same name.
 //
 // After a replicated store restarts, it does not know whether the followers have its newest records. So it must hide
 // these records from consumers until the followers confirm them:

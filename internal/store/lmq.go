@@ -50,9 +50,11 @@ func lmqList(topic, properties []byte) []byte {
 	return names
 }
 
-// usesLMQs reports whether a message in the given topic is added to the light message queues (LMQs) that it names in
-// its list. Messages in retry topics are not added. Neither are delayed, timed and transactional messages while they
-// wait in a system topic.
+// usesLMQs reports whether a message in the given topic is added to light message queues (LMQs). list is the message's
+// property INNER_MULTI_DISPATCH, which names the LMQs.
+//
+// The result is false if the list is blank, or if the topic is a retry topic. It is also false while a delayed, timed
+// or transactional message waits in a system topic.
 func usesLMQs(list []byte, topic string) bool {
 	return len(bytes.TrimSpace(list)) > 0 &&
 		!strings.HasPrefix(topic, retryPrefix) &&
@@ -74,8 +76,8 @@ func splitLMQs(names []byte) []string {
 // Call CheckLMQs before appending a message. The store itself accepts a message with an invalid list, but adds it to no
 // LMQ.
 //
-// A Java broker accepts an invalid list too, such as "orders,%LMQ%a", whose first name lacks the prefix. It then fails
-// to add the message to its queues, and retries forever. No later message reaches any queue of that broker.
+// On a Java broker, an invalid list such as "orders,%LMQ%a" (the first name lacks the prefix) blocks all queues. That
+// broker stores the message, fails to add it to its queues, and retries forever, so no later message reaches a queue.
 func CheckLMQs(topic string, list []byte) error {
 	if !usesLMQs(list, topic) {
 		return nil
@@ -278,17 +280,17 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 // acceptsLMQOffset reports whether a stored record may be added to the light message queue (LMQ) q at the given queue
 // offset. physicalOffset is the record's position in the log. A batch queue cannot be an LMQ, and accepts no offset.
 //
-// The check protects against offsets that a sender has made up. The offset comes from a message property, which the
-// store normally sets. But while LMQs are disabled, a sender can set it to any value, such as one billion. If LMQs are
-// enabled later, the store would fill the queue with a billion empty entries to reach that offset.
+// The offset comes from the property INNER_MULTI_QUEUE_OFFSET, which the store normally sets. The check protects
+// against a value that a sender has made up:
+//  1. While LMQs are disabled, a sender sets the property to one billion.
+//  2. LMQs are enabled later, and the store reads the offset from the stored record.
+//  3. Without the check, the store would add a billion empty entries to the queue to reach that offset.
 func (q *queue) acceptsLMQOffset(physicalOffset, offset int64) bool {
-	// Accept any offset below the start of the queue. Recovery meets such offsets when it rebuilds a lost queue:
-	//  1. Recovery reads the newest part of the log, and rebuilds the queue from, say, offset 100 on.
-	//  2. The queue lacks its earlier entries, so recovery reads the older part of the log.
-	//  3. There it finds the record with offset 3. A result of false would leave this message out of the queue.
+	// Accept any offset below the start of the queue, because recovery rebuilds a lost queue in two passes. For
+	// example, the first pass reads the newest part of the log, and starts the queue at offset 100. The second pass
+	// reads the older part, and must still be able to add offset 3.
 	//
-	// An offset beyond the end of the queue means that the messages in between are missing. Accept it only if so many
-	// messages could have fit into the log between the queue's last record and this record.
+	// Accept an offset beyond the end of the queue only if lost messages can explain the gap.
 	return q.Layout() == consumequeue.Simple && (offset < q.Start() || q.isPlausibleGap(physicalOffset, offset))
 }
 

@@ -29,11 +29,11 @@ type QueryResult struct {
 	LastTimestamp int64
 	// LastPhysicalOffset is the position of the newest indexed message. RocketMQ calls it indexLastUpdatePhyoffset.
 	LastPhysicalOffset int64
-	// AllFrom is a physical offset. The result contains every match at or above that offset. Older matches may be
-	// missing, because the key index may have been turned off when they were stored.
+	// AllFrom says which part of the log was searched completely: the result has every match at or above this physical
+	// offset. Below it, matches may be missing, because the key index may have been turned off at that time.
 	//
-	// AllFrom is math.MaxInt64 if matches may be missing anywhere in the log. That happens, for example, when the query
-	// stops at its limit on count, size or time.
+	// AllFrom is math.MaxInt64 if no part is known to be complete, for example because the query has reached its limit
+	// on count, size or time.
 	AllFrom int64
 	Topics  int  // is the number of topics that were searched
 	More    bool // is true if matches may be missing, because the query hit a limit or an unreadable record
@@ -200,7 +200,8 @@ func (k *keySearch) queryOnce(ctx context.Context, topics []string, q search) (Q
 	return res, nil
 }
 
-// temporary reports whether a record that could not be read may be readable later, for example after its repair.
+// temporary reports whether a record that could not be read may be readable later, for example after its repair. A
+// query fails on such an error. After any other error, it skips the record.
 func temporary(err error) bool {
 	return err != nil && !errors.Is(err, commitlog.ErrNoRecord) && !vfs.DataLost(err)
 }
@@ -216,8 +217,8 @@ type search struct {
 	before     int64 // is a physical offset; only messages below it are searched
 
 	found []int64 // holds the physical offsets of the matching records
-	// matchedBytes is the total size of the matching records so far, including one that did not fit into the result.
-	// The result is full when this total exceeds queryBytes.
+	// matchedBytes is foundBytes plus the size of a match that did not fit into the result. So a value above queryBytes
+	// shows that the result is full, and that no further topic needs to be searched.
 	matchedBytes int
 	readBytes    int // counts the bytes that were read from the log
 	foundBytes   int // is the total size of the records in found

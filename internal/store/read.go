@@ -85,9 +85,9 @@ type reading struct {
 	dst      []byte
 	maxBytes int
 	reserved int // is the number of bytes that this read has reserved in r.Memory
-	// recentFrom is the physical offset from which records are probably in memory. Older records probably need a disk
-	// read. The limits on the count and size of the result differ between the two, for example
-	// maxTransferBytesOnMessageInMemory and maxTransferBytesOnMessageInDisk.
+	// recentFrom is the physical offset from which records are probably in memory. It selects the limits on the count
+	// and size of the result. For example, maxTransferBytesOnMessageInMemory applies to a record at or above
+	// recentFrom, and maxTransferBytesOnMessageInDisk to an older record.
 	recentFrom int64
 	// skipBelow is a physical offset below which records are skipped. When a log file turns out to be missing,
 	// skipBelow is set to the offset at which the next file starts.
@@ -220,16 +220,15 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 		}
 		offset, next := u.Offsets(n + int64(done))
 		if next <= x.r.Offset {
-			// Skip an entry that lies before the requested offset. Such entries appear only in a batch queue, where the
-			// first entry to read is found by a search. If that search cannot read an entry, the read starts at the
-			// beginning of the queue instead.
+			// Skip an entry that lies before the requested offset. This happens only in a batch queue, after a read
+			// error in UnitNumber's search for the first entry. UnitNumber then falls back to the start of the queue.
 			done++
 			continue
 		}
 		if offset >= x.limit && res.Next == x.r.Offset {
-			// A batch queue (BatchConsumeQueue) can have gaps in its offsets, and no message lies between the requested
-			// offset and x.limit. Let the next read start at x.limit. Otherwise the consumer would request the same
-			// empty range forever.
+			// The whole range from the requested offset to x.limit has no message, which is possible in a batch queue
+			// with gaps in its offsets. Let the next read start at x.limit. Otherwise the consumer would request the
+			// same empty range forever.
 			res.Next = x.limit
 		}
 		if offset >= x.limit || x.full(u, res.Count, res.Bytes) {
@@ -329,9 +328,11 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, remainingUnits []byte
 			err = checkFromFile(log, x.dst[had:], u)
 		}
 	}
-	// A record that is unreadable, or is not the queue's message number n, suggests that u is damaged and points to the
-	// wrong place in the log. So try to repair u. If repairUnit returns true, u cannot be trusted: discard the record.
-	// The caller then loads the repaired u, or stops if the repair has failed and set x.fault.
+	// The queue entry u may be damaged and point to the wrong place in the log. There are two signs of that: the record
+	// cannot be read, or it is not message n of this queue.
+	//
+	// repairUnit returns true if it has corrected u, or if the repair has failed (x.fault). In both cases, discard the
+	// record. The caller then loads the corrected entry, or stops.
 	if (err != nil || (!x.q.isAt(x.dst[had:], n) && x.q.numbersRecords())) && x.repairUnit(u, n) {
 		x.dst = x.dst[:had]
 		return true

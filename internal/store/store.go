@@ -193,9 +193,9 @@ func (s *Store) open(ctx context.Context) error {
 	if err := s.checksums.open(cfg, s.handles, s.log, checkpoint, last); err != nil {
 		return err
 	}
-	// A Java broker changes the queue files and key index files without updating their checksums, so intact data would
-	// look damaged. Therefore discard these checksums if another program may have used the store last. There are two
-	// signs of that:
+	// Discard the checksums of the queues and of the key index if a Java broker may have used the store last. It
+	// changes these files without updating the checksums, so intact data would look damaged. There are two signs that
+	// the last program was not Goddard:
 	//   - The checkpoint lacks the flag KeepsChecksums, which Goddard always sets.
 	//   - A crash has left an "abort" file that does not end with a newline. Goddard always writes that newline.
 	keepSums := checkpoint.mark.KeepsChecksums && last != otherCrashed

@@ -17,11 +17,12 @@ import (
 // should look the queue up again and retry.
 var ErrQueueRemoved = errors.New("the queue was removed")
 
-// ErrDigits is returned by Append if the caller has reserved the wrong number of digits for a queue offset in a
-// record's properties. The caller should call NextOffset and build the record again.
+// ErrDigits is returned by Append if a record's queue offset does not fit the space that was reserved for it. The
+// caller should call NextOffset and build the record again.
 //
-// Some records hold their queue offset as decimal text, so the caller must reserve the digits before the offset is
-// assigned. For example, it reserves two digits for offset 99, but another sender comes first and the offset is 100.
+// Some records hold their queue offset as decimal text in their properties. The caller builds these properties before
+// the offset is assigned, so it must predict the number of digits. For example, it reserves two digits for offset 99,
+// but another sender comes first and the offset is 100.
 var ErrDigits = errors.New("the queue offset has another number of digits")
 
 // Digits returns the number of decimal digits of an offset.
@@ -230,9 +231,9 @@ func (l *Log) allocateRecordLocked(total int) *chunk {
 
 // chunkLocked returns a chunk of memory that has at least the given number of free bytes.
 //
-// It also makes sure that the next write to the log file includes the bytes that the caller puts into the chunk. The
-// log writes the byte ranges listed in l.pending.spans, so chunkLocked adds an empty range for this chunk, unless the
-// last range is already in it. The caller extends that last range when it adds records.
+// The log writes only the byte ranges that l.pending.spans lists. On return, the last of these ranges lies in the
+// returned chunk, and may be empty. After the caller has copied records into the chunk, it must extend that range to
+// cover them.
 func (l *Log) chunkLocked(need int) *chunk {
 	if l.chunk == nil || len(l.chunk.mem)-l.chunk.used < need {
 		l.chunk = l.tail.grow(l.pos, need, l.delivered.Load())

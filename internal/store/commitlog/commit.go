@@ -12,9 +12,9 @@ import (
 	"time"
 )
 
-// commitRounds is the maximum number of writes in one call of Commit. While Commit writes, other goroutines may append
-// more records, which Commit then writes too. Under steady load, it would never return without this limit. When the
-// limit is reached, the background goroutine tickLoop writes the remaining records.
+// commitRounds is the maximum number of writes in one call of Commit. Commit also writes the records that other
+// goroutines append during the call, so under steady load it would otherwise never return. After this many writes,
+// Commit leaves the rest to the background goroutine tickLoop.
 const commitRounds = 8
 
 // Commit starts the writing of the records that were appended so far.
@@ -154,12 +154,11 @@ func (l *Log) writeFailed(g *group, err error) {
 	l.pos = g.begin
 	l.chunk = l.tail.rewind(g.begin)
 	l.mu.Unlock()
-	// Erase the bytes that the failed write may have left in the file, unless the file already held the same records
-	// before the write.
+	// Erase the bytes that the failed write may have left in the file.
 	//
-	// That is the case below l.reappendEnd. After a restart, a store with replication appends its newest records a
-	// second time, at the same offsets, to hide them until the followers confirm them. Erasing that range would lose
-	// messages that were stored before the restart.
+	// Do not erase a batch that ends at or below l.reappendEnd. Its records were stored before a restart, and erasing
+	// them would lose messages. The store was only appending them a second time, at the same offsets, to hide them
+	// until the followers confirm them.
 	nothingWritten := errors.As(err, new(prepareError))
 	if !nothingWritten && g.end > l.reappendEnd {
 		l.leftoverEnd = g.end

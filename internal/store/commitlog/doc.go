@@ -85,9 +85,9 @@
 // The code in reserve.go creates log files and reserves their disk space before they are needed. So a write that a
 // client waits for normally does not have to allocate space, and does not fail because the disk is full.
 //
-// With sync flush, Log.writeZeros fills the 256 KiB after the last record with zeros, to speed up later syncs. The
-// first sync of a preallocated disk block takes twice as long as later ones, because the file system must also record
-// that the block is now in use. With the zeros, only one sync in 256 KiB pays this cost.
+// The first sync of a preallocated disk block takes twice as long as later ones, because the file system must also
+// record that the block is now in use. So with sync flush, Log.writeZeros fills the 256 KiB after the last record with
+// zeros. One sync then pays this cost for all of these blocks, and the syncs of the records that follow are fast.
 //
 // The log writes no zeros if a recent batch was large. Large batches fill the 256 KiB in a few syncs, so the zeros
 // would cost more time than they save.

@@ -35,12 +35,10 @@ type Release struct {
 	// A broker group with automatic failover sets Keep, because a new master may lack the unconfirmed messages. Without
 	// Keep, a consumer could read a message that disappears in a failover.
 	Keep bool
-	// Failed is the reason why the followers will confirm no more messages. It is normally nil. While it is set, no
-	// sender waits for a confirmation: senders that already wait, and later ones too, get ServiceNotAvailable with this
-	// error at once.
+	// Failed is normally nil. Set it to an error if the followers will confirm no more messages. All senders that wait
+	// for a confirmation, now or later, then get ServiceNotAvailable with this error at once.
 	//
-	// Set Failed only together with Release.Keep. Without Keep, a message could become readable although no follower
-	// has confirmed it and its sender got an error.
+	// Set Keep together with Failed. Otherwise consumers could read an unconfirmed message whose sender got an error.
 	Failed error
 }
 
@@ -50,11 +48,10 @@ type Release struct {
 // The records wait in batches (type group), as they were written. Log.finishBatch adds one batch at a time, and the
 // batches leave in the same order. The Release policy says how long they wait.
 type releaser struct {
-	// direct is true if newly written batches become readable at once, without entering the waiting list. That is the
-	// case with the zero Release policy, under which nothing waits for followers.
-	//
-	// When the policy changes back to zero, direct stays false until the waiting list is empty. Otherwise a new batch
-	// could become readable before older ones.
+	// direct is true if a written batch becomes readable at once, and skips the list of batches that wait for followers
+	// (groups). This needs two conditions:
+	//   - The Release policy is the zero value, under which nothing waits for followers.
+	//   - No batch is left in the list from an earlier policy. A new batch must not become readable before older ones.
 	direct   atomic.Bool
 	bytes    atomic.Int64 // is the total size in bytes of the waiting batches
 	requests atomic.Int32 // is the number of requests whose records are in the waiting batches
@@ -66,9 +63,9 @@ type releaser struct {
 	policy    Release
 	closed    bool
 	confirmed int64 // is the offset up to which followers have confirmed the log (Log.Confirm); Log.Cut can lower it
-	// replicatedEnd returns the physical offset up to which records may become readable right now, because enough
-	// followers have them. Unlike the offset passed to Log.Confirm, this one can decrease, for example when the broker
-	// loses its right to act as master. The function is nil until Log.ConfirmWith sets it.
+	// replicatedEnd is the function that was passed to Log.ConfirmWith, or nil. It returns the physical offset up to
+	// which enough followers have the log right now. A batch becomes readable if it lies below that offset, or below
+	// confirmed. The result can decrease, for example when the broker loses its right to act as master.
 	replicatedEnd func() int64
 	groups        []unconfirmedGroup // holds the batches of records that wait for followers, oldest first
 	alarm         *time.Timer        // calls Log.onTimeout when a batch may have waited for Release.Timeout
@@ -131,13 +128,13 @@ func (l *Log) ReleaseTo(offset int64) {
 	l.release()
 }
 
-// ConfirmWith is like Confirm, but takes a function that returns the offset up to which messages count as replicated.
-// Use it if the offset can decrease, for example when the master loses its right to act as master. The log calls the
-// function just before it makes messages readable, so it never uses an outdated offset.
+// ConfirmWith is like Confirm, for a confirmation that can be withdrawn, for example when the master loses its right to
+// act as master. Instead of an offset, it takes a function that returns the offset up to which enough followers have
+// the log. The log calls the function just before it makes messages readable, so it never acts on a withdrawn
+// confirmation.
 //
-// The log does not poll the function. So call ConfirmWith again each time the offset has increased.
-//
-// The function must not call methods of the log.
+// The log does not poll the function, so call ConfirmWith again each time the offset has increased. The function must
+// not call methods of the log.
 func (l *Log) ConfirmWith(replicatedEnd func() int64) {
 	r := &l.releaser
 	r.mu.Lock()
@@ -249,8 +246,9 @@ func (r *releaser) next() (*group, Status) {
 	return g, status
 }
 
-// checkOldestLocked reports whether the oldest waiting batch of records may become readable now, and returns the status
-// for its senders. If the batch must still wait, the method starts the timer for the policy's timeout, if any.
+// checkOldestLocked reports whether the oldest batch that waits for followers may become readable now. If so, it also
+// returns the status for the batch's senders. If not, it makes sure that the timer for Release.Timeout is running,
+// where a timeout applies.
 func (r *releaser) checkOldestLocked() (Status, bool) {
 	first := r.groups[0]
 	stored := OK
@@ -298,10 +296,11 @@ func (r *releaser) setAlarmLocked() {
 	}
 }
 
-// onTimeout is called by the timer releaser.alarm. It notifies the senders whose records have waited for followers
-// longer than Release.Timeout. These records also become readable, unless Release.Keep is set.
-//
-// If Release.Failed is set, all waiting senders get that error instead, no matter how long they have waited.
+// onTimeout ends the wait of senders whose records the followers have not confirmed in time. The timer releaser.alarm
+// calls it. The effect depends on the Release policy:
+//   - Normally, senders that have waited for Release.Timeout get FlushSlaveTimeout, and their records become readable.
+//   - With Release.Keep, these senders get the same status, but their records stay unreadable.
+//   - With Release.Failed, all waiting senders get that error, however short their wait was.
 func (l *Log) onTimeout() {
 	r := &l.releaser
 	r.mu.Lock()
@@ -434,9 +433,8 @@ func (l *Log) zeroFrom(off, end int64) error {
 func (r *releaser) cut(off int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	// Forget that the followers have confirmed the removed records. New records will reuse these offsets, and must not
-	// count as confirmed. Readers are not affected, because Log.Cut refuses to remove records that are already
-	// readable.
+	// Lower the confirmed offset to the cut. New records will be written from there on, and the followers have not
+	// confirmed those. This hides nothing from readers, because Log.Cut removes only records that are not readable yet.
 	r.confirmed = min(r.confirmed, off)
 	for i, g := range slices.Backward(r.groups) {
 		if g.end <= off {

@@ -49,9 +49,9 @@ func (l *Log) writeLoop() {
 			} else {
 				l.writePending()
 			}
-			// With followers, the next call of groups.Wait may pause, so that more records share one write and one
-			// round trip to the followers. groups.Done computes that pause from the duration of the sync and the number
-			// of waiting requests.
+			// With followers, each write costs a round trip to them, so it pays to pause and collect more records.
+			// groups.Done computes the pause from the duration of the sync and the number of waiting requests. The next
+			// call of groups.Wait makes the pause.
 			if l.releaser.waits() {
 				groups.Done(began, took, max(waiting, l.waitingRequests()))
 			}
@@ -90,11 +90,11 @@ func (l *Log) syncGroup(g *group) error {
 	l.notifySome(g, OK, nil, func(e *Entry) bool { return e.noWait })
 	g.notifying.Unlock()
 	if g.requests > 0 && l.releaser.waits() {
-		// Before the sync, let the goroutines run that send these records to the followers. The master and the
-		// followers then sync at the same time, instead of one after the other.
+		// Yield, so that the goroutines that send these records to the followers run before the sync. The master and
+		// the followers then sync at the same time, instead of one after the other.
 		//
-		// Without Gosched, the sending could be delayed: Go's scheduler may have queued those goroutines behind this
-		// one, and they would stay there for a while when this one blocks in the sync.
+		// Go's scheduler may have queued the sending goroutines behind this one. It does not move them to another
+		// thread at once when this goroutine blocks in the sync.
 		runtime.Gosched()
 	}
 	began := time.Since(l.epoch)
@@ -116,9 +116,9 @@ type delivery struct {
 	reached chan struct{}
 }
 
-// largeGroup is the number of records from which a batch counts as large. Notifying all senders of a large batch takes
-// longer than a disk sync, and would delay the next sync. So if other records are waiting, the goroutine deliverLoop
-// notifies the senders, and the next sync starts at once.
+// largeGroup is the number of records in the smallest batch that finishSyncedBatch treats as large. Notifying the
+// senders of so many records takes longer than a disk sync. So the goroutine deliverLoop takes over that work if other
+// records are waiting for the next sync.
 const largeGroup = 256
 
 // finishSyncedBatch runs Log.finishBatch for a batch of records that has just been synced. That call makes the records
@@ -214,9 +214,9 @@ var errNotWritten = errors.New("the disk is too slow: the message was not writte
 //     consumers will receive it.
 //   - If the record is not written yet, the sender gets errNotWritten, because the write may still fail.
 //
-// After errNotWritten, the slow write may still succeed. A sender that retries could then store the message twice. To
-// avoid that, a sender can embed [Patient] in its Waiter. It then never gets errNotWritten, and waits until the write
-// ends.
+// The write may also succeed after errNotWritten, so a sender that retries could store its message twice. A sender that
+// must avoid this embeds [Patient] in its Waiter. Such a sender waits until the write ends, and never gets
+// errNotWritten.
 func (l *Log) expire() {
 	select {
 	case <-l.done:
@@ -260,8 +260,10 @@ func (l *Log) expire() {
 }
 
 // With async flush, the log normally syncs at most once per FlushInterval. Under heavy load it syncs more often,
-// because several short syncs delay senders less than one long sync. The log checks flushSteps times per interval how
-// many bytes are not synced yet. If there are at least flushEarly bytes, it syncs at once.
+// because several short syncs delay senders less than one long sync.
+//
+// Five times per interval (flushSteps), the log checks how much data is not synced yet. If that is at least 1 MiB
+// (flushEarly), it syncs at once.
 const (
 	flushEarly = 1 << 20
 	flushSteps = 5

@@ -14,9 +14,9 @@
 // Checkpoint syncs the entries first, and then the slots that refer to them. So even after a power cut, a slot on disk
 // never refers to a missing entry.
 //
-// After a crash, the index goes back to its last completed checkpoint, and overwrites the newer entries. But a slot on
-// disk may already refer to a newer entry, for example if the crash interrupted a checkpoint. That entry is the slot's
-// only link to its older entries. So the index corrects the slot before it overwrites the entry.
+// After a crash, the index goes back to its last completed checkpoint, and overwrites the newer entries. Before that,
+// it must correct each slot that refers to one of these entries. Such a slot can be on disk if the crash interrupted a
+// checkpoint, for example. Overwriting its entry would cut the slot off from all its older entries.
 //
 // Suppose that the completed checkpoint covers the entries up to 100, and a slot refers to entry 120:
 //  1. The index reads entry 120, which is still in the file.

@@ -52,10 +52,10 @@ type Options struct {
 	// TopicRetention returns the retention time of each topic that has its own. TopicRetention may be nil.
 	TopicRetention func() map[string]time.Duration
 	// Undelivered returns the physical offset of the first message that the broker itself still has to deliver, such as
-	// a delayed message. Undelivered may be nil if there are no such messages.
+	// a delayed message. The function may be nil if there are no such messages.
 	//
-	// The log file with that message and all later files stay, even when they have expired. They are removed only when
-	// space is short. Even then, the cleaner first calls Options.Free, and keeps a file if that callback asks it to.
+	// Expiry alone does not remove the log file with that message, or any later file. Lack of space can, unless
+	// Options.Free tells the cleaner to keep the file.
 	Undelivered func() int64
 	// Free is a callback that asks the broker to copy undelivered messages, such as delayed ones, to the end of the
 	// log. The cleaner calls it before removing a log file that holds such messages. The argument is the physical
@@ -67,9 +67,9 @@ type Options struct {
 	// MayRemoveEarly returns the physical offset up to which unexpired log files may be removed when space is short. If
 	// the callback is nil, there is no such limit.
 	//
-	// The limit protects messages that the broker group still needs. On a slave, for example, the callback returns the
-	// offset at which the master's log starts. So the slave keeps every message that the master has. Otherwise
-	// consumers would miss messages after the slave becomes the master.
+	// The limit protects messages that the broker group still needs. For example, a slave must keep every message that
+	// its master has, or consumers would miss messages after a failover. So on a slave, the callback returns the offset
+	// at which the master's log starts.
 	//
 	// diskFull is true if the disk is too full, and false if the store exceeds fileReservedBytes. The callback may
 	// block, for example while a slave asks its master.
@@ -78,7 +78,8 @@ type Options struct {
 	// Removed is called after each removal of messages, for example after each log file. One round of cleaning can call
 	// it many times. It may be nil.
 	Removed func(r []Removal, why Cause)
-	// Cleaned is called once at the end of each round of cleaning that has called Removed. It may be nil.
+	// Cleaned is called at the end of a round of cleaning, if the round has reported any removed messages to Removed.
+	// It may be nil.
 	Cleaned func()
 }
 
@@ -232,9 +233,9 @@ func (r *round) removeLogFiles(ctx context.Context) {
 	var oldStarts []queueStart
 	for range int(r.cfg.BatchMax) {
 		starts := c.log.Files().Starts()
-		// Never remove the newest file. Also keep a file until all its records have been added to their queues. The
-		// cleaner looks in the queues for messages of topics with a longer retention time, and would overlook a message
-		// that is not in its queue yet.
+		// Never remove the newest file. Also keep a file that has records which are not in their queues yet. Such a
+		// record may belong to a topic with a longer retention time. The cleaner would overlook it, because it searches
+		// only the queues for messages that must stay.
 		if len(starts) < 2 || starts[1] > c.log.Delivered() {
 			return
 		}
@@ -269,8 +270,8 @@ func (r *round) removeLogFiles(ctx context.Context) {
 		}
 		c.o.Logger.Info("old log file removed", "file", path, "cause", why, event)
 		delete(c.times, starts[0])
-		// Stop if the settings have changed. An operator may have raised a limit to keep the remaining files, and this
-		// round still has the old settings.
+		// Stop if the settings have changed since this round began. For example, an operator may have raised the
+		// retention time to save the remaining files. The next round uses the new settings.
 		if !sleep.For(ctx, r.cfg.LogPause) || c.o.Config() != r.cfg {
 			return
 		}
@@ -282,9 +283,9 @@ func (r *round) removeLogFiles(ctx context.Context) {
 //   - The disk is filling up.
 //   - An operator has requested a cleaning (CleanSoon).
 //
-// Normally the cleaner ignores a forward jump of the machine's clock for some time (see Cleaner.Now). A round that an
-// operator has requested trusts that clock instead: mayExpire sets r.now to the machine's time, so messages expire by
-// the new time at once.
+// For an operator's request, mayExpire also sets r.now to the time of the machine's clock. So if that clock has jumped
+// forward, this round removes the files that have expired by the new time. Other rounds ignore such a jump for a while
+// (see Cleaner.Now).
 func (r *round) mayExpire() bool {
 	c := r.c
 	day, _ := c.o.Clock()
@@ -327,11 +328,11 @@ func (r *round) cause(fileEnd int64, mayExpire bool) Cause {
 	return r.lackOfSpace(fileEnd)
 }
 
-// lackOfSpace decides whether the oldest log file must be removed to gain space. That can be necessary even if the file
-// holds unexpired messages, or messages that the broker still has to deliver, such as delayed ones.
+// lackOfSpace decides whether the oldest log file, which ends at the physical offset fileEnd, must be removed to gain
+// space. It returns CauseSize if the store is too large, CauseDisk if the disk is too full, and "" if the file stays.
 //
-// It returns CauseSize if the store is too large, CauseDisk if the disk is too full, and "" if the file stays. fileEnd
-// is the physical offset at which the file ends.
+// It ignores the age of the file, and whether the file has messages that the broker still has to deliver, such as
+// delayed ones.
 func (r *round) lackOfSpace(fileEnd int64) Cause {
 	c := r.c
 	_, clean, _ := r.cfg.DiskLevels()

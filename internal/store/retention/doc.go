@@ -25,9 +25,9 @@
 // other topics with the same retention time. For example, one search serves all topics that keep messages for an hour.
 // The code is in topics.go.
 //
-// The age of a log file is the age of the first record in the next file. That record directly follows the file's own
-// last record, and can be found without a search. The file's modification time is not used, because copying the
-// directory would change it. The code is in log_times.go.
+// A log file is as old as its last record, but finding that record would need a search. So the cleaner uses the time of
+// the record that follows it, which is the first record of the next file. It does not use the file's modification time,
+// because copying the directory would change that time. The code is in log_times.go.
 //
 // On a full disk, messages are removed before they expire only if that can bring the usage down to
 // diskSpaceCleanForciblyRatio. Cleaner.cleaningHelps checks this. If other files fill the disk, removing messages would
