@@ -39,14 +39,15 @@ func MostPlacedGroups(replicas int) int { return controller.MostPlacedGroups(rep
 // begin when all brokers have moved away. The server stops when the removal is complete.
 const removalPoll = 500 * time.Millisecond
 
-// storedBrokers returns the instance ids of each store on this server's disk. An instance id is a random text that a
-// broker generates at each start and saves in its store. The controllers identify a store by these ids.
+// storedBrokers finds the stores on this server's disk, and returns the instance ids of each. The controllers identify
+// a store by these ids. A broker generates a random instance id at each start, and saves it in its store.
 //
-// The map key is the broker group, taken from the directory name: "store-broker-b" has the key "broker-b". The server's
-// first store, "store", has the key "".
+// The first id in a list is the one that the broker last registered with the controllers. Any others are from later
+// starts.
 //
-// Each list begins with the id that the broker last registered successfully with the controllers. Any other ids are
-// from later starts.
+// The map key is the broker group in the name of the directory:
+//   - The server's first store, "store", has the key "".
+//   - "store-broker-b" has the key "broker-b".
 func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 	stores := map[string][]string{}
 	add := func(group, root string) {
@@ -64,11 +65,11 @@ func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 	return stores
 }
 
-// serverReport returns a report of this server's brokerName, rack and stores. The server's own controller sends the
-// report to the other controllers.
+// serverReport returns what this server's controller reports about the server to the other controllers: its broker
+// group, its rack, and one instance id for each of its stores (see storedBrokers).
 //
-// group is the value of the setting brokerName. If that is not set, group is protocol.AnyGroup, which tells the
-// controllers to choose the names of this server's brokers.
+// group is the setting brokerName. If brokerName is not set, pass protocol.AnyGroup, which lets the controllers choose
+// the names of this server's brokers.
 func (n *node) serverReport(group string) protocol.ServerReport {
 	var admitted []string
 	for _, instances := range storedBrokers(n.cfg.Env.FS(), n.cfg.Broker) {
@@ -80,8 +81,8 @@ func (n *node) serverReport(group string) protocol.ServerReport {
 // assigned reports whether the controllers choose the brokers that this server runs. That is the normal case for a
 // server with a controller and a broker.
 //
-// The exception is a server whose brokerName differs from the name of the cluster's first broker group. That server
-// runs only the broker group that its brokerName names, and the result is false.
+// A server can also run one fixed broker group of its own. It does so if its brokerName is not the name of the
+// cluster's first broker group. assigned then returns false.
 func (n *node) assigned() bool {
 	return n.controller != nil && n.cfg.Broker != nil && n.inServerGroup()
 }
@@ -97,8 +98,8 @@ func (n *node) waitForAssignment(ctx context.Context) (a controller.Assignment, 
 		case <-n.failed:
 			return a, false
 		case <-n.clusterChanges:
-			// This receive has consumed a signal that the cluster has changed. The node's main loop, followChanges,
-			// must learn of the change too, so send the signal again when this function returns.
+			// This loop has taken a signal that the node's main loop, followChanges, needs too. So send the signal
+			// again when this function returns.
 			defer n.clusterChanged()
 		}
 	}
@@ -158,14 +159,11 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 		return groups
 	}
-	// Stop each broker whose store will be deleted. A store can be due for deletion even though its broker group is
-	// assigned to this server:
-	//  1. The group moves away. The controllers remove this server's broker from the group, and no longer need its
-	//     store.
-	//  2. The group moves back before the store is deleted.
+	// Stop each broker whose store will be deleted, even if its broker group is assigned to this server. That happens
+	// when a group moves away, and moves back before its old store here is deleted.
 	//
-	// The broker was removed in step 1, so it must join the group as a new member, and a new member must have an empty
-	// log. followAssignment starts the broker again after the store is deleted.
+	// The move away has removed this server's broker from the group. So the broker must join as a new member, which
+	// needs an empty log. followAssignment starts it again after the store is deleted.
 	toDelete := deletableGroups()
 	for _, b := range slices.Clone(n.brokers) {
 		assigned := slices.ContainsFunc(a.Groups, func(g controller.AssignedGroup) bool { return g.Name == b.group })
@@ -178,16 +176,12 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 	}
 	undeleted := map[string]error{}
-	// Decide again which stores to delete, now that their brokers are stopped. A broker may have rejoined its group
-	// since toDelete was computed, and its store must then be kept.
-	//
-	// The controllers identify a store by its instance ids, and a.Released lists the ids of the stores that they no
-	// longer need. A broker adds a new id to its store at each start. It removes the older ids when it has registered
-	// with the controllers. So the decision can change:
-	//  1. A broker restarts. Its store now holds the old id X and the new id Y.
+	// Do not reuse toDelete, because a broker may have rejoined its group just before it was stopped. Its store must
+	// then be kept. a.Released names stores by their instance ids (see storedBrokers), and these ids can change:
+	//  1. A broker restarts. Its store holds the old id X, and gets the new id Y.
 	//  2. a.Released contains X, so the group is in toDelete.
-	//  3. Before the broker is stopped, it registers with Y, and so rejoins its group. It removes X from its store.
-	//  4. The store now holds only Y, which is not in a.Released, so the store is kept.
+	//  3. The broker registers with Y, which makes it a member of its group again. It removes X from its store.
+	//  4. The loop above stops the broker. The store now holds only Y, which is not in a.Released.
 	for _, group := range deletableGroups() {
 		// Load the broker's settings to find its store. The first argument of ownSettings only selects the broker's
 		// ports, which do not matter here, so pass 0.
@@ -201,10 +195,9 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 		root := loaded.Broker.Store.Root
 		var kept []string
-		// List the remaining files for the log line below. Ignore an error of ReadDir, because usually the whole
-		// directory is gone. Discard leaves only two kinds of files:
-		//   - copies of messages that the broker saved when it truncated its commit log
-		//   - files that do not belong to the broker
+		// Log which files Discard has left: copies of messages that the broker saved when it truncated its commit log,
+		// and files that do not belong to the broker. Usually nothing is left and the directory is gone, so ignore an
+		// error of ReadDir.
 		entries, _ := n.cfg.Env.FS().ReadDir(root)
 		for _, e := range entries {
 			kept = append(kept, e.Name())
@@ -261,9 +254,10 @@ func (n *node) copying(group string) func() (moving bool, rate int64) {
 	return func() (bool, int64) { return c.Copying(group) }
 }
 
-// wasRemoved reports whether 'goddard cluster remove' has removed this server from the cluster. A removal first moves
-// all brokers away from the server. If the server has no brokers left but the removal is not complete yet, wasRemoved
-// returns false and schedules another check.
+// wasRemoved reports whether 'goddard cluster remove' has finished removing this server from the cluster.
+//
+// A removal first moves all brokers away from the server, and is complete some time later. During that time, wasRemoved
+// returns false and sets a timer, so that it is called again after removalPoll.
 func (n *node) wasRemoved(ctx context.Context) bool {
 	if !n.assigned() || len(n.brokers) > 0 {
 		return false

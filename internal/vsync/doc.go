@@ -17,11 +17,11 @@
 // sync.Cond, because that kind of wait does not stop the virtual clock. Waiting goroutines get the lock in the order of
 // their calls.
 //
-// For a lock in a package-level variable, use package sync. All tests share such a variable, and a shared vsync lock
-// can crash tests that run in virtual time:
+// For a lock in a package-level variable, use package sync. All tests share such a lock, and package testing/synctest
+// forbids one test to wake another through a sync.Cond. So a lock from this package could crash the tests:
 //  1. Test A holds the lock. A goroutine of test B waits for it, on the lock's sync.Cond.
 //  2. Test A unlocks, which wakes that goroutine.
-//  3. Package testing/synctest stops the program. It forbids one test to wake another through a sync.Cond.
+//  3. Package testing/synctest stops the program.
 //
 // A shared sync.Mutex causes no such crash, because testing/synctest lets one test wake another by unlocking it.
 package vsync

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package oldsite prepares the data directory of a server whose cluster changes from source to mirror. For example,
-// cluster B was a mirror of cluster A, and was promoted to serve the clients. The servers of A now restart as a mirror
-// of B, but their directories still hold A's old data.
+// Package oldsite prepares a server's data directory when its cluster, which used to serve clients, becomes a mirror of
+// another cluster. For example:
+//  1. Cluster A serves the clients, and cluster B is its mirror.
+//  2. B is promoted, and serves the clients from then on.
+//  3. The servers of A restart as a mirror of B. Their directories still hold A's old data.
 //
 // The server cannot continue from its old data, because its controller state, epochs, topics and offsets differ from
 // those of the promoted cluster. So it copies the promoted cluster from the beginning. Nothing is deleted: the old

@@ -108,8 +108,8 @@ func (c *Cache) fetch(ctx context.Context, topic string) (*Route, error) {
 // the template topic (normally TBW102), limited to the given number of queues per broker. Each broker in that route
 // auto-creates the topic when it receives its first message for the topic. GetOrTemplate blocks like Get.
 //
-// If the cached route is older than maxAge, GetOrTemplate requests it again. A maxAge of 0 accepts any age. If that
-// request fails, GetOrTemplate returns the cached route. This includes the error "topic does not exist", because the
+// If the cached route is older than maxAge, GetOrTemplate requests it again. A maxAge of 0 accepts any age. After any
+// error, GetOrTemplate falls back to the cached route. It does so even if the topic is reported as missing, because the
 // topic's only broker may just be restarting.
 func (c *Cache) GetOrTemplate(
 	ctx context.Context, topic, template string, queues int32, maxAge time.Duration,
@@ -137,9 +137,9 @@ func (c *Cache) fetchOrTemplate(ctx context.Context, topic, template string, que
 	if templateErr != nil {
 		return nil, templateErr
 	}
-	// Ask for the topic once more, because a broker that has the topic may have registered in the meantime. The route
-	// of the template topic (normally TBW102) is only a substitute. It may list more queues than the real topic has,
-	// and sends to these queues would fail until the next route refresh.
+	// A broker with the topic may have registered while the template's route was being fetched. So ask for the topic
+	// again, and prefer its real route. The template's route may list queues that the topic does not have, and sends to
+	// those would fail until the next route refresh.
 	if r, err := c.fetch(ctx, topic); protocol.CodeOf(err) != protocol.TopicNotExist {
 		return r, err
 	}

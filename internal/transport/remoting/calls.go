@@ -24,13 +24,11 @@ type callTable struct {
 
 	retired bool // new calls are refused, and the connection closes when the pending calls have ended
 
-	// sequential detects a client that sends one request at a time. It counts the calls in a row that have ended while
-	// no other call was pending.
+	// sequential counts the calls in a row that have ended while no other call was pending. It is written under mu, and
+	// read without the lock.
 	//
-	// When the count has reached 8 (callsBeforePause), each caller may read its own response from the socket; see
-	// readTurn. That saves CPU time, because the connection's reader goroutine does not have to wake up.
-	//
-	// The counter is written under mu, and read without the lock.
+	// A count of 8 (callsBeforePause) shows that the client sends one request at a time. Each caller may then read its
+	// own response from the socket (see readTurn). That saves the CPU time for waking the reader goroutine.
 	sequential atomic.Int64
 }
 
@@ -126,10 +124,8 @@ func (c *Conn) Go(req *Command, timeout time.Duration, done func(*Command, error
 // Queue is like Conn.Go, but leaves the request in a buffer for Flush to write. So many requests can be written
 // together.
 //
-// You must call Flush afterwards. Only two kinds of functions need not, because they run on the goroutine that reads
-// the connection, which flushes by itself:
-//   - the connection's request handler
-//   - the callback that receives the response to an earlier request
+// Call Flush afterwards. You can omit Flush in the connection's request handler, and in a callback that receives a
+// response. Both run on the goroutine that reads the connection, which flushes by itself.
 //
 // The response points into the connection's read buffer, so it is valid only until the callback returns.
 func (c *Conn) Queue(req *Command, timeout time.Duration, done func(*Command, error)) {
@@ -321,9 +317,9 @@ const expireGap = time.Millisecond
 
 // expire fails the calls whose deadline has passed, and sets the timer for the next deadline.
 //
-// expire often finds no call that has timed out. The reason is that the timer is not reset when a response arrives,
-// which would be expensive. For example, if all calls have a timeout of 3 s, the timer fires about every 3 s even if
-// all responses arrive in time.
+// It is normal that expire finds no such call. Resetting the timer for each response would be expensive, so the timer
+// stays set for a call that was answered in time. With a timeout of 3 s, expire runs about every 3 s even on a healthy
+// connection.
 func (t *callTable) expire(c *Conn) {
 	now := time.Now()
 	var late []call

@@ -111,13 +111,12 @@ type Config struct {
 	// FullHold applies only to clients that have sent a request in the last 5 s.
 	FullHold time.Duration
 
-	// callGap controls a fast path for clients that send one request at a time. On that path, each caller reads its own
-	// response from the socket (see readTurn). The path is used only while responses arrive at most callGap apart. At a
-	// slower pace, the connection's reader goroutine reads the responses as usual.
+	// callGap is the longest time between two responses at which a client still uses the fast path for sequential
+	// calls. On that path, each caller reads its own response from the socket (see readTurn). If responses are further
+	// apart, the connection's reader goroutine reads them.
 	callGap time.Duration
-	// holdLimit is the longest time that a stopping server delays its responses to make a client stop sending. Zero
-	// means 200 ms, and only tests set another value. If FullHold is set, it replaces holdLimit for clients that have
-	// sent a request in the last 5 s.
+	// holdLimit lets tests override the constant holdLimit (200 ms), which limits how long a stopping server delays its
+	// responses. Zero means no override. Where FullHold applies, it takes precedence over both.
 	holdLimit time.Duration
 }
 

@@ -88,13 +88,13 @@ type Conn struct {
 type remoteAddr struct {
 	text string
 	port netip.AddrPort
-	// origin identifies the real client when one server forwards the client's requests to another (see package
-	// listener). For example, a client connects to a listener on server A, and needs a broker on server B:
-	//  1. A sets origin on the connection from the client.
-	//  2. A opens a connection to B for this client alone, and forwards the client's requests.
-	//  3. B sets origin on the connection from A, so that the broker sees the real client.
+	// origin identifies the real client of a connection whose requests are forwarded between servers (see package
+	// listener). It is nil on all other connections.
 	//
-	// On all other connections, origin is nil.
+	// For example, a client connects to a listener on server A, and needs a broker on server B. A opens a connection to
+	// B for this client alone. Two connections then have an origin:
+	//   - on A, the connection from the client
+	//   - on B, the connection from A, so that the broker sees the client instead of A
 	origin *Origin
 }
 

@@ -65,9 +65,9 @@
 // then closes its connection. To stop the client, the server answers its next requests with the code GO_AWAY. If the
 // client is too old for GO_AWAY, the server delays the responses instead, because a waiting thread sends nothing.
 //
-// A stopping server deliberately sends an invalid frame to each Java client that was active in the last 5 s (see
-// outgoing.failPending). The frame makes the client repeat its unanswered requests at another broker at once. Without
-// it, a client that sends a request just as the server closes the connection would wait until the request times out.
+// A client may still send a request just as the server closes the connection, and would then wait for its timeout. So
+// the server deliberately sends an invalid frame to each Java client that was active in the last 5 s (see
+// outgoing.failPending). The client reacts by repeating its unanswered requests at another broker at once.
 //
 // # Decisions
 //

@@ -73,9 +73,9 @@ func (l *loopConn) HandleInput(peerClosed bool) (r eventloop.Result) {
 	}
 	var full bool
 	r.Bytes, full, r.Err = c.in.tryFill()
-	// If the server is stopping, a read error does not mean that the connection is broken: stopReading interrupts reads
-	// on purpose. Move the connection from the event loop to its own goroutine, which closes it gracefully. A graceful
-	// close blocks, so it cannot run on the event loop.
+	// When the server stops, stopReading makes reads fail on purpose, so the error does not mean that the connection is
+	// broken. The connection must now be closed gracefully. That blocks, so move it from the event loop to its own
+	// goroutine.
 	if r.Err != nil && c.draining.Load() {
 		r.Err = nil
 		r.Detach = true

@@ -85,9 +85,9 @@ func (c *Conn) framesAndFlush() (peerSlow bool, err error) {
 // If the unsent responses exceed Config.OutgoingLimit, frames leaves the remaining input in the buffer and sets
 // peerSlow.
 //
-// On the client side, an application's goroutine may run frames to read its own response (see readTurn). That goroutine
-// must not run request handlers. So when it finds a request from the server, frames stops and leaves the request to the
-// connection's reader goroutine.
+// On the client side, frames may run on an application's goroutine that reads its own response (see readTurn). Request
+// handlers must not run there. So frames then stops at the first request from the server, and leaves that request to
+// the connection's reader goroutine.
 func (c *Conn) frames() (handled, peerSlow bool, err error) {
 	c.x.Arrived = time.Now()
 	c.memory.setAwaitsInput(false)
@@ -147,9 +147,9 @@ func (c *Conn) handle(frame []byte) error {
 		return err
 	}
 	if cmd.IsResponse() {
-		// Record the peer's language, version and header format from this response, but only on the client side. A
-		// server takes them from the client's requests instead. The reason is that a client responds in whatever format
-		// the server's request had, so its response does not show which format it prefers.
+		// A client takes the server's language, version and header format from responses too. A server takes them only
+		// from requests. A client's response just copies the format of the server's request, so it does not show which
+		// format the client prefers.
 		if !c.accepted {
 			c.notePeer(cmd)
 		}
@@ -217,10 +217,13 @@ const (
 	// lingerTime is how long a stopping server waits, after its last response, for the client to close the connection.
 	// After that time, the server closes the connection itself.
 	lingerTime = 200 * time.Millisecond
-	// activeTime is how long a client counts as active after its last request. An active client may send again just as
-	// a stopping server closes the connection. So Conn.drain takes two precautions, only for active clients:
-	//   - If the client does not support GO_AWAY, drain delays the responses for the time set in Config.FullHold.
-	//   - If it is a Java client, drain makes it repeat its unanswered requests at another broker.
+	// activeTime is how long a client counts as active after its last request. An active client is likely to send a
+	// request just as a stopping server closes the connection. Conn.drain protects that request in two ways:
+	//   - It applies Config.FullHold, if the client does not support GO_AWAY.
+	//   - It sends a Java client an invalid frame, which makes the client repeat its unanswered requests at another
+	//     broker.
+	//
+	// An idle client gets neither.
 	activeTime = 5 * time.Second
 )
 
@@ -295,14 +298,13 @@ func (c *Conn) drain() error {
 }
 
 // readUntilQuiet lets a stopping server handle requests until the client has stopped sending. It returns when all
-// requests are answered and nothing has arrived for the time given in the argument quiet.
+// requests are answered and nothing has arrived for the duration quiet.
 //
-// A busy client may never pause for that long. So once the time in the argument limit has passed, the method returns
-// sooner:
-//   - If holdsResponses is true, the server is delaying all responses, and the client needs them soon. The method
-//     returns even if requests are unanswered or still arriving.
-//   - If holdsResponses is false, the method returns as soon as all requests are answered and one read finds the socket
-//     empty. It waits for that without a time limit, unless the connection ends.
+// A busy client may never pause for that long. What happens after the duration limit depends on holdsResponses:
+//   - If it is true, readUntilQuiet returns, even if requests are unanswered or still arriving. The server has been
+//     holding back all responses, and the client needs them now.
+//   - If it is false, readUntilQuiet no longer waits for a pause. It returns once all requests are answered and a read
+//     finds the socket empty. That wait has no time limit, but ends with the connection.
 func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holdsResponses bool) error {
 	began := time.Now()
 	for {
@@ -311,9 +313,8 @@ func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holdsResponses bool) e
 		}
 		answered := c.Unanswered() <= 0
 		late := time.Since(began) > limit
-		// Wait for the next request until the time quiet has passed or the total time limit is used up, whichever comes
-		// first. But wait at least 30 ms (quietTime), because a client needs a moment after a response to send its next
-		// request.
+		// Wait for the next request for the duration quiet, but not past the limit. Even near the limit, wait 30 ms
+		// (quietTime), because a client needs a moment after a response to send its next request.
 		wait := max(min(quiet, limit-time.Since(began)), quietTime)
 		if late && answered && !holdsResponses {
 			wait = 0

@@ -38,12 +38,11 @@
 //     fault_flip_test.go.
 //   - In a rolling restart, no send fails and no delivery takes more than 5 s. The check is in rolling_restart_test.go.
 //
-// The user manual in docs/ allows exceptions to these guarantees. For each exception, model_rules_test.go has a rule
-// that quotes the manual.
+// The user manual in docs/ allows exceptions to these guarantees. For example, a compaction may remove a message if a
+// later message has the same key. For each exception, model_rules_test.go has a rule that quotes the manual.
 //
-// The checker accepts a broken guarantee only if one of these rules finds an event that explains it, such as a
-// compaction or a power cut. For example, a compaction explains a missing message if a later message with the same key
-// existed at that time.
+// When a guarantee is broken, each rule looks for an event of the run that explains it, such as a compaction or a power
+// cut. If no rule finds one, the run fails.
 //
 // Each run keeps a log of its events, called the history. The last line of the history shows how many messages each
 // exception rule has explained.
