@@ -63,8 +63,8 @@ func (a *Admin) resetOffsets(
 	case to.kind == startLatest:
 		position.Latest = true
 	case to.kind == startTime && to.at.UnixMilli() > 0:
-		// A time at or before the Unix epoch does not get here, and leaves position empty, which means Beginning. Such
-		// a time must not be sent, because brokers would read -1 ms as Latest.
+		// Send the time only if it is after the Unix epoch, because brokers would read the time -1 ms as Latest. For
+		// any other time, position stays empty, and an empty position means Beginning.
 		position.At = to.at
 	}
 	full := a.cfg.cluster.fullName

@@ -109,21 +109,22 @@ type asyncSend struct {
 	noWait          bool // a copy of Message.NoWait
 	alone           bool // whether the message must not be merged with others
 	declined        bool // whether the broker has declined the message as part of a merged request
-	// timer makes the attempt fail at attemptDeadline. Only a message in a merged request can have a timer, and only if
-	// the request times out too late for this message (see deadlineSlack). All other messages rely on the timeout of
-	// their request.
+	// timer makes the attempt fail at attemptDeadline. It is usually nil, because the request has its own timeout.
+	//
+	// A request that carries several messages (a mergedRequest) uses the latest of their deadlines. A message gets a
+	// timer if its own deadline is more than deadlineSlack earlier than that.
 	timer *time.Timer
 	// unwatch cancels the context.AfterFunc that fails this send when the caller's context ends. It is nil if that
 	// context can never be canceled.
 	unwatch func() bool
 
-	// refs keeps the send from completing too early. Once the send completes, the application may overwrite the message
-	// body. But a timeout can arrive while the body is still being copied to the connection's write buffer.
-	//
-	// So the send goes on only after both of these events, which may happen in either order. refs starts at 2, and each
-	// event subtracts 1:
-	//   - The message has been copied to the write buffer.
+	// refs counts the events that must still happen before the send may complete or be retried. It starts at 2, for
+	// these two events, which may happen in either order:
+	//   - The message has been copied to the connection's write buffer.
 	//   - The response or an error has arrived.
+	//
+	// Waiting for the second event is not enough, because a timeout can arrive during the copying. If the send
+	// completed then, the application could overwrite the message body while it is still being copied.
 	refs atomic.Int32
 	// onAnswer caches a method value (asyncSend.answered). Creating a method value allocates memory, so the value is
 	// created once and reused for each message.

@@ -127,9 +127,8 @@ type batchPart struct {
 type batchKey struct {
 	topic string
 	queue Queue // the zero Queue if the messages may go to any queue
-	// noWait is the Message.NoWait of the messages. The option Linger combines the messages of independent sends, and
-	// uses this field to keep the two kinds apart. In a mixed batch, a send with NoWait would have to wait for the disk
-	// too. SendBatch always leaves the field false.
+	// noWait keeps the option Linger from putting messages with and without Message.NoWait into the same batch. In such
+	// a batch, the messages with NoWait would have to wait for the disk too. SendBatch always leaves this field false.
 	noWait bool
 }
 

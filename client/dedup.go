@@ -125,9 +125,10 @@ func (p *Producer) sendDeduplicated(ctx context.Context, deadline time.Time, o *
 	return SendResult{}, last
 }
 
-// splitByHome splits a part of a batch by the broker group to which each message must go, and returns one batchPart for
-// each group. In a topic that deduplicates by key, the keys of a message determine that group, so that it can drop
-// duplicates.
+// splitByHome splits part into one batchPart for each broker group that must receive some of its messages.
+//
+// In a topic that deduplicates by key, messages with equal keys must go to the same broker group. A broker group
+// recognizes a duplicate only if it has stored the first message itself.
 //
 // The part is not split if the topic does not deduplicate by key, or if the part's queue has already been chosen.
 func (p *Producer) splitByHome(r *route.Route, part batchPart, batch []*Message) []batchPart {

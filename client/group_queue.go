@@ -354,9 +354,11 @@ func (q *groupQueue) pullFailed(err *Error) {
 	case protocol.SubscriptionNotExist, protocol.SubscriptionNotLatest:
 		// The broker has restarted and lost the subscription. A heartbeat registers the subscription again.
 		q.c.s.requestHeartbeat()
-		// Also refresh this topic's route, in case the broker's address has changed. Pulls use the address in their own
-		// topic's route, but heartbeats use the one in the most recently fetched route of any topic. Without the
-		// refresh, heartbeats could go to the new address while pulls keep failing at the old one.
+		// Also refresh this topic's route, because the heartbeat does not help if it goes to another address than the
+		// pulls. For example:
+		//  1. The address of the broker changes from A to B.
+		//  2. The client fetches the route of another topic, which lists B. Heartbeats now go to B.
+		//  3. The cached route of this topic still lists A. Pulls go to A, and keep failing.
 		q.c.s.refreshSoon(q.queue.Topic)
 	}
 	if err.Code == Code(protocol.FlowControl) {

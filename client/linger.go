@@ -44,11 +44,14 @@ type openBatch struct {
 // lingering holds the messages of a batch that the option Linger is collecting (an openBatch). After that batch has
 // been sent, another batch reuses this memory.
 type lingering struct {
-	copies       []Message
-	bodies       []byte // the buffer that holds the bodies of the copied messages
-	messages     []*Message
-	calls        []lingeringCall
-	resultBuffer []SendResult // memory for openBatch.results; left to the batch if a call of Send waits for them
+	copies   []Message
+	bodies   []byte // the buffer that holds the bodies of the copied messages
+	messages []*Message
+	calls    []lingeringCall
+
+	// resultBuffer is the memory for openBatch.results. If the batch has a message from a call of Send, the next batch
+	// does not reuse this buffer, because that call may still be reading its result from it.
+	resultBuffer []SendResult
 }
 
 var lingerings = sync.Pool{New: func() any { return new(lingering) }}

@@ -127,11 +127,10 @@ func (r *mergedRequest) answered(resp *remoting.Command, err error) {
 	}
 }
 
-// each calls f for every send of the request that has not timed out, been canceled or got its result. i is the send's
-// index in the request.
+// each calls f for every send in r.sends that is still waiting for its result. i is the send's index in r.sends.
 //
-// f must end the attempt, for example by calling a.answered or a.decline. Nothing else can end it any more, because
-// each removes the send from r.sends before it calls f.
+// A send is removed from r.sends before f gets it, so a timeout or a cancellation can no longer reach it. Therefore f
+// must give the send an outcome, for example by calling a.answered or a.decline.
 func (r *mergedRequest) each(f func(i int, a *asyncSend)) {
 	for i := range r.sends {
 		if a := r.sends[i].Swap(nil); a != nil {

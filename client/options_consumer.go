@@ -82,9 +82,9 @@ func OffsetDir(dir string) ConsumerOption {
 // The consumer divides n equally among the topics that have waiting messages. It divides each topic's share equally
 // among the topic's queues that have waiting messages.
 //
-// Busy queues cannot use all of n, so that one slow queue does not block the others. The consumer holds back one
-// handler for each queue that has none running, up to a quarter of n. For example, if n is 20 and only one of many
-// queues has messages, 15 handlers run.
+// The consumer keeps part of n in reserve, so that a queue with slow handlers cannot block the other queues. It
+// reserves one handler for each queue that has none running, up to a quarter of n. For example, if n is 20 and only one
+// of many queues has messages, 15 handlers run and 5 are reserved.
 func Concurrency(n int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.concurrency = n })
 }

@@ -14,17 +14,20 @@ import (
 // pool runs the handlers of a consumer on a fixed number of worker goroutines. All queues that are assigned to the
 // consumer share these workers. Each pulled message is one task for a worker.
 //
-// A free worker chooses among the queues with waiting tasks, by the first of these rules that applies:
-//  1. If no worker is serving a topic, take a queue of that topic.
-//  2. If no worker is serving a queue, take that queue.
-//  3. Find the topic with the fewest workers. Among its queues, take the queue with the fewest workers.
+// A free worker chooses among the queues that have waiting tasks, in this order of preference:
+//  1. A queue whose whole topic has no worker.
+//  2. A queue that has no worker.
+//  3. A queue that already has workers. The topic with the fewest workers comes first, and within that topic the queue
+//     with the fewest workers.
 //
-// The pool keeps free workers in reserve for idle queues and topics, which are those that no worker is serving:
-//   - Rule 2 leaves one worker free for each idle topic, up to 1/8 of all workers.
-//   - Rule 3 leaves one worker free for each idle queue, up to 1/4 of all workers.
-//
-// Without this reserve, one queue with slow handlers could occupy all workers. Messages of other queues would then have
-// to wait, because handlers cannot be interrupted.
+// The pool keeps some workers free for messages that arrive later. Otherwise one queue with slow handlers could occupy
+// all workers, and other queues would have to wait, because handlers cannot be interrupted. So the chosen queue does
+// not always get the worker:
+//   - In case 1, it always does.
+//   - In case 2, it does only if one worker remains free for each topic that has no worker. At most 1/8 of all workers
+//     are kept free for this.
+//   - In case 3, it does only if one worker remains free for each queue that has no worker. At most 1/4 of all workers
+//     are kept free for this.
 //
 // Sleeping workers are woken one at a time: each worker that takes a task wakes the next. If the handlers are fast, a
 // few workers finish all pulled messages, and the other workers are never woken.
@@ -49,8 +52,8 @@ type pool struct {
 
 	// idleQueues and idleTopics count the queues and topics for which the pool keeps free workers in reserve (see
 	// pool.reserved):
-	//   - A queue is idle if no worker is serving it, although it may get messages (taskQueue.active).
-	//   - A topic is idle if it has such a queue, and no worker is serving any of its queues.
+	//   - A queue is idle if it is expected to get messages (taskQueue.active) and has no worker.
+	//   - A topic is idle if it has at least one idle queue, and none of its queues has a worker.
 	//
 	// The counts also include queues and topics that are about to be added (see pool.expect).
 	idleQueues, idleTopics int

@@ -21,19 +21,21 @@ import (
 // The POP requests themselves never wait for messages (no long polling). If they waited at several brokers, they could
 // fetch more messages in total than the application has asked for, or fetch messages after Receive has returned.
 type popSources struct {
-	// await blocks until a broker may have messages, and then returns true. It returns false if the broker does not
-	// respond.
+	// await sends a NOTIFICATION request to a broker, and blocks until that broker may have messages. It then returns
+	// true. It returns false if the broker does not respond.
 	//
-	// attempt is the id of a POP request that has failed in ordered (FIFO) mode, or "" if there is none. Such a request
-	// may have locked some queues although its response was lost. The broker announces the messages of those queues
-	// only to a request with the same id.
+	// attempt is the id of a POP request that has failed in ordered (FIFO) mode, or "" if there is none. That POP
+	// request may have locked some queues although its response was lost. The NOTIFICATION request must carry the same
+	// id, or the broker ignores the messages in those queues.
 	await    func(ctx context.Context, broker, attempt string) bool
 	filtered bool // whether the consumer has a filter that excludes some messages
 	watchers sync.WaitGroup
 
 	mu      sync.Mutex
 	brokers map[string]*popSource // by name
-	changed chan struct{}         // closed and replaced when a watcher ends or the route changes; see next
+	// changed wakes the callers that wait for a broker with messages. It is closed and replaced when the topic's route
+	// changes, and when popSources.watch has finished waiting for messages at a broker.
+	changed chan struct{}
 	turn    int
 }
 
@@ -64,8 +66,8 @@ func newPopSources(await func(ctx context.Context, broker, attempt string) bool,
 // broker may have any, next returns nil and a channel. The caller should wait until that channel is closed, and then
 // call next again.
 //
-// For each other broker, next starts a goroutine that waits for new messages there, unless one is already running.
-// Canceling ctx stops these goroutines.
+// If a broker's last POP request found nothing or failed, next starts a goroutine that waits for new messages at that
+// broker. Each broker has at most one such goroutine. Canceling ctx stops these goroutines.
 func (s *popSources) next(ctx context.Context, r *route.Route) (*popTurn, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -103,8 +105,8 @@ func (s *popSources) next(ctx context.Context, r *route.Route) (*popTurn, <-chan
 func (s *popSources) watch(ctx context.Context, broker string, misses int, attempt string) {
 	began := time.Now()
 	found := s.await(ctx, broker, attempt)
-	// Pause to prevent a busy loop. A broker can keep announcing new messages although POP requests get none, for
-	// example because too many messages are unacknowledged.
+	// Pause to prevent a busy loop. A broker can answer every NOTIFICATION request with "there are messages" although
+	// POP requests get none, for example because too many messages are unacknowledged.
 	//
 	// The pause is 1 ms after 3 empty or failed POP requests in a row, 2 ms after 4, and so on up to 256 ms. The time
 	// already spent in s.await is subtracted.
@@ -118,9 +120,10 @@ func (s *popSources) watch(ctx context.Context, broker string, misses int, attem
 	s.signalLocked()
 }
 
-// maxFilteredMisses keeps the pause before the next POP request short for a consumer with a filter, where empty
-// responses are normal. An empty response leaves popSource.misses at this value at most. popSources.watch turns 6
-// misses into a pause of 8 ms.
+// maxFilteredMisses limits the pause between POP requests to 8 ms for a consumer with a filter.
+//
+// The pause grows with the number of empty responses in a row (popSource.misses). With a filter, empty responses are
+// normal, so the consumer counts at most 6 of them. popSources.watch pauses for 8 ms at that count.
 const maxFilteredMisses = 6
 
 // popped records the result of a POP request to the given broker.
@@ -137,9 +140,11 @@ func (s *popSources) popped(broker string, gotMessages bool, err error, failedAt
 	switch {
 	case gotMessages:
 		b.misses = 0
-	// The response was empty, but that is normal with a filter: the broker also announces new messages that do not
-	// match. The pause before the next POP request grows with b.misses, and a long pause would delay the next matching
-	// message. So keep b.misses low.
+	// With a filter, empty POP responses are normal. A broker can report a new message, and the POP request that
+	// follows then finds that the message does not match.
+	//
+	// Limit b.misses, because the pause between POP requests grows with it. A long pause would delay the next message
+	// that does match.
 	case s.filtered && err == nil:
 		b.idle, b.misses = true, min(b.misses+1, maxFilteredMisses)
 	default:

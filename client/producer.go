@@ -42,7 +42,8 @@ type Producer struct {
 	flusher   flusher       // writes requests to the network in the background; the merger writes its own
 	callbacks callbackQueue // calls the application's functions with the results
 	// waitingSends counts the calls of Send and SendTo that are in progress, except those whose messages the option
-	// Linger has put into a batch. From mergeSendsFrom calls on, Send may combine messages into one request.
+	// Linger has put into a batch. When the count is at least the constant mergeSendsFrom, Send may combine several
+	// messages into one request.
 	waitingSends atomic.Int32
 
 	// mu guards the closed flag. A send holds mu for reading while it adds itself to the WaitGroup, so that no send can
@@ -80,8 +81,8 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 	role := roles{producer: cfg.group, handler: producerRequests{c, waiting}, allBrokers: c != nil}
 	// Use binary request headers if possible, because JSON headers would take a fifth of the CPU time of a send.
 	//
-	// They are not possible with TopicTemplate(""). Brokers require the header field that names the template topic, and
-	// the binary encoding omits empty fields.
+	// With TopicTemplate(""), the producer must use JSON. The header field that names the template topic is then empty,
+	// and the binary encoding would omit it. But brokers require that field.
 	if cfg.template != "" {
 		role.headers = remoting.Binary
 	}

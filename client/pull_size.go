@@ -21,16 +21,18 @@ func (r *pullRequest) sizeNextPull(a *pullResult) {
 	r.largeBatchSize = int(min(2*max(a.max-r.offset, 0), maxLargePull))
 }
 
-// pullRoom returns the maximum size of a large pull, which a consumer sends when the queue has a backlog. That is the
-// number of messages that still fit within the limits CachedMessages and CachedSpan. With the option PullInterval, it
-// is 0.
+// pullRoom returns how many more messages of this queue the consumer can cache within the limits CachedMessages and
+// CachedSpan. With the option PullInterval, it returns 0.
 //
-// The result never makes a pull smaller than the usual batch size. If that is 32 and pullRoom returns 10, the pull asks
-// for 32 messages.
+// When the queue has a backlog, a pull may ask for more than the usual batch size, up to this number. A pull never asks
+// for less than the usual batch size. For example, with a batch size of 32:
+//   - If pullRoom returns 500, the pull asks for 32 to 500 messages.
+//   - If pullRoom returns 10 or 0, the pull asks for 32 messages.
 func (q *groupQueue) pullRoom() int {
 	cfg := &q.c.cfg
 	if cfg.pullInterval > 0 {
-		// The application limits its message rate with a pause between pulls. Larger pulls would exceed that rate.
+		// Return 0, so that pulls ask only for the usual batch size, even if there is a backlog. The application has
+		// set PullInterval to limit its message rate, and more messages per pull would exceed that rate.
 		return 0
 	}
 	q.mu.Lock()

@@ -5,8 +5,8 @@ package client
 
 import "github.com/goddard-mq/goddard/internal/wire/multisend"
 
-// queueShares sends messages that are waiting at the same time to the same queue of their topic. Such a set of messages
-// is called a burst. Messages in one queue can be sent, stored and pulled together, which takes fewer operations.
+// queueShares chooses one common queue for each burst. A burst is a set of messages of one topic that are waiting to be
+// sent at the same time. Messages in one queue can be sent, stored and pulled together, which takes fewer operations.
 //
 // Later bursts go to other queues, so that all queues get an equal share over time. The zero value is ready to use.
 type queueShares struct {
@@ -50,9 +50,10 @@ func (s *queueShares) gather(sends []*asyncSend) {
 
 // assignBurst moves all messages in s.burst to one queue, and empties s.burst.
 //
-// The candidates are the queues that round robin has chosen for these messages, because their brokers are known to be
-// connected and usable. To keep the load even, assignBurst takes the candidate that has so far missed the most messages
-// compared with round robin (s.behind).
+// Round robin has already assigned a queue to each of these messages. assignBurst chooses one of those queues, because
+// their brokers are known to be connected and usable.
+//
+// To keep the load even, it chooses the queue that is furthest below its equal share of the messages so far (s.behind).
 func (s *queueShares) assignBurst() {
 	defer func() { s.burst = emptied(s.burst) }()
 	if len(s.burst) < 2 {

@@ -264,9 +264,12 @@ func (r *Reader) addLocked(placed []*readQueue) {
 // followRoute starts to read each queue that appears in the topic's route after reading has begun. It runs until the
 // reader is closed.
 //
-// The reader must not skip messages that such a queue has received since reading began. So with Latest, it starts one
-// hour before that time (see Start.ofLaterQueues). If the queue is not new, and its broker was only down, the reader
-// then also returns the messages of that hour.
+// Such a queue may already have messages that the reader must not skip. For example, with the start position Latest:
+//  1. Reading begins at 10:00.
+//  2. A queue appears in the route at 10:30. The reader must return all its messages since 10:00.
+//  3. The reader reads that queue from 9:00, because the broker's clock may be up to an hour behind (maxClockSkew).
+//
+// So if the queue is old, and its broker was only down at 10:00, the reader also returns messages from 9:00 to 10:00.
 func (r *Reader) followRoute() {
 	start := r.cfg.pull.start.ofLaterQueues(time.Now())
 	for {

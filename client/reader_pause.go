@@ -45,7 +45,7 @@ func (r *Reader) Resume(queues ...Queue) {
 // earlyPauses records the calls of Pause and Resume that are made before a Reader has looked up its queues. The Reader
 // applies them when it starts to read.
 type earlyPauses struct {
-	byQueue map[Queue]bool // whether a queue is paused, for the queues that a call has named
+	byQueue map[Queue]bool // for each queue that was passed to Pause or Resume, whether it is paused
 	others  bool           // whether the queues that are not in byQueue are paused
 }
 

@@ -188,9 +188,9 @@ func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	limit, bytes := q.r.cfg.pull.maxBody, 0
 	pulled, most := d.msgs, q.r.cfg.pull.batchSize
 	if q.r.cfg.pull.fixedBatch {
-		// With the option PullBatch(n), the pull has asked for only n messages, so the number of messages needs no
-		// limit here. If the broker has stored a producer's batch as one record, the response can exceed n. Poll then
-		// returns more than n messages too.
+		// With the option PullBatch(n), do not split the response by the number of messages. It normally has at most n.
+		// It can have more if the broker has stored a producer's batch as one record, and Poll may then return more
+		// than n messages.
 		most = len(pulled)
 	}
 	part := delivery{q: d.q, epoch: d.epoch}

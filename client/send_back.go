@@ -74,8 +74,9 @@ func onlyLacksSlave(err error) bool {
 // failed message. If the cached route of the retry topic has no queue at that broker, findRetryQueue refreshes the
 // route in the background.
 //
-// This happens in a new consumer group, if the consumer fetches the route before the broker has registered the retry
-// topic with the name servers. Without the refresh, the first retries would be delayed until the next regular one.
+// The queue can be missing in a new consumer group: the consumer may fetch the route before the broker has registered
+// the retry topic with the name servers. Without findRetryQueue, the first retries would have to wait for the next
+// periodic refresh of the route.
 func (c *Consumer) findRetryQueue(broker string) {
 	topic := protocol.RetryTopic(c.cfg.group)
 	known := func() bool {

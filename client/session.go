@@ -415,16 +415,20 @@ func (s *session) checkSilentConn(silent *remoting.Conn) {
 			if conn != silent {
 				continue
 			}
-			// Leave connections to name servers alone. For a producer, silence is enough to suspect the broker. A
-			// consumer or reader first tests the broker with a heartbeat, because a healthy broker is silent too while
-			// pulls wait for new messages.
+			// Requests are waiting on conn, but no data has arrived for a while. If conn leads to a broker that seems
+			// to hang, close it unless that broker is still a master:
+			//   - A producer assumes at once that the broker hangs.
+			//   - A consumer or reader assumes so only if a heartbeat gets no response either. A healthy broker also
+			//     sends nothing while pulls wait for new messages.
 			if !s.names.Has(addr) && (s.roles.producer != "" || !s.responds(conn)) {
 				s.closeUnlessMaster(addr, conn, received)
 			}
 			return
 		}
-		// The client has already stopped using the silent connection for new requests, for example because a call on it
-		// has timed out. A consumer or reader may still have pulls waiting on it. Close it to end those pulls.
+		// The client no longer uses this connection for new requests, for example because a call on it has timed out.
+		//   - A consumer or reader closes it now, to end the pulls that may still be waiting on it.
+		//   - A producer has no pulls. Its connection closes by itself when the last send on it has got a response or
+		//     has timed out.
 		if s.roles.producer == "" {
 			_ = silent.Close()
 		}

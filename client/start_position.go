@@ -59,11 +59,14 @@ const maxClockSkew = time.Hour
 // ofLaterQueues returns the start position for a queue that joins the route after the client has started, at startedAt.
 // s is the position that the application has configured.
 //
-// Such a queue may be new, or its broker may have been down at startedAt. In both cases, the client must get all
-// messages that the queue has received since startedAt. So two positions are replaced:
-//   - Latest would skip these messages, and Beginning would deliver the whole history of an old queue. The result is
-//     the time startedAt, minus maxClockSkew in case the broker's clock is behind.
-//   - AtOffset(n) would skip the first n messages of a new queue. The result is Beginning.
+// The client must get all messages that such a queue has received since startedAt. The result depends on s:
+//   - Latest would skip these messages, so it becomes the time startedAt. maxClockSkew is subtracted, in case the
+//     broker's clock is behind.
+//   - AtOffset(n) would skip the first n messages of a new queue, so it becomes Beginning.
+//   - Any other position stays as it is.
+//
+// For Latest, reading the whole queue could deliver too much. The queue may have a long history, and may have been
+// missing from the route only because its broker was down.
 func (s Start) ofLaterQueues(startedAt time.Time) Start {
 	switch s.kind {
 	case startLatest:

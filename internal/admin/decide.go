@@ -31,8 +31,8 @@ type Decision struct {
 	Executed map[string]*remoting.Command
 }
 
-// Covers reports whether the broker group gets the recorded change from the controllers, and so applies it without a
-// request from the caller.
+// Covers reports whether the given broker group is in d.Groups. Such a group learns of an admin change, such as a new
+// topic, from the controllers. It applies the change even if the admin tool never contacts it.
 func (d *Decision) Covers(group string) bool { return slices.Contains(d.Groups, group) }
 
 // withScope returns a copy of an admin request with extra header fields, which protocol.Scope defines. A tool uses
@@ -64,8 +64,8 @@ func (d *Decision) Request(req *remoting.Command) *remoting.Command {
 }
 
 // Decide asks the controllers to record a change, such as a new topic, in the cluster's shared metadata. req is the
-// admin request for the change. The change applies to the groups of the given brokers. With includeAbsent, it also
-// applies to broker groups that the name servers do not list at the moment.
+// admin request for the change. The change applies to every broker group that has an entry in brokers. With
+// includeAbsent, it also applies to broker groups that the name servers do not list at the moment.
 //
 // The request reaches the controllers through a broker. Decide tries one broker after another, until one reports that
 // the change is recorded. If a broker refuses the change, Decide returns that error.
@@ -98,8 +98,8 @@ func (a *Conn) Decide(
 	hasMaster := slices.ContainsFunc(brokers, func(b Broker) bool { return b.Addr != "" })
 	if req.Code == protocol.UpdateAndCreateTopic && len(brokers) > 0 && !hasMaster {
 		// None of the broker groups that should get this topic has a master, but only a master can pass the request on
-		// to the controllers. Send it through the master of another broker group. The topic is not created there,
-		// because that group is not among the names in the scope.
+		// to the controllers. Send it through the master of another broker group. That master does not create the topic
+		// in its own group, because the request lists the broker groups that should get it (Scope.Groups).
 		masters, _ := a.Masters(ctx, AllClusters)
 		if _, other := a.topicDefinition(ctx, masters, scoped.Fields.Text("topic")); other != nil {
 			brokers = []Broker{*other}
@@ -173,9 +173,8 @@ const applyGap = 10 * time.Millisecond
 func (a *Conn) ChangeAll(
 	ctx context.Context, op string, masters []Broker, includeAbsent bool, req *remoting.Command,
 ) ([]Broker, *Decision, error) {
-	// Sending the change to each master is not enough for a deletion if some broker group has no master: that group
-	// would keep the topic or consumer group. So require the controllers to record the deletion. The group's next
-	// master then applies it.
+	// A deletion must also reach the broker groups that have no master now, or they would keep what was deleted. If
+	// there are such broker groups, require the controllers to record the deletion. Their next masters then apply it.
 	deletes := req.Code == protocol.DeleteTopicInBroker || req.Code == protocol.DeleteSubscriptionGroup
 	incomplete := slices.ContainsFunc(masters, func(b Broker) bool { return b.Addr == "" }) ||
 		(includeAbsent && len(a.Absent(AllClusters)) > 0)
@@ -224,8 +223,11 @@ func (a *Conn) Confirm(
 		}
 		if err != nil && ctx.Err() == nil && d.Covers(b.Name) && NeedsOtherMaster(err) {
 			later <- b.Name
-			// This broker group has no master now. That is no error, because its next master will apply the change. But
-			// the change is not applied yet, so clear the name, which makes changeMasters leave b out of the result.
+			// This broker group has no master now. That is no error, because the controllers have recorded the admin
+			// request, and the next master will apply it.
+			//
+			// But Confirm must return only the masters that have already applied it. So clear b.Name: changeMasters
+			// drops brokers that have no name.
 			b.Name = ""
 			return nil
 		}

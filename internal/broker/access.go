@@ -128,8 +128,8 @@ func requestRights() map[int32]router.Rights {
 // 5 percent of the messages of "billing". So whoever changes "billing-canary" also changes what "billing" receives.
 const consumerLaneNote = "a consumer lane also needs Create on its base group"
 
-// needs checks the caller's rights on topics and consumer groups. Each method takes a name to check. An empty name
-// stands for all topics or all consumer groups.
+// needs is a helper for checking the caller's rights on topics and consumer groups. Its methods take the names to
+// check. An empty name stands for all topics or all consumer groups.
 type needs struct {
 	check   *auth.Check
 	actions auth.Actions // the caller needs at least one of these rights on each name
@@ -138,12 +138,15 @@ type needs struct {
 func (n needs) topic(name string) { n.check.Need(n.actions, auth.Topic, []byte(name)) }
 func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(name)) }
 
-// both checks the caller's rights on a topic and on a consumer group. Use it only for a request that cannot return the
-// retry messages of another group, such as an acknowledgement.
+// both checks the caller's rights on a topic and on a consumer group.
 //
-// The reason is that two groups can share a retry topic. %RETRY%a_b holds the retries of group "a_b", and also the POP
-// retries of group "a" in topic "b". Access to it normally needs rights for each of the two groups. The call
-// both("%RETRY%a_b", "a") skips the check for group "a_b".
+// Do not use it for a request that could return another group's retry messages, because the caller could then read them
+// without permission. For example:
+//  1. The topic %RETRY%a_b holds the retries of group "a_b", and also the POP retries of group "a" in topic "b".
+//  2. Reading that topic normally needs rights for both groups.
+//  3. The call both("%RETRY%a_b", "a") can succeed without any right for group "a_b".
+//
+// It is safe for a request that returns no messages, such as an acknowledgement.
 func (n needs) both(topic, group string) {
 	n.check.AsMember([]byte(group))
 	n.topic(topic)
@@ -191,9 +194,11 @@ func needSend(
 		if properties, _ := req.Fields.Get(propertiesField); bytes.Contains(properties, dispatch) {
 			queues(properties)
 		}
-		// The messages inside a batch can list light message queues (LMQs) too. Instead of decoding the batch, search
-		// its bytes for the name of the property that lists them. If the name occurs anywhere, the sender needs the
-		// right to send to all topics.
+		// The messages inside a batch can list light message queues (LMQs) too. This check does not decode the batch,
+		// so it cannot tell which LMQs they list. It only searches the bytes for the name of the property that lists
+		// LMQs.
+		//
+		// If that name occurs, the batch could go to any LMQ. So require the right to send to all topics.
 		batch, _ := req.Fields.Get(batchField)
 		if bytes.EqualFold(batch, []byte("true")) && bytes.Contains(req.Body, dispatch) {
 			k.Need(actions, auth.Topic, nil)

@@ -366,11 +366,12 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := remoting.DefaultConfig()
 	rc.Logger = b.log
 	rc.Sign = router.Signer(b.gate.Guard.Credentials())
-	// Make other servers recognize this broker as Goddard, by LanguageGo together with the default rc.Version.
+	// Identify this broker as Goddard in its requests. Other servers recognize Goddard by LanguageGo together with the
+	// default rc.Version.
 	//
-	// A stopping Goddard server lets such peers close their connections themselves (see remoting.Server.Shutdown). If
-	// it closed the connection at once, this broker could miss a response, and could not tell whether its request was
-	// executed.
+	// This matters when another Goddard server stops. That server then lets this broker close the connection (see
+	// remoting.Server.Shutdown). Otherwise this broker could miss a response, and would not know whether its request
+	// was executed.
 	rc.Language = remoting.LanguageGo
 	b.client = remoting.NewClient(nil, d.Key.Dial, rc)
 	b.registrations = remoting.NewClient(nil, d.Key.Dial, rc)

@@ -14,7 +14,8 @@
 //
 // Terms:
 //
-//   - A lane runs one kind of request that may block, on a limited number of goroutines. Further requests wait in line.
+//   - A lane is a pool of goroutines for one kind of request whose handler may block. If all its goroutines are busy,
+//     further requests wait in line.
 //   - A held pull is a pull request that waits for new messages (long polling).
 //   - A send-back is the request of a consumer to deliver a message again later.
 //
@@ -118,17 +119,16 @@
 // storage.go). The reason is that the broker renames a state file that it finds damaged. Without the lock, it could
 // rename a file that another running broker uses.
 //
-// Consumer offsets have a version number, called their generation, so that the master can ignore outdated offsets from
-// a slave (see offset/generation.go):
-//  1. A consumer commits an offset at a slave.
-//  2. A new generation begins, because the topic is created again, the offsets are reset, or the group is deleted.
-//  3. The slave passes the offset on to the master. The master ignores it, because its generation is old.
+// The master must ignore outdated consumer offsets from a slave. For that, the offsets of a group in a topic have a
+// version number, called their generation (see offset/generation.go):
+//  1. A consumer commits an offset at a slave. The slave notes the current generation, for example 100.
+//  2. The topic is created again, the offsets are reset, or the group is deleted. The generation rises, say to 250.
+//  3. The slave passes the offset on to the master, with generation 100. The master ignores it, as 100 is below 250.
 //
-// A new generation is numbered as follows:
-//   - When a topic is created again, the number is the end offset of the commit log. It is stored in the settings of
-//     the topic.
-//   - When consumer offsets are reset or a consumer group is deleted, the number is max(end offset, newest generation
-//     in offset.Table) + 1. So it rises even if the log has not grown. It is stored in offset.Table.
+// The current generation is the larger of two stored numbers:
+//   - The topic's settings hold the end offset that the commit log had when the topic was created again.
+//   - offset.Table holds a number for the last reset of the offsets or deletion of the group. That number is max(end
+//     offset of the commit log, highest number in offset.Table) + 1, so it rises even if the log has not grown.
 //
 // The broker registers with each name server on a separate goroutine (package registration), so that a slow name server
 // does not delay the others. Changes that happen during a registration are sent together in the next one. After a

@@ -57,8 +57,8 @@ func (s *Server) Drain() {
 //     server forwards their requests, and finds the new master at once.
 //   - Tools, which send no heartbeats.
 //
-// The result is false on a slave, and if shutdownWaitTimeSeconds is 0. It can be true on a stopping master, even after
-// that master has handed over its role.
+// The result is false if shutdownWaitTimeSeconds is 0, or if this broker is a slave. A master that has handed over its
+// role in Drain does not become a slave: Role.IsMaster still returns true for it.
 func (s *Server) HasSlowClients() (found bool) {
 	b := s.Broker()
 	if b.cfg.Load().Stop.Wait == 0 || !b.role.IsMaster() {

@@ -31,7 +31,9 @@ type fieldKind uint8
 const (
 	notName fieldKind = iota
 	topicName
-	topicOrTemplate // a topic that gets the namespace unless it is TBW102, the template for auto-created topics
+	// topicOrTemplate is a topic name that may also be the template for auto-created topics (TBW102, or its old name
+	// AUTO_CREATE_TOPIC_KEY). The template's name stays unchanged. Any other name is prefixed with the namespace.
+	topicOrTemplate
 	groupName
 	producerGroupName
 	topicList  // separated by semicolons

@@ -56,8 +56,8 @@ type Gate struct {
 	// OpenQueries lets anybody make requests whose Access.Action is Get, List or Known, even if access control is on.
 	// These requests only read.
 	//
-	// Set it in a process without a broker, such as a separate name server. The brokers' users may be unknown to that
-	// process, so it would refuse their queries.
+	// Set it in a process without a broker, such as a separate name server. Such a process may not know the users that
+	// are defined at the brokers. Without OpenQueries, it would refuse the queries of these users.
 	OpenQueries bool
 	// AllowLocalAdmin is true if clients on this machine may read and change secret keys while access control is off.
 	AllowLocalAdmin bool
@@ -104,12 +104,13 @@ func (g Gate) reportRefusal(c Caller, what string, err error) error {
 	return err
 }
 
-// CheckSecretKeys returns an error unless the caller c may read or change the secret keys of users. While access
-// control is off, c needs the cluster key. With AllowLocalAdmin, it is also enough that the request comes from a
-// machine that runs a server of the cluster (fromServerMachine).
+// CheckSecretKeys returns an error unless the caller c may read or change the secret keys of users:
+//   - If access control is on or log-only, c needs the permission Manage, which administrators have.
+//   - If access control is off, c needs the cluster key, unless both g.AllowLocalAdmin and fromServerMachine are true.
+//     fromServerMachine means that the request comes from a machine that runs a server of the cluster.
 //
-// The check applies even while access control is off or log-only. Otherwise anybody could read or set a secret key
-// during that time, and use it after an operator has turned access control on.
+// Secret keys need this protection even while access control is off or log-only. Otherwise anybody could read or set a
+// secret key during that time, and use it after an operator has turned access control on.
 func (g Gate) CheckSecretKeys(c Caller, fromServerMachine bool, what string) error {
 	switch {
 	case g.Guard != nil:
@@ -155,11 +156,12 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	}
 	k := g.Guard.Begin(auth.Caller(c), r.codeName)
 	k.Signed(fields, req.Body)
-	// If the request names no user, identify the user by the connection's TLS certificate. That is not possible for a
-	// caller with the cluster key, whose certificate names no user. Nor is it possible for a forwarded request, because
-	// the connection belongs to the forwarding server.
+	// If the request names no user, identify the user by the connection's TLS certificate. Skip this in two cases:
+	//   - The caller has the secret that the cluster's servers share (c.HasKey). Its certificate names no user.
+	//   - The request was forwarded. The certificate then belongs to the forwarding server.
 	//
-	// Testing k.User() only saves a lookup: Certified never replaces a user that the request has named.
+	// The condition k.User() == "" only avoids needless work. The method k.Certified never replaces a user that the
+	// request has named.
 	if !c.HasKey && !identityInHeader && !forwarded && k.User() == "" {
 		if user, ok := g.certUser(x.Conn); ok {
 			k.Certified(user)
@@ -171,12 +173,18 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	// namespace. Skip this work for an unknown caller, whose request is refused below anyway.
 	if !k.Anonymous() {
 		if err := g.translate(x, r); err != nil {
-			_ = k.End() // release k; its result does not matter, because no right has been checked yet
+			// End the access check k only to return it to its pool. Ignore its result, because it has not looked at the
+			// caller's permissions yet.
+			_ = k.End()
 			return err
 		}
 	}
-	// Any client can set the remark ForwardedMark. So ignore the remark on a request that any server can serve, because
-	// replicas have no reason to forward those.
+	// fromReplica decides below whether the connection stays open if the user loses a permission. It stays open for a
+	// request that a replica has forwarded, which has the remark ForwardedMark.
+	//
+	// A client can forge that remark. Ignore it on requests that any server can serve, such as heartbeats, because
+	// replicas do not forward those. A pull or POP request that has the remark waits for at most one second, so forging
+	// it there gains little.
 	fromReplica := identityInHeader || (forwarded && r.Access.ServedBy != AnyServer)
 	// Some requests run for a long time, such as a long-polling pull. Tell the Guard to watch their connection. If the
 	// user loses a needed right, the Guard ends the request by closing the connection.

@@ -116,7 +116,8 @@ func (l *Lane) submit(r *Router, route *route, x *remoting.Exchange) error {
 	// that floods the lane cannot lock out the others. The busiest connection is the one with the most waiting requests
 	// or, if only MaxBytes is exceeded, the most waiting bytes.
 	//
-	// If x comes from one of the busy connections, popLargest returns nil, and x itself is refused.
+	// x itself is refused if its own connection is at least as busy as the average, or nearly as busy as the busiest.
+	// popLargest then returns nil.
 	for !full && l.running >= l.cfg.Workers && (l.queue.n >= l.cfg.Capacity || l.queue.bytes+size > l.cfg.MaxBytes) {
 		if j := l.queue.popLargest(x.Conn.ID(), l.queue.n < l.cfg.Capacity); j != nil {
 			refused = append(refused, j)
@@ -178,9 +179,11 @@ func (l *Lane) work(j *job) {
 	}
 }
 
-// growStack grows the stack of a new worker in one step to the size that a handler needs. This saves CPU time, because
-// the Go runtime grows a stack by copying it, and the stack is still almost empty here. Growing it several times deep
-// inside the handler took 7% of the CPU time of pulls.
+// growStack grows the stack of a new worker in one step to the size that a handler needs.
+//
+// The Go runtime grows a stack by copying it. That is cheap here, because the stack is still almost empty. Without
+// growStack, the runtime copies a much fuller stack several times while the handler runs. For pulls, that costs 7% of
+// the CPU time.
 //
 //go:noinline
 func growStack(i int) byte {

@@ -236,8 +236,9 @@ func (r *Router) Close(d time.Duration) {
 
 // RefusalOf returns the response that refuses a request with err.
 //
-// In JSON, the response always has an empty object "extFields". RocketMQ sends that object too, except for request
-// codes that have no response header. RefusalOf cannot make that exception, because it is not given the request code.
+// To look like RocketMQ's refusals, the response has an empty object "extFields" when it is encoded as JSON. There is
+// one small difference: RocketMQ omits that object for request codes that have no response header. RefusalOf always
+// includes it, because it does not know the request code.
 func RefusalOf(err error) *remoting.Command {
 	if e, ok := errors.AsType[*protocol.Error](err); ok {
 		return &remoting.Command{Code: e.Code, Remark: e.Remark, EmptyFields: true}

@@ -148,9 +148,11 @@ func (c *Cutover) Run(ctx context.Context) error {
 	groups := c.Mirror.Groups
 	failures := make([]error, len(groups))
 	var running sync.WaitGroup
-	// Promote the groups in parallel, so that the operator can work on them in any order. At a Java source, promote
-	// waits until the operator has stopped the servers that could elect a new master for the group: the controllers or
-	// the other DLedger members.
+	// Promote the broker groups in parallel, so that a group that waits for the operator does not delay the others.
+	//
+	// If the old cluster runs Java RocketMQ, promote waits until the operator has stopped the servers that could elect
+	// a new master there: the controllers or the other DLedger members. The operator can do that for the broker groups
+	// in any order.
 	for i, g := range groups {
 		running.Go(func() {
 			if err := c.promote(ctx, g); err != nil {
@@ -179,8 +181,10 @@ func (c *Cutover) checkNotUndone(ctx context.Context) error {
 	return nil
 }
 
-// checkSource looks at the source's Java brokers for data and features that the move to the mirror would lose. It
-// returns an error if c.Allow does not accept the loss.
+// checkSource looks for data and features that would be lost when the clients move from the old cluster (the source) to
+// its copy (the mirror). It returns an error if c.Allow does not accept the loss.
+//
+// It checks only the brokers of the old cluster that run Java RocketMQ.
 func (c *Cutover) checkSource(ctx context.Context) error {
 	for _, g := range c.Mirror.Unpromoted() {
 		master, settings, err := c.sourceMaster(ctx, g.Name)

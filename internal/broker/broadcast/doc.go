@@ -56,10 +56,14 @@
 // For each topic, progress.go sets the group's offsets to those of the slowest member that reads the topic. Departed
 // members are left out, so that they cannot keep the group's offsets from advancing.
 //
-// A group may have unread messages in a topic when an operator sets deliver.to=all. Only the first member that reads
-// the topic gets these messages. As long as no member reads the topic, the group's offsets in it stay at the first
-// unread messages. The first member then starts at these offsets, so the broker needs no extra state to remember the
-// messages.
+// # Switching an existing group to deliver.to=all
+//
+// A new member normally skips the messages that were stored before it joined. But a group may already have a backlog in
+// a topic when an operator sets deliver.to=all. So that this backlog is not lost, one member gets it:
+//  1. As long as no member reads the topic, the group's own offsets stay at the beginning of the backlog. The broker
+//     needs no other state to remember the backlog.
+//  2. The first member that reads the topic starts at these offsets, and receives the backlog.
+//  3. Later members skip the backlog, like any new member.
 //
 // # Failover
 //

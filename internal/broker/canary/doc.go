@@ -42,9 +42,9 @@
 // state with what the user has configured, and moves each lane to its next state. All progress is stored in that table
 // and in the consumer offsets, so a new master continues where the previous master has stopped.
 //
-// The rules of a deleted lane stay stored, because the base must keep skipping the messages that the lane took. They
-// are no longer needed once the base itself is deleted together with its offsets, so Service.RemoveGroup drops them
-// then. It drops only the rules of deleted lanes, and keeps those of the base's other lanes.
+// After a lane is deleted, its rules stay stored, because the base must keep skipping the messages that the lane took.
+// Service.RemoveGroup drops these old rules when the user deletes the base group together with its offsets. A lane that
+// the user has not deleted still exists then, so it keeps its rules.
 //
 // A single background goroutine changes the state of the lanes. The only exception is RemoveGroup, which runs on the
 // goroutine of the request.

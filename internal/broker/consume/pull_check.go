@@ -241,9 +241,11 @@ func (h *Reader) subscription(p *attempt, consumers *group.Consumers) *pullRefus
 	return refusalOf(err)
 }
 
-// filtersItself reports whether the broker may skip tag filtering for this pull, and leave it to the client. That is
-// true for a pull by tag that does not carry its own subscription. RocketMQ's clients check the tag of each received
-// message anyway, because the broker compares only hashes of tags, which can collide.
+// filtersItself reports whether the broker may answer this pull without filtering, if it lacks the client's current
+// subscription. Both of these conditions must hold:
+//   - The client filters by tag. RocketMQ's clients check the tag of each received message anyway, because the broker
+//     compares only hashes of tags, which can collide.
+//   - The request contains no subscription. If it contained one, the broker would know which tags the client wants.
 func filtersItself(req *protocol.PullRequest) bool {
 	return string(req.ExpressionType) == protocol.ExpressionTag && len(req.Subscription) == 0
 }

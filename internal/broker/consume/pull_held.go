@@ -102,8 +102,12 @@ func (h *Reader) hold(p *attempt, wantsWait bool) (ok bool, err error) {
 	switch {
 	case held == nil && wantsWait:
 		held = h.newHeld(p)
-		// If this broker's queue begins after the requested offset, the pull is held only because another replica may
-		// have the missing messages (see Reader.keepOffset). New messages do not change that, so wait for the timeout.
+		// The client asks for messages that are older than the first one in this broker's queue. Another replica may
+		// still have them, so Reader.keepOffset has chosen the answer "no new message", and the client will ask for the
+		// same offset again.
+		//
+		// Delay that answer until the timeout, or the client would repeat its pull in a tight loop. Do not wake the
+		// pull for new messages, because they would not change the answer.
 		if p.result.Min > p.read.Offset {
 			held.DeadlineOnly = true
 		}
@@ -115,8 +119,9 @@ func (h *Reader) hold(p *attempt, wantsWait bool) (ok bool, err error) {
 		// wait is over.
 		return false, nil
 	case held.waitedForMessages && p.result.Status == store.NoMatchedMessage:
-		// New messages have arrived, but the SQL92 filter has rejected them, or a canary release gives them to other
-		// groups. Keep waiting, and continue after these messages, so that each is checked only once.
+		// New messages have arrived, but none of them is for this consumer. Either its SQL92 filter has rejected them,
+		// or its group splits the messages with a second group for a canary release (see package canary). Keep waiting,
+		// and continue after these messages, so that each is checked only once.
 		//
 		// The skipped messages count as lag until the client gets a response and moves its offset past them. So the
 		// first time that messages are skipped, shorten the remaining wait to at most DefaultMissDelay.

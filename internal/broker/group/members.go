@@ -75,8 +75,8 @@ type Members struct {
 	// reconnecting holds the client ids of the producers that are moving from a stopping server to another one. Reply
 	// messages for these producers wait for the new connection (see ProducerMoves).
 	//
-	// The value counts the producer's running timers. expectProducer starts them, and the last one to fire removes the
-	// entry.
+	// An entry lasts only for a limited time. For each producer group that the producer leaves, expectProducer adds 1
+	// to the map value, and subtracts it again after a delay. At 0, the entry is removed.
 	reconnecting map[string]int
 	size         int // the memory that all memberships need, in bytes
 }
