@@ -207,9 +207,11 @@ func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 		return nil
 	}
 	if !h.state.Recording() {
-		// There is nothing to wait for, because offsets are not written to the commit log yet. A master starts to write
-		// them there when a slave first asks for its tables, or when a feature such as POP first saves its own state
-		// there (see State.StartRecording).
+		// Respond at once. This broker currently does not use the commit log to store offsets, so there is nothing to
+		// replicate.
+		//
+		// A master switches on the logging of offsets only when it is needed: when a slave first asks for the master's
+		// tables, or when a feature such as POP first saves its state in the log (see State.StartRecording).
 		return okEmpty
 	}
 	if !x.ReplyTo().Oneway() {

@@ -43,15 +43,17 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	if !req.Resume {
-		// Refuse the pause until the whole cluster has been upgraded to a release that supports pausing. h.check makes
-		// that test on group settings, so pass it throwaway settings that list a paused member.
+		// Pausing is allowed only after the whole cluster has been upgraded to a release that supports it. To find out,
+		// build example group settings with one paused member, and pass them to h.check. It returns an error for
+		// settings that need an upgrade that is not finished. The example settings are not stored.
 		if err := h.check(protocol.NewSubscriptionGroupConfig(req.Group).WithPausedList(req.Member)); err != nil {
 			return nil, err
 		}
 	}
 	pause := func(before *group.Config) (*group.Config, error) {
-		// This function is called for each broker group on which the member is paused or resumed. before is nil for a
-		// broker group that does not have the consumer group yet. Start from this broker's settings then.
+		// Compute the consumer group's new settings for one broker group, such as broker-a. The parameter "before"
+		// holds the old settings there. It is nil if the consumer group does not exist on that broker group yet. In
+		// that case, use the consumer group's settings on this broker as the old settings.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,

@@ -16,14 +16,16 @@
 // The capacity is shared fairly among owners. An owner is either an authenticated user with all its connections, or a
 // single connection without a user. An owner that holds half of the capacity gets no more.
 //
-// When several owners wait for memory, each gets an equal share of the bytes that become free (fair queuing). A new
-// reservation must join the queue too. A small reservation may be served before another owner's large one, but the
-// large one still gets its turn.
+// When memory is short, owners wait for it in a queue, and each gets an equal share of the bytes that become free (fair
+// queuing). An owner that asks later cannot take these bytes directly, but must also wait in the queue. A small request
+// for memory may be served before another owner's large one, but the large one still gets its turn.
 //
-// A small amount of extra memory, called the reserve, keeps essential traffic working when the capacity is used up:
-//   - Heartbeats, acknowledgements and similar requests may use the whole reserve, through Account.TryControl.
-//   - A connection that holds at most 64 KiB (SmallBytes) may use the reserve without waiting. Together, these
-//     connections get at most half of the reserve.
+// When the capacity is used up, a small amount of emergency memory keeps essential traffic working. The code calls this
+// memory "reserve", which is unrelated to the type Reservation.
+//   - Heartbeats, acknowledgements and similar requests may use all of the emergency memory, through
+//     Account.TryControl.
+//   - A connection that holds at most 64 KiB (SmallBytes) may use the emergency memory without waiting. Together, these
+//     connections get at most half of it.
 //
 // While memory is short, the budget frees memory by closing stalled connections, beginning with the one that holds the
 // most. A connection is stalled if it holds memory, but its peer has sent or received almost nothing for StallTime.

@@ -57,11 +57,12 @@ type Setting struct {
 type Layer struct {
 	Source   Source
 	Settings []Setting
-	// Only is nil if the layer applies to all Config structs. Otherwise it points to the one struct that gets the
-	// layer's settings.
+	// Only restricts the layer to one Config struct, to which it points. If Only is nil, the layer applies to all
+	// Config structs.
 	//
-	// That struct then gets even the keys that its Target.Except lists. For example, a name server in a broker's
-	// process ignores listenPort in all other layers, and gets its own port from a layer with Only.
+	// A struct can be set up to ignore certain keys (Target.Except), but that does not apply to a layer with Only. For
+	// example, a name server in a broker's process ignores listenPort, because that is the broker's port. The name
+	// server gets its own listenPort from a layer with Only.
 	Only any
 	// Warnings describe problems in the file or other source from which the settings were read, such as a key that
 	// occurs twice.
@@ -151,9 +152,10 @@ func (l *Loaded) Lay(layers ...Layer) error {
 			// A server must not silently ignore a safety feature that Goddard lacks, such as DLedger. So record
 			// settings that ask for one. The server then refuses to start without a flag such as --ignore-setting.
 			//
-			// Two kinds of settings are not recorded:
-			//   - A setting from an admin request, because a request must not make the next start fail.
-			//   - A setting that was just applied to the whole process (Target.Extra), because Goddard supports it.
+			// There are two exceptions:
+			//   - An admin request must not make the next start fail. So do not record a setting from such a request.
+			//   - If processWide is true, Goddard does support the setting, as an option of the whole process such as
+			//     TLS. So there is nothing to record.
 			isSafetyKey := layer.Source != FromRequest && !processWide && l.trackUnsupported(layer.Source, s)
 			if err == nil && !isSafetyKey && !hasField && !l.warned[s.Key] {
 				l.warned[s.Key] = true

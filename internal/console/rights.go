@@ -35,12 +35,12 @@ type names struct {
 	// ToTopic is true if the operation resends dead letters to their original topics.
 	ToTopic bool `json:"toTopic"`
 
-	// everyTopic is the name that stands for "all topics" in the access check, for an operation that can reach any
-	// topic. Normally it is "", so the user needs the right on every topic of the cluster.
-	//
-	// For a user who is confined to the namespace "test", it is "test%", so the right on that namespace is enough. This
-	// requires that the operation stays inside the namespace, and that no "deny" entry of the user can match a topic
-	// there. See call.everyTopic.
+	// everyTopic is the topic name to use in the access check if an operation can reach any topic. The method
+	// call.everyTopic chooses one of two values:
+	//   - Normally it chooses "". The access check treats the empty name as "all topics of the cluster".
+	//   - For a user who is confined to a namespace such as "test", it chooses "test%", which means all topics of that
+	//     namespace. But it chooses "" if the operation can reach a topic outside the namespace, or if a "deny" entry
+	//     of the user might match a topic inside it.
 	everyTopic string
 	confinedTo string // the namespace to which the user is confined, or ""
 }

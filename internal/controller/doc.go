@@ -77,14 +77,14 @@
 //
 // These decisions concern changes of the in-sync set:
 //
-//   - A request that was refused as outdated can never succeed later, because State.alter compares it with counters
-//     that only grow, such as the version of the set. Reason: a delayed duplicate of the request must not change the
-//     set without the master's knowledge.
+//   - A delayed duplicate of a request must not change the set without the master's knowledge. So each request carries
+//     counters that only grow, such as the version of the set. State.alter refuses a request whose counters are out of
+//     date, and will therefore refuse its duplicates too.
 //   - If a master asks to remove all its followers, those that still run stay in the set (registry.proposeSet). The
 //     response tells the master which brokers are in the set. Reason: new messages should get a second copy.
-//   - A request to remove all followers succeeds even if they all stay in the set. Reason: a success increases the
-//     set's version, which makes duplicates of the request invalid. After a refusal, a delayed duplicate could still
-//     remove the followers without the master's knowledge.
+//   - The controllers accept a request to remove all followers even if they keep every follower in the set. Reason:
+//     accepting it increases the version of the set, so its duplicates are out of date. Refusing it would leave the
+//     version unchanged, so a delayed duplicate would still be valid, and could remove the followers later.
 //
 // These decisions concern the election of masters:
 //
@@ -114,8 +114,8 @@
 //   - Each message between controllers carries the sender's id and address. A controller uses a new address at once,
 //     before raft has stored it (addresses.go). Reason: if all servers get new addresses together, they must find each
 //     other before they can elect a leader, and only a leader can store addresses.
-//   - In a cluster of two servers, only one controller is a voter. Reason: a majority of two voters needs both, so the
-//     failure of either server would stop raft. In a cluster of three, all three vote (see the function "voters").
+//   - In a cluster of two servers, only one controller is a voter. Reason: with two voters, raft needs both votes, so
+//     the failure of either server would stop it. In a cluster of three, all three vote (see the function "voters").
 //   - If the leader's port refuses connections, the other controllers assume that the leader's process has ended. They
 //     start an election at once, the lowest id first (exitWatcher.ended). Reason: waiting for raft's timeout would take
 //     a second.

@@ -95,11 +95,12 @@ type Group struct {
 	NextID int64 `json:"nextId"`
 	// Replicas lists the brokers of the group, sorted by id.
 	Replicas []*Replica `json:"replicas"`
-	// Origin names the server that created the cluster, if that server brought messages of this group with it. The
-	// group's first election waits for the broker of that server, so that these messages are not lost. The value is a
-	// server id as in Replica.Server. It is "" if the server had no messages, or was removed.
+	// Origin protects the messages of a server that ran alone, and then created this cluster. If that server already
+	// had messages of this group, Origin holds its id, as in Replica.Server. The group's first election then waits for
+	// the broker on that server, so that these messages are not lost. Origin is "" if the server had no messages, or
+	// was removed.
 	//
-	// Holders does the same for several servers, but earlier releases read only Origin.
+	// The field Holders does the same for several servers, but earlier releases read only Origin.
 	Origin string `json:"origin,omitempty"`
 	// Holders lists the ids of the servers that brought messages of this group into the new cluster. For example, a
 	// server may have run alone before the cluster was created. The first election waits until the brokers of these
@@ -121,7 +122,10 @@ type Replica struct {
 	// with a controller uses the controller's id (Node.ID). A server without a controller uses a random number.
 	Server string `json:"server"`
 	// Suspect is the reason why the broker may have lost messages, or "" if there is none. A broker with such a reason
-	// is not normally elected. The field is cleared when the broker is outside the in-sync set (see clearSuspects).
+	// is not normally elected.
+	//
+	// A broker outside the in-sync set cannot be elected anyway, and must copy all missing messages before it rejoins
+	// the set. So clearSuspects clears the field for such a broker.
 	Suspect string `json:"suspect"`
 	// Epoch is the newest epoch that the broker had on its disk when it registered.
 	Epoch int32 `json:"epoch"`
@@ -138,7 +142,8 @@ type Replica struct {
 	//
 	// Since is set to the group's present epoch in two cases:
 	//   - The broker is added to the group. It could be a former member that has lost its disk.
-	//   - The broker stops being suspect (clearSuspects). It may still lack the lost messages.
+	//   - The broker has reported a possible loss of messages (Replica.Suspect), and clearSuspects clears that report.
+	//     The broker's log may still be incomplete at that time.
 	Since int32 `json:"since"`
 }
 
@@ -151,7 +156,8 @@ type Node struct {
 	NameServer bool `json:"nameServer"`
 }
 
-// MaxGroups is the maximum of State.GroupCount, the number of broker groups if every server runs every group.
+// MaxGroups is the highest allowed value of State.GroupCount. So a cluster in which every server runs every broker
+// group has at most this many groups.
 const MaxGroups = 16
 
 // ServerGroups returns the names of the broker groups that every server runs if State.Placement is nil. The list begins
@@ -270,7 +276,7 @@ const (
 	maxReplicas = 1000
 	// maxText is the greatest length of a name, an address or another text, in bytes.
 	maxText = 400
-	// maxPrevious is the highest number of entries in Register.Previous, which lists a broker's earlier starts.
+	// maxPrevious is the highest number of entries in Register.Previous, the ids of a broker's earlier processes.
 	maxPrevious = 1000
 )
 
@@ -361,8 +367,11 @@ type Register struct {
 	// ID is the id of the broker. It is 0 for a new broker, to which the controller assigns an id.
 	ID   int64
 	Addr string
-	// Instance is a random string that the broker's process generated at its start. It is "" for a Java broker. A Java
-	// broker's Replica.Instance comes from its earlier request for an id, and not from this event.
+	// Instance is a random string that the broker's process generated at its start. The controllers save it in
+	// Replica.Instance.
+	//
+	// For a Java broker, the field is "". Before a Java broker registers, it asks for a broker id with the request
+	// CONTROLLER_APPLY_BROKER_ID. The controllers take its Replica.Instance from that request.
 	Instance string
 	// Previous lists the Instance strings of the broker's earlier starts, which the broker keeps in its store. The
 	// first is from the last start that completed its registration. The others are from later starts that did not.
@@ -430,10 +439,11 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	case r.Instance == e.Instance: // This process is already registered, and has only repeated its request.
 		return g, r, nil
 	case r.Registration > 0 && !slices.Contains(e.Previous, r.Instance):
-		// r.Instance identifies the broker's last registered start, but the sender does not list it among its earlier
-		// starts. Refuse the request and change nothing. There are two possible causes:
+		// Each process of a broker has a random id. r.Instance is the id of the last process that has registered.
+		// e.Previous, the request's list of earlier ids, should contain it but does not. Refuse the request and change
+		// nothing. There are two possible causes:
 		//   - The broker runs on a copy or an old backup of its store. The response contains r.Instance. The broker
-		//     adds that value to Previous, registers again, and reports that it may have lost messages.
+		//     adds that id to its list, registers again, and reports that it may have lost messages.
 		//   - An earlier process of the broker sent the request, and the network delayed it. Accepting the request
 		//     would overwrite the registration of the process that runs now.
 		return g, r, protocol.Errorf(protocol.ControllerBrokerIDInvalid, "broker %d has an old copy of its data", r.ID)
@@ -616,7 +626,7 @@ type Elect struct {
 	InSync []int64
 	// Lossy allows the election of a broker that may lack acknowledged messages. Without it, each member of the new
 	// in-sync set must meet two conditions:
-	//   - It is not suspect.
+	//   - It has not reported that it may have lost messages (Replica.Suspect is "").
 	//   - It was in the old in-sync set. This does not apply to the group's first election.
 	Lossy bool
 }

@@ -89,9 +89,9 @@ type Table struct {
 	// denied permissions. Never modify a stored map: to change a permission, replace the whole map.
 	forbidden *nametable.Table[map[string]int32]
 	full      faultlog.Fault // limits the log messages about reaching Options.Limit
-	// creations maps the name of each group that was created since Open to the sequence number, a uint64, of the
-	// journal entry that created it. Durable reports the group as on disk once that entry is. The map is changed with
-	// mu held.
+	// creations lets the method Table.Durable check whether a new consumer group is on disk yet. It has one entry for
+	// each group that was created since Open. The key is the group's name. The value is the sequence number (a uint64)
+	// of the journal entry that created the group. Hold mu to change the map.
 	creations sync.Map
 }
 

@@ -42,8 +42,10 @@
 // If enableLmq or enableMultiDispatch is on at the master, the replica switches it on too, even against its own
 // setting. The replica needs it to build its queues from the copied log.
 //
-// A replica does not inherit a storage limit (config.StorageLimits) that is below both the default and its current
-// value. For example, fileReservedTime is 72 hours by default. If an operator sets 24 hours on the master, a replica
-// that had 100 hours goes down only to 72. The operator has agreed to delete messages on one broker, not on all of
-// them. A mirror does inherit the 24 hours.
+// A low storage limit (config.StorageLimits) on the master must not make the replicas delete their messages early too.
+// So a replica never lowers such a limit below the default. For example, the default of fileReservedTime is 72 hours.
+// If an operator lowers it from 100 to 24 hours on the master only, the replicas lower it from 100 to 72 hours. A
+// replica whose value is already below the default, such as 48 hours, keeps that value.
+//
+// This protection applies only to replicas. A mirror inherits the master's value, here 24 hours.
 package inherit

@@ -29,10 +29,10 @@ type Options struct {
 	// Path is the path of consumerOffset.json or of lmqConsumerOffset.json. Its directory must exist.
 	Path string
 	// Before is the path that the offset file may have had in an earlier run, or "". If there is no file at Path, the
-	// table renames this one to Path.
+	// table renames the file at Before to Path.
 	//
-	// That keeps the offsets when an operator changes enableLmq. This setting selects the name of the file:
-	// consumerOffset.json or lmqConsumerOffset.json.
+	// For example, an operator switches on enableLmq, which changes the file's name from consumerOffset.json to
+	// lmqConsumerOffset.json. Without the renaming, the broker would start with no offsets.
 	Before string
 	LMQ    bool // true if LMQ topics are enabled (enableLmq)
 	Logger *slog.Logger
@@ -53,9 +53,9 @@ type Options struct {
 	// ReadsLite reports whether a consumer group reads lite topics, which are small streams inside a parent topic. It
 	// is called with locks held, and must not block. A nil function means false.
 	//
-	// The table uses it when a lite topic is deleted. Normally the table remembers the groups that have read a deleted
-	// topic, because their clients may bring old offsets to a new topic of the same name. It does not remember these
-	// groups, because clients of lite topics keep no offsets.
+	// Most consumers keep offsets in memory. So when a topic is deleted, the table remembers which groups have read it,
+	// and makes them start at offset 0 if the topic is created again. Consumers of lite topics keep no offsets. So when
+	// a lite topic is deleted, the table does not remember a group for which ReadsLite returns true.
 	ReadsLite func(group string) bool
 
 	// AllowJournal decides how the table saves its changes. If it returns nil, or is nil, the table may append them to
@@ -131,8 +131,9 @@ type Table struct {
 	file    *statefile.Table
 	// saving holds the changed entries that are being written to the offset file at this moment.
 	saving atomic.Pointer[[]*entry]
-	// savingAt is the commit log position that is being written into the offset file. It becomes logOffset if the write
-	// succeeds.
+	// savingAt is the value that the field logOffset will get if the current write of the offset file succeeds. Both
+	// fields are positions in the commit log, where the broker also logs changes of consumer offsets. The offset file
+	// stores this position, so that a restarted broker replays only the changes that were logged after it.
 	savingAt int64
 	// logOffset is the position in the commit log up to which the offset file on disk is current. The file contains
 	// every change of this table that was logged before this position.
@@ -211,8 +212,8 @@ func (e *entry) commitStray(t *Table, queue, queueCount int32, offset int64) (ke
 // the queue id 7 is counted.
 func (e *entry) strayLocked(queueCount int32) (n int) {
 	if len(e.queues) < MaxStray {
-		// The caller only compares the result with MaxStray. With so few queues, that limit cannot be reached, so
-		// return 0 without counting.
+		// Skip the counting. The caller only needs to know whether the count reaches MaxStray, and e.queues has fewer
+		// elements than that.
 		return 0
 	}
 	for i := range e.queues {
@@ -359,13 +360,17 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 // RemoveGroup removes all offsets of a consumer group, and reports whether there were any. The removal is on disk after
 // the next Flush.
 //
-// Set hasMembers if consumers of the group are still connected, because they will auto-create the group again. They may
-// still have the offsets of a deleted topic in memory, and would skip the first messages of a new topic of that name.
-// So with hasMembers, the table keeps its note that the group must start such a topic at offset 0.
+// Set hasMembers if consumers of the group are still connected. The table then goes on protecting these consumers from
+// skipping messages in a topic that is deleted and created again. For example:
+//  1. A consumer reads the topic "orders" up to offset 500, and keeps that offset in memory.
+//  2. An operator deletes the topic and the group. The consumer keeps running, and so auto-creates the group again.
+//  3. The operator creates "orders" again.
+//  4. The table makes the consumer start at offset 0. Otherwise it would skip the first 500 new messages.
 func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 	t.mu.Lock()
-	// Removing the group's entries also removes their pending resets to the start of a re-created topic. Connected
-	// members still need these resets, so note the queues by topic, and set the resets again below.
+	// When a topic is deleted and created again, the table resets the group's offsets in it to 0. Connected consumers
+	// may not have received such a reset yet, and removeLocked would discard it. So collect the queues that have such a
+	// reset, and reset them again after the removal.
 	restarts := map[string][]int32{}
 	if hasMembers {
 		for _, e := range t.byGroup.with(group) {

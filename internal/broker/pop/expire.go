@@ -84,12 +84,13 @@ type expirer struct {
 	// POP retry topics (see forward.go). It normally skips a message that an earlier master has forwarded. In these
 	// queues it does not, because the operator wants the messages delivered again.
 	wasReset map[key]bool
-	// unconfirmed keeps the expirer from forwarding the same retries twice, when it copies them from %RETRY%GROUP to
-	// the POP retry topics (see forward.go).
-	//
-	// If syncing or replicating the copies fails, they are in the log nevertheless. So the expirer saves the copied
-	// range here, under the queue that it came from. The next attempt copies nothing, and only waits for the disk and
-	// the replicas again.
+	// unconfirmed prevents duplicates when messages are copied from %RETRY%GROUP to the group's POP retry topics (see
+	// forward.go). For example:
+	//  1. The messages 10 to 19 of a queue are copied. The copies are in the log, but syncing or replicating them
+	//     fails.
+	//  2. The range 10 to 19 is saved in this map. The key is the source queue in %RETRY%GROUP.
+	//  3. The next attempt finds that range here, and does not copy the messages again. It only waits until the
+	//     existing copies are synced and replicated.
 	unconfirmed map[key]forwarded
 }
 
@@ -97,8 +98,11 @@ type expirer struct {
 // are copied to it.
 type copyQueue struct {
 	store.QueueName
-	// group is usually the name of the consumer group. With deliver.to=all, it names one member instead, because the
-	// same message can be copied once for each member.
+	// group says for whom an unacknowledged message is copied to the retry or dead-letter queue. Usually it is the name
+	// of the consumer group.
+	//
+	// In a broadcasting group (attribute deliver.to=all), it is the internal name of one member. Every member of such a
+	// group gets every message. If two members fail to process the same message, each needs its own retry.
 	group string
 }
 
@@ -191,23 +195,25 @@ func (e *expirer) round() (removed int, full bool, err error) {
 	list, ordered := e.table.ended(e.d.Now(), expiryBatch, e.retries)
 	e.unlock()
 	if len(list) > 0 {
-		// Write the leases' current end times to the log before copying their messages. A new master ignores any copy
-		// that is older than the end of the lease (see copiedBefore), so an outdated end time could cause a second
-		// retry:
-		//  1. shortenFutureLeases moves the end of a lease from 10:05 to 10:01. The log still says 10:05.
+		// Write the leases' end times to the log before copying their messages to the retry topic. Otherwise a message
+		// could be retried twice after a crash:
+		//  1. shortenFutureLeases moves the end of a message's lease from 10:05 to 10:01. The log still says 10:05.
 		//  2. At 10:01, this broker copies the message to the retry topic, and crashes.
-		//  3. The next master ignores the copy from 10:01, and copies the message again.
+		//  3. The next master checks whether the message was already copied (copiedBefore). It counts only copies that
+		//     were stored after the lease ended, which according to the log was at 10:05.
+		//  4. So the next master overlooks the copy from 10:01, and copies the message again.
 		//
 		// Ignore a failed write. At worst, a message is retried twice.
 		_ = e.commit()
 		copies := e.copyAll(list)
 		e.saveMoved()
 		removed, err = e.finish(copies)
-		// Wait until the log has the removal of these leases, before the next round copies more messages.
-		//
-		// After a crash, the next master must recognize the messages that were copied but still have a lease. It
-		// searches only the last expiryBatch messages of a queue for their copies (see copiedBefore). So there must
-		// never be more than one batch of them.
+		// Write the removal of the leases to the log before the next round starts. Otherwise a message could be retried
+		// twice after a crash:
+		//  1. This round copies message A to a retry queue. The log still shows A as unacknowledged.
+		//  2. The next round appends expiryBatch more messages to that retry queue, and the broker crashes.
+		//  3. The next master looks for a copy of A, but only among the last expiryBatch messages of the retry queue
+		//     (copiedBefore). It finds none, and copies A again.
 		if removed > 0 {
 			err = errors.Join(err, e.commit())
 		}
@@ -359,14 +365,15 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		// The properties are too large, so drop the two that were just added: the time of the first pop and the group's
 		// name.
 		//
-		// Drop PropRetryTopic too. In a retry topic that POP and pull consumers share, retry.Filter takes a message
-		// with PropRetryTopic and no group name for a pull consumer's retry. The POP consumers would never get it.
+		// Drop PropRetryTopic too, or the POP consumers might never get this retry. POP and pull consumers can share a
+		// retry topic. There, retry.Filter assumes that a message belongs to the pull consumers if it has
+		// PropRetryTopic but no group name.
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	deadLetter := x.deadLetter
 	if group != x.queue.group && !nameMember(&m, s.d.Broadcast.Label(x.queue.group), b.PropertyLimit) {
-		// With deliver.to=all, a retry must name the member that it is for, or every member would receive it. The
-		// properties have no room for that name, so make the message a dead letter instead.
+		// In a broadcasting group (deliver.to=all), a retry must name the member that it is for, or every member would
+		// receive it. The properties have no room for that name, so make the message a dead letter instead.
 		deadLetter = true
 	}
 	if deadLetter || (!x.uncounted && r.ReconsumeTimes >= s.retries(group)) {
@@ -415,11 +422,12 @@ func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
 //
 // copiedBefore searches the last expiryBatch messages of the target queue for one that meets three conditions:
 //   - Its field PreparedOffset identifies the original message.
-//   - It is for the same consumer group and, with deliver.to=all, for the same member.
+//   - It is for the same consumer group. In a broadcasting group (deliver.to=all), it is also for the same member.
 //   - It was stored after the original's invisible time ended, and before this broker became the master.
 //
-// A copy belongs to no transaction, so copyOf can use PreparedOffset for the original's physical offset plus 1. Without
-// the 1, a copy of the message at offset 0 would look like an ordinary message, which has 0 there.
+// The field PreparedOffset is meant for transactions, but a retry or dead letter is never part of one. So the broker
+// reuses the field: it stores the physical offset of the original message there, plus 1. The 1 is added because
+// ordinary messages have 0 in this field, and 0 is also a valid offset.
 func (e *expirer) copiedBefore(c *copying) bool {
 	if c.visibleAt > e.leadsSince {
 		return false

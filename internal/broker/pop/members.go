@@ -31,16 +31,17 @@ func (n name) base() string {
 	return group
 }
 
-// groupExists reports whether the consumer group in n exists. If n.group is the internal name of one member of a group
-// with deliver.to=all, both the group and that member must exist.
+// groupExists reports whether the consumer group in n exists. In a broadcasting group (deliver.to=all), n.group can be
+// the internal name of one member. Then both the group and that member must exist.
 func (s *Service) groupExists(n name) bool {
 	return s.hasGroup(n.base()) && (n.base() == n.group || s.d.Broadcast.Label(n.group) != "")
 }
 
-// isPaused reports whether an operator has paused the consumer that sent the request.
+// isPaused reports whether an operator has paused the consumer that sent the request. An operator can name the consumer
+// by its client id or by its IP address.
 //
-// It returns false for a NOTIFICATION request without a member id. That request only asks whether there are messages,
-// and a proxy sends it on behalf of many clients. Pausing it because of its IP address would stall them all.
+// A NOTIFICATION request without a client id is never paused. That request only asks whether there are messages, and a
+// proxy sends it for many clients at once. If the proxy's IP address matched a pause, all these clients would stall.
 func (s *Service) isPaused(r *request) bool {
 	g := s.d.Groups.Get(r.base())
 	if !g.HasPausedMembers() || (r.member.MemberID == "" && !r.takes) {
@@ -55,7 +56,7 @@ func (s *Service) isPaused(r *request) bool {
 
 const (
 	// maxStarting is the maximum number of requests that may wait for the first offsets of a new member to be saved and
-	// replicated, in groups with deliver.to=all. Further requests get errNotStarted.
+	// replicated, in broadcasting groups (deliver.to=all). Further requests get errNotStarted.
 	//
 	// Each waiting request blocks one of the workers that serve all pulls and pops. The limit is well below their
 	// default number, which is at least 18.
@@ -65,17 +66,17 @@ const (
 	startPause = 100 * time.Millisecond
 )
 
-// errNotStarted means that the broker cannot yet serve a new member of a group with deliver.to=all. Each member of such
-// a group has its own offsets, which the broker must set up first. That may be impossible at the moment, for example
-// because too many members are starting. The broker tries again at the member's next request.
+// errNotStarted means that the broker cannot yet serve a new member of a broadcasting group (deliver.to=all). Each
+// member of such a group has its own offsets, which the broker must set up first. That may be impossible at the moment,
+// for example because too many members are starting. The broker tries again at the member's next request.
 var errNotStarted = errors.New("the member has not started yet")
 
 // admitMember fills in the fields of p that depend on which group member has sent the request. It sets p.paused if an
 // operator has paused that member.
 //
-// In a group with deliver.to=all, each member has its own progress, which is stored under an internal group name.
-// admitMember replaces p.group with that name. For a new member of such a group, it blocks until the member and its
-// first offsets are saved.
+// In a broadcasting group (deliver.to=all), each member has its own progress, which is stored under an internal group
+// name. admitMember replaces p.group with that name. For a new member of such a group, it blocks until the member and
+// its first offsets are saved.
 func (s *Service) admitMember(p *poll, c settings) error {
 	p.paused = s.isPaused(p.request)
 	if !c.group.DeliversToAll() {
@@ -114,13 +115,14 @@ func (s *Service) admitMember(p *poll, c settings) error {
 }
 
 // startMember sets the offsets at which a new member starts to read a topic and its retry topics. It blocks until they
-// are committed. It is used in groups with deliver.to=all, in which each member has its own offsets.
+// are committed. It is used in broadcasting groups (deliver.to=all), in which each member has its own offsets.
 //
 // The member starts at the first message that was stored at or after the Unix time sinceMillis. The exception is the
 // first member to read the topic: it continues at the group's own offsets, if there are any.
 func (s *Service) startMember(n name, sinceMillis int64) error {
-	// The group may have offsets from the time before an operator set deliver.to=all. The first member that reads the
-	// topic continues at these offsets, so that no unread message is skipped.
+	// An operator may have switched an existing group to broadcasting (deliver.to=all). Before that, all members shared
+	// one offset in each queue, and now each member gets its own. The first member to read the topic starts at the old
+	// shared offsets, so that the group's unread messages are not skipped. Later members start at the time sinceMillis.
 	continues := !s.d.Broadcast.HasReader(n.base(), n.topic)
 	starts := map[key]int64{}
 	for _, stored := range n.storedTopics() {
@@ -149,9 +151,11 @@ func (s *Service) startMember(n name, sinceMillis int64) error {
 // StartMember sets the offsets at which a new consumer starts. It is for groups that deliver every message to all
 // members (deliver.to=all), in which each member has its own offsets. It may block.
 //
+// A member's first pop at this broker would set these offsets too. StartMember sets them earlier, so the group's lag
+// already counts the messages that wait here for the new member.
+//
 // The handler of GET_CONSUME_MODE calls StartMember. The HTTP API sends that request to every broker of the topic when
-// an application first asks for messages. So the member has offsets on all brokers, even before it has popped from
-// them. Delivery does not depend on this call, because a pop also sets missing offsets.
+// an application first asks for messages.
 func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader) error {
 	p := &poll{request: &request{
 		name:   name{h.Group, h.Topic},
@@ -177,8 +181,8 @@ func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader
 // without messages, and the client sends a new request. A pop is outdated after any of these events:
 //   - An operator has paused or resumed the client.
 //   - The group's attribute deliver.to has changed.
-//   - In a group with deliver.to=all, the offsets that p reads from no longer belong to its client. For example, a new
-//     client on the same host has taken them over.
+//   - In a broadcasting group (deliver.to=all), the offsets that p reads from no longer belong to its client. For
+//     example, a new client on the same host has taken them over.
 func (s *Service) outdated(p *poll) bool {
 	isMember := p.label != ""
 	return p.paused != s.isPaused(p.request) ||
@@ -205,8 +209,8 @@ func (r *request) reviveQueue() int32 {
 // groupOfHandle returns the group name under which the broker keeps the lease for a receipt handle. The arguments are
 // the consumer group in the request, and the handle's field ReviveQueue.
 //
-// Usually the result is group itself. With deliver.to=all, each member has its own leases under an internal group name.
-// reviveQueue then identifies the member, and the result is that member's internal name.
+// Usually the result is group itself. In a broadcasting group (deliver.to=all), each member has its own leases under an
+// internal group name. reviveQueue then identifies the member, and the result is that member's internal name.
 //
 // A client must not send an internal name as its group, and gets an error if it does. Rights are checked on the name in
 // the request, so the client would bypass the ACL of the real group.
@@ -221,15 +225,15 @@ func groupOfHandle(group string, reviveQueue int32) (string, error) {
 }
 
 // maxMemberProperty is the most bytes that the property ORIGIN_MEMBER can take, including its name and separators. In a
-// group with deliver.to=all, this property names the member that must receive a retry.
+// broadcasting group (deliver.to=all), this property names the member that must receive a retry.
 const maxMemberProperty = 100
 
-// nameMember sets the property ORIGIN_MEMBER of m, a retry or a dead letter, to the label of the member that has failed
-// to process it. In a group with deliver.to=all, the members share one retry topic and one dead-letter topic, and this
-// property tells their messages apart.
+// nameMember records in m, a retry or a dead letter, which member of a consumer group has failed to process it. It
+// stores label, a name of that member such as "10.0.0.5#7", in the property ORIGIN_MEMBER. A broadcasting group
+// (deliver.to=all) needs this property, because all its members share one retry topic and one dead-letter topic.
 //
-// limit is the maximum size of m's properties, in bytes. To stay within it, nameMember may remove properties that the
-// broker or a client library has added. If they still do not fit, it returns false and leaves m unchanged.
+// limit is the maximum size of m's properties, in bytes. To make room, nameMember may remove properties that the broker
+// or a client library has added. If that does not free enough space, it returns false and leaves m unchanged.
 func nameMember(m *store.Message, label string, limit int) bool {
 	named := store.Message{
 		Properties: message.AppendProperty(slices.Clone(m.Properties), message.PropOriginMember, label),
@@ -247,8 +251,10 @@ func nameMember(m *store.Message, label string, limit int) bool {
 // has the property ORIGIN_MEMBER, which names the member that must receive it. A message without that property, such as
 // a resent dead letter, goes to all members.
 type memberFilter struct {
-	store.Filter // a retry.Filter, whose NeedsProperties is true, so the store always calls MatchProperties
-	label        string
+	// Filter selects the retries of the whole consumer group. Its method NeedsProperties must return true. Otherwise
+	// the store would not call memberFilter.MatchProperties, and the member would get the retries of other members.
+	store.Filter
+	label string
 }
 
 func (f memberFilter) MatchProperties(properties []byte) bool {

@@ -45,11 +45,11 @@ type queue struct {
 	// reading is a mutex that a pop holds while it reads messages from the store and moves the cursor past them. It
 	// keeps two pops from taking the same messages.
 	reading vsync.Mutex
-	// contendedSince is the time at which pops began to wait for q.reading in order to read from tiered storage. The
-	// pop that holds the lock sets it back to nil when it has finished reading.
+	// contendedSince limits how long pops wait for the mutex q.reading when their messages are in tiered storage.
+	// Without a limit, one slow read from tiered storage could block the goroutines that also serve local messages.
 	//
-	// After maxContention, the waiting pops give up on this queue. Otherwise one slow read from tiered storage could
-	// tie up the goroutines that also serve local messages.
+	// The first pop that has to wait stores the current time here. When that time is more than maxContention ago, the
+	// waiting pops give up on this queue. The pop that holds the mutex sets the field to nil when its read is done.
 	contendedSince atomic.Pointer[time.Time]
 	seen           observed
 	// users is the number of pops that are using this queue at this moment.
@@ -80,7 +80,10 @@ type demand struct {
 }
 
 // exhausted reports whether a message of an ordered queue has no deliveries left. maxRetries is the consumer group's
-// limit on redeliveries. A message with l.uncounted always has a delivery left, because that delivery uses up no retry.
+// limit on redeliveries.
+//
+// The result is always false if l.uncounted is set. That flag means that the next delivery does not count as a retry,
+// for example because the previous delivery never reached a consumer.
 func (l *lease) exhausted(maxRetries int32) bool { return !l.uncounted && l.redeliveries >= maxRetries }
 
 // nextRedeliveries returns the redelivery count that the message would have if it were delivered again now. Normally
@@ -207,9 +210,9 @@ func (q *queue) has(l lease) bool {
 type handleState uint8
 
 const (
-	current  handleState = iota // the handle belongs to the current lease of the message
-	replaced                    // the message has a different lease now
-	finished                    // the message is finished and has no lease
+	current  handleState = iota // the handle is from the latest delivery, which is not acknowledged yet
+	replaced                    // the message has a different handle now
+	finished                    // no acknowledgement is expected any more, e.g. because one has arrived
 	unknown                     // no consumer has received the message
 )
 
@@ -257,8 +260,9 @@ type renewal struct {
 // renew changes how long a delivered message stays invisible. The offset and popTime come from the message's receipt
 // handle.
 //
-// If the invisible time has already ended, renew changes nothing and returns the state "finished", because a background
-// task may already be copying the message to the retry or dead-letter topic.
+// A renewal must arrive before the invisible time runs out. After that, the delivery counts as failed, and the broker
+// may already be copying the message to the retry or dead-letter topic. So for a late renewal, renew changes nothing
+// and returns the state "finished".
 func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (lease, handleState) {
 	l, state := q.find(offset, popTime)
 	if state != current {
@@ -333,8 +337,8 @@ func (t *table) finish(q *queue, l lease) {
 func (t *table) postpone(q *queue, l lease, until int64) {
 	if q.has(l) {
 		l.visibleAt = until
-		// Extend the lease only in memory, without writing the change to the log. The log may not be writable at the
-		// moment: that is one possible reason why the message could not be copied.
+		// Extend the lease only in memory, because the log may not be writable. The broker has just failed to copy this
+		// message to the retry or dead-letter topic, and an unwritable log is one possible cause.
 		t.apply(q, change{op: opLease, lease: l})
 	}
 }

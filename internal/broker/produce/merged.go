@@ -145,7 +145,9 @@ func (h *Sender) startSlot(
 	slot.owner.waiting.Add(1)
 	refused, err := h.appendPrepared(s, &slot.pending, slot)
 	switch {
-	case err != nil: // the message would have to wait
+	case err != nil:
+		// The only possible error is ErrWouldBlock: for example, the check for duplicates would have to read from disk.
+		// A merged request must not block, so tell the client to send this message in a separate request.
 		slot.refuse(ErrDeclined)
 		declined = true
 	case refused != nil:

@@ -21,9 +21,11 @@ type Request struct {
 	Origin
 	Body   []byte
 	Oneway bool // the client wants no response, so the result has no message ids
-	// MayWait lets Start wait for free buffer memory in the log even if Origin.Inline is set. That slows down a client
-	// that sends large messages. An inline request still waits for nothing else, such as a new topic. Without
-	// Origin.Inline, Start waits for buffer memory anyway.
+	// MayWait is used to slow down a client that sends large messages faster than the log can write them. It makes
+	// Start wait until the log's write buffer has room for the message.
+	//
+	// The field matters only together with Origin.Inline, which otherwise forbids Start to block. MayWait allows only
+	// this one wait. For example, Start still returns ErrWouldBlock if it would have to wait for a new topic.
 	//
 	// Set MayWait only if the calling goroutine serves a single connection, so that the wait delays no other clients.
 	MayWait bool
@@ -193,8 +195,8 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 		return nil, protocol.SendForbidden(name)
 	}
 	if t == nil {
-		// Auto-create the topic only if the request is addressed to this broker. Otherwise the client's route may be
-		// out of date, and the message would be stored where no consumer looks for it.
+		// Do not auto-create the topic if the request names another broker. Such a request may come from a client with
+		// an outdated route. Its message would be stored on a broker where no consumer looks for it.
 		//
 		// Do not extend this check to existing topics. If an asynchronous send to broker-a fails, a Java client retries
 		// it at broker-b, but leaves the name broker-a in the request.

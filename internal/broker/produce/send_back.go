@@ -105,11 +105,11 @@ func (h *Sender) repeatWindow(to redelivery.Target) time.Duration {
 	if to.Level == 0 {
 		return deadLetterRepeatWindow
 	}
-	// Ignore repeats for as long as the first copy waits for its retry delay, because that copy will provide the retry.
-	// After the delay, a request for the same message may report a new failure. For example, a rebalance may have
-	// delivered the original again.
+	// A consumer may ask twice for a retry of the same message. The first request has scheduled a retry, for example in
+	// 10 s. During these 10 s, ignore further requests, because that retry is still to come. A later request may report
+	// a new failure, for example after a rebalance has delivered the original message again.
 	//
-	// Subtract 1 ms, because store times are rounded down to whole milliseconds, so the copy can be due that much
+	// Subtract 1 ms, because store times are rounded down to whole milliseconds, so the retry can be due that much
 	// early.
 	return h.d.Levels().Delay(to.Level) - time.Millisecond
 }

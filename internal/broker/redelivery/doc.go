@@ -5,11 +5,11 @@
 // and dead letters.
 //
 // These are the main parts of the package:
-//   - Follower reads a queue. It has nothing to do with slave brokers.
-//   - Deliverer appends the messages that are due.
-//   - Position records how far a queue has been delivered.
-//   - Requests detects duplicate requests.
-//   - Copy builds the copy of a message.
+//   - The type Follower reads a queue. It has nothing to do with slave brokers.
+//   - The type Deliverer appends the messages that are due.
+//   - The type Position records how far a queue has been delivered.
+//   - The type Requests notices when a client asks twice for the retry of the same message.
+//   - The function Copy builds a retry or a dead letter from the original message.
 //
 // A delayed message takes the first path below, and a retry or dead letter takes the second:
 //

@@ -46,6 +46,7 @@
 //     stops responding. Second, the master asks the controllers to remove that follower from the in-sync set, and gets
 //     no answer. Third, the master's lease (a time-limited right to act as master) has expired.
 //
-//   - To test whether it reaches the controllers, the master uses that request and not its heartbeats. Reason: only the
-//     controllers' leader can answer the request. Any controller answers heartbeats, even one that is itself cut off.
+//   - Answered heartbeats do not convince a master that it is still connected to the cluster. It relies on the answer
+//     to its request to change the in-sync set instead. Reason: any controller answers heartbeats, even one that is
+//     itself cut off. Only the controllers' leader can answer a request to change the set.
 package replication

@@ -31,8 +31,8 @@
 //
 // A slave copies the complete tables again whenever it may have missed a change, for example in these cases:
 //   - The master is a Java broker, which does not write the changes of its tables to the log.
-//   - The slave has failed to apply a change from the log, so its tables are out of date. It must not be elected until
-//     it has copied them again (failover.watchTables).
+//   - The slave has failed to apply a change from the log, so its tables are out of date. It is not normally elected
+//     until it has copied them again (failover.watchTables).
 //
 // A slave applies a state record only after the master has reported that the replicas have confirmed it. So the newest
 // records in a slave's log may not be applied yet. Before a slave becomes the master, it calls State.CatchUp to apply
@@ -105,14 +105,14 @@
 //     (failover.callControllers). Reason: a frozen controller then delays nothing. Every controller passes the request
 //     on to the controllers' leader, which accepts it only once.
 //
-//   - A slave with outdated tables must not be elected. So a slave that fails to apply a change to its tables reports
-//     itself as suspect, although it has lost no messages (failover.watchTables). Reason: controllers of earlier
-//     releases would not understand a separate flag for this fault. The slave can still be elected if an operator
-//     forces the election, or if the group has no other broker.
+//   - A slave that fails to apply a change to its tables reports itself as suspect, although it has lost no messages
+//     (failover.watchTables). The controllers then elect it only if an operator forces the election, or if the group
+//     has no other broker. Reason for reusing the status "suspect": controllers of earlier releases would not
+//     understand a new flag for outdated tables.
 //
 //   - A slave keeps track of the pending transactions (transaction/follow.go). Reason: as a new master, it must accept
 //     commits and rollbacks at once.
 //
-//   - A slave keeps no index of timed messages, and builds one only when it becomes the master. Reason: a new master
-//     can start to deliver timed messages while it is still building that index. The code is in timer/progress.go.
+//   - A slave keeps no index of timed messages, because it does not need one to take over quickly. As a new master, it
+//     builds the index and delivers timed messages at the same time (timer/progress.go).
 package role

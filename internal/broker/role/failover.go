@@ -65,16 +65,16 @@ type failover struct {
 	// savedLog is a copy of identity.Log, the id of the commit log, that any goroutine may read. All replicas of one
 	// log have the same id, and unrelated logs have different ids.
 	savedLog atomic.Pointer[string]
-	// noRoom is true if the master's log does not fit on this broker's disk. Heartbeats then report the disk as full,
-	// so the controllers rate this broker as unfit to be the master. The method roomFor checks the space only while
-	// this replica is being moved here from another server.
+	// noRoom is true if this replica is being moved here from another server, and the master's log does not fit on this
+	// server's disk. Heartbeats then report the disk as full, so the controllers rate this broker as unfit to be the
+	// master. The method roomFor sets the field.
 	noRoom atomic.Bool
 
 	// Each field below limits how often one kind of fault is logged.
 	unreachable faultlog.Fault // The controllers cannot be reached.
 	foreign     faultlog.Fault // A controller that this broker contacts belongs to another cluster.
 	disk        faultlog.Fault // The disk of this master does not work.
-	kept        faultlog.Fault // Sends wait for lagging followers that the controllers keep in the in-sync set.
+	kept        faultlog.Fault // Producers must wait, because the controllers keep slow followers in the in-sync set.
 	unelected   faultlog.Fault // This master has resigned, but no other master was elected.
 
 	// ready is closed when the controllers have admitted the broker to its broker group.
@@ -176,8 +176,9 @@ func (f *failover) open(
 		return err
 	}
 	f.savedLog.Store(new(f.identity.Log))
-	// The broker may have closed because its log must be truncated, or because it may have lost messages. That reason
-	// (d.Reopened) is only in memory. Save it before changing the log, so that it survives a crash.
+	// A broker can close and open again while its process keeps running, for example to truncate its log. d.Reopened
+	// then says why, but only in memory. If it asks for a truncation or reports a possible loss of messages, save it to
+	// disk before changing the log. Otherwise a crash would make the broker forget it.
 	if e := d.Reopened; e != nil && (e.truncate || e.suspect != "") {
 		if err := f.saveReopening(e); err != nil {
 			return err
@@ -233,10 +234,9 @@ func (f *failover) open(
 	return nil
 }
 
-// saveReopening writes to config/replica.json why the broker is being reopened, so that the reason survives a crash. It
-// takes these values from e, if e has them:
-//   - the offset at which the log must be truncated,
-//   - the reason why the broker may have lost messages, such as a damaged log.
+// saveReopening writes to config/replica.json what a reopened broker must still know after a crash:
+//   - at which offset to truncate the log, if e asks for a truncation,
+//   - why messages may have been lost, if e reports a possible loss. An example is a damaged log.
 func (f *failover) saveReopening(e *ReopenError) error {
 	change := func(s *replication.Saved) {
 		s.Suspect = cmp.Or(e.suspect, s.Suspect)
@@ -284,12 +284,12 @@ func (f *failover) logOpened() error {
 		return err
 	}
 	newest := f.identity.Epoch
-	// If a Java broker has run on this store, assume that messages may be lost: a Java broker does not record its
-	// losses.
+	// If a Java broker has run on this store, report a possible loss of messages, so that the controllers avoid
+	// electing this broker. Goddard notes in config/replica.json when it may have lost messages, for example through a
+	// damaged log. A Java broker keeps no such note, so Goddard cannot tell whether the log is complete.
 	//
-	// The sign of a Java broker is an epoch that is in the epoch file, but is newer than the one in
-	// config/replica.json. Goddard never causes that, because it writes config/replica.json first. A Java broker writes
-	// only the epoch file.
+	// A Java broker has run here if the epoch file has a newer epoch than config/replica.json. Goddard writes each new
+	// epoch to config/replica.json first, while a Java broker writes only the epoch file.
 	if e := f.epochs.All(); len(e) > 0 && e[len(e)-1].Number > newest {
 		newest = e[len(e)-1].Number
 		f.suspect = cmp.Or(f.suspect, "its newest epoch is not known to it")
@@ -538,10 +538,11 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	// Do not become the master if a change is missing from this broker's tables (topics, offsets and so on). The other
 	// brokers copy the master's tables, so the whole group would lose that change.
 	//
-	// The exception is a loss that the controllers have accepted, for example because an operator forced the election.
-	// They know of the loss if the broker reported one when it registered (f.suspect). But that report is out of date
-	// if the broker has since made a complete copy of a master's tables (WasComplete). A change that is missing after
-	// such a copy is a new loss.
+	// Become the master anyway if the controllers have elected this broker despite its warning, for example because an
+	// operator forced the election. That requires both of these conditions:
+	//   - The broker warned of missing data when it registered (f.suspect is set).
+	//   - The broker has not copied all tables from a master since it was opened (WasComplete is false). A change that
+	//     goes missing after such a copy is not covered by the earlier warning.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}
@@ -605,8 +606,8 @@ func (f *failover) unready() string {
 // store.Group.Refusal).
 func (f *failover) refusalOfGroup() error {
 	if f.mirroring.Load() {
-		// A broker of a mirror only copies another cluster, and stores no messages from clients. That is not a fault,
-		// so the metric must not report one.
+		// This broker belongs to a mirror, which only copies another cluster. It is normal that it stores no messages
+		// from clients. Return nil, so that the metric goddard_store_writable does not show a fault.
 		return nil
 	}
 	select {

@@ -49,11 +49,14 @@ func (f *failover) runMirror(ctx context.Context) error {
 	return f.epochs.Begin(replication.Epoch{Number: protocol.MirrorEpoch})
 }
 
-// endsInMirror reports whether this broker belongs to a mirror that has been promoted, and its log has not been
-// continued by an elected master yet. The result changes over time:
-//  1. It is false while the mirror copies, because the copied messages have no epoch yet.
-//  2. It becomes true at the promotion, which puts these messages into protocol.MirrorEpoch.
-//  3. It becomes false again when the log gets the epoch of an elected master.
+// endsInMirror reports whether this broker's log holds only what it has copied from another cluster as a mirror, and
+// that copying has ended. A newly elected master calls it to learn whether it is the first master after the mirror's
+// promotion. The first master has extra work to do (mirror.Follower.Lead).
+//
+// The result comes from the log's list of epochs, in which each epoch is the term of one master:
+//  1. While the mirror copies, the list is empty. The result is false.
+//  2. The promotion adds protocol.MirrorEpoch, an epoch that covers all copied messages. The result is true.
+//  3. The first elected master adds its own epoch. From then on, the result is false.
 func (f *failover) endsInMirror() bool {
 	all := f.epochs.All()
 	return f.d.Mirror != nil && len(all) == 1 && all[0].Number == protocol.MirrorEpoch

@@ -56,9 +56,11 @@ type Deps struct {
 	// groups, and all of them report this id to the controllers.
 	Server string
 	// Groups is the number of broker groups that this server is configured to run. The broker reports it to the
-	// controllers when it registers. If the cluster's number of groups (controller.State.GroupCount) is lower, the
-	// controllers raise it. That number says how many groups each server runs, unless the groups are placed on only
-	// some of the servers.
+	// controllers when it registers, and they keep the highest reported value (controller.State.GroupCount). For
+	// example, if one server reports 2 and another 3, every server runs 3 groups.
+	//
+	// A cluster can instead assign each group to certain servers (controller.State.Placement). Then that assignment
+	// decides which groups a server runs.
 	Groups int
 	// Copying describes the move of a replica from another server to this one. The function may be nil. Its results:
 	//   - moving is true if this broker is such a replica, and so must first copy the master's log.
@@ -394,11 +396,13 @@ func (r *Role) ApplyIdentity() bool { return r.mode.applyIdentity() }
 // returns "" if the broker is ready.
 func (r *Role) Unready() string { return r.mode.unready() }
 
-// HandOver prepares the broker for a planned stop, but does not stop it from serving clients. It tells the controllers
-// not to elect this broker. If the broker is the master, HandOver also tries to pass the master role to another broker.
+// HandOver prepares the broker for a planned stop, but does not stop it from serving clients. It announces the stop to
+// the controllers, which then prefer other brokers in elections. If the broker is the master, HandOver also tries to
+// pass the master role to another broker.
 //
 // HandOver returns true if another broker has taken over. This broker then forwards the requests of its clients,
-// including pulls, to the new master. If HandOver returns false, this broker keeps working as before.
+// including pulls, to the new master. If HandOver returns false, this broker keeps its role as master or slave. In both
+// cases, the announcement of the stop stays in effect.
 func (r *Role) HandOver() bool {
 	if r.mode.beginDrain() {
 		r.handedOver.Store(true)
@@ -441,8 +445,8 @@ type ReopenError struct {
 	// tooFarBehind is true if the log must be replaced because the master has already removed the messages that this
 	// broker would have to copy next. The two logs do not conflict.
 	tooFarBehind bool
-	// suspect is the reason why the broker may have lost messages that it has acknowledged to its master or to
-	// producers, such as "the commit log is damaged". It is "" if there is none. The broker sends the reason to the
+	// suspect is set if the broker may have lost messages that it has acknowledged to its master or to producers. It
+	// holds a text that explains the loss, such as "the commit log is damaged". The broker sends this text to the
 	// controllers when it registers again.
 	suspect string
 }

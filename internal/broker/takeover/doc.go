@@ -5,9 +5,9 @@
 // planned switch makes the replica or mirror the new master. A mirror is a broker that copies a master in another
 // cluster.
 //
-// Before a switch, the broker calls the Compare function of each table that is registered with package state. This
-// package has no data to register. But Queues.Table returns a state.Table with only a Compare function, so that the
-// check of the messages runs together with the others.
+// Other checks run before a switch too, such as a comparison of the two brokers' settings. Package state runs them all:
+// it calls the Compare function of each registered state.Table. So Queues.Table wraps the check of the messages in a
+// state.Table, which has a Compare function but holds no data.
 //
 // The master may be a Java broker or run an earlier release of Goddard. The check sends only requests that these
 // brokers also serve.

@@ -23,9 +23,10 @@
 //   - Copied data keeps its upgrade status (finished or unfinished). A slave gets the status from its master. A mirror
 //     gets it from the source cluster. A restored store gets it from the backup.
 //
-//   - A cluster does not count as new if it was made by adding controllers to an existing broker group. It finishes its
-//     upgrade without waiting for Config.Delay if that group had already finished its own. Only this first group
-//     matters: the upgrade status of groups that join later does not finish the cluster's upgrade.
+//   - A cluster that is made by adding controllers to an existing broker group, say broker-a, takes the upgrade status
+//     of broker-a. If the upgrade of broker-a was finished, the cluster finishes its upgrade without waiting for
+//     Config.Delay. If not, the cluster waits for FINISH_UPGRADE or Config.Delay. The status of a group that joins the
+//     cluster later has no such effect.
 //
 // In a cluster with controllers, the controllers finish the upgrade for all broker groups at once. Each master then
 // allows its group to write the data format of the new version.

@@ -163,7 +163,7 @@ func (f *serverFlags) setRoleDefaults(s *settings, r roles) {
 //   - above has a higher priority than the run-time changes. It holds the environment, the flags and finally the
 //     overrides.
 //
-// So the caller must apply below first, then the run-time changes, and then above.
+// So the caller must first apply the result "below", then the run-time changes, and then the result "above".
 //
 // overrides holds the settings in which an additional broker differs from the server's first broker, such as the port.
 func (f *serverFlags) layers(
@@ -190,9 +190,9 @@ func (f *serverFlags) layers(
 }
 
 // applyLayers loads the settings into s.targets. From the lowest priority to the highest, the sources are:
-//  1. below, which includes the configuration file
+//  1. the configuration file, and the other sources in the parameter "below"
 //  2. the changes that admin requests have made at run time
-//  3. above, which includes the environment and the flags
+//  3. the environment, the flags, and the other sources in the parameter "above"
 func (f *serverFlags) applyLayers(s *settings, flags *pflag.FlagSet, below, above []config.Layer) (err error) {
 	if s.loaded, err = config.Load(s.targets, append(below, above...)...); err != nil {
 		return err

@@ -110,17 +110,18 @@ func (t *Table) accepts(e *Entry) bool {
 	return sameSource && old.Origin.Revision < e.Origin.Revision
 }
 
-// SetOrigin marks each entry with the id of its cluster (source) and the revision that the entry has there. It is
-// called when a lost cluster is rebuilt from this table. Servers that join later may have newer versions of some
-// entries, and the mark, Entry.Origin, lets the table recognize them:
+// SetOrigin is called when a lost cluster is rebuilt from this table. In each entry's field Origin, it stores the id of
+// the lost cluster (source) and the entry's revision in that cluster. This lets the table recognize a newer version of
+// the entry on a server that joins later:
 //  1. The cluster is rebuilt from server A's table. A topic in that table gets the Origin.Revision 7.
 //  2. Server B joins, and offers the same topic for import, with the Origin.Revision 9.
 //  3. Both numbers are revisions of the lost cluster, so B's version is newer, and replaces A's.
 //
 // If keep is true, entries that already have an Origin stay unchanged.
 //
-// The marks take space. Once the table is larger than MaxTable, the remaining topics and consumer groups get none, and
-// an import can never replace them. All other entries, such as users and settings, are marked first and always get one.
+// An Origin takes space. Once the table is larger than MaxTable, the remaining topics and consumer groups get no
+// Origin. An import never replaces an entry that has no Origin. All other entries, such as users and settings, are
+// handled first and always get an Origin.
 func (t *Table) SetOrigin(source string, keep bool) {
 	for _, definitions := range []bool{false, true} {
 		for _, e := range t.entries {
