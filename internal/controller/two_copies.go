@@ -24,15 +24,16 @@ const (
 	// loneRequestWait is the longest time for which the leader of the controllers delays its answer when a master asks
 	// to continue without followers. The delay gives the leader time to confirm that the followers have failed.
 	//
-	// The value must stay below one second. A master that gets no answer for longer assumes that it is cut off from the
-	// cluster.
+	// The value must stay below one second. After one second without an answer, a master assumes that it is cut off
+	// from the cluster.
 	loneRequestWait = 400 * time.Millisecond
 	// loneRequestGap lets the controller tell one outage from the next. A master that has lost its followers asks
 	// repeatedly to continue without them. If these requests pause for longer than loneRequestGap, the controller
 	// assumes that the followers have recovered. The next request then counts as the start of a new outage.
 	loneRequestGap = 3 * time.Second
-	// strandedAfter is how long the controllers wait before they replace a master whose followers are alive but receive
-	// nothing. After this time, the controllers assume that the fault is at the master.
+	// strandedAfter is how long the controllers wait before they replace a master from which no follower can copy
+	// messages. If the followers are alive but have copied nothing for this long, the controllers assume that the fault
+	// is at the master.
 	strandedAfter = 4 * time.Second
 	// unreachableAfter limits how long producers wait for followers that send heartbeats, but copy nothing. After this
 	// time, the controllers let the master remove these followers from the in-sync set.
@@ -54,17 +55,18 @@ type loneMaster struct {
 	// logEnds maps each broker id to the end offset of that broker's log. It is updated at each request of the master.
 	// A higher offset at the next request shows that a follower is still copying.
 	logEnds map[int64]int64
-	// copyingUntil is the time until which the controller assumes that the followers are still copying.
-	// Liveness.stalled measures the outage from this time on.
+	// copyingUntil is the time from which the followers count as no longer copying the master's log. If they copy
+	// nothing for 4 s after this time (strandedAfter), the controller tries to replace the master.
 	//
-	// The controller moves the time forward whenever a follower's log has grown. It also does so while an in-sync
-	// follower reports a hung disk operation, because the follower's disk is then at fault and not the master.
+	// Whenever a follower's log has grown, the controller moves copyingUntil forward. It adds the duration of two disk
+	// syncs, so that a slow disk can finish its next write. For example, if the follower needs 300 ms for a sync,
+	// copyingUntil becomes now + 600 ms.
 	//
-	// The new time allows for two of the follower's disk syncs, so that a slow disk can finish its next write. For
-	// example, if a sync takes 300 ms, copyingUntil becomes now + 600 ms.
+	// The controller also moves the time forward while an in-sync follower reports a hung disk. That is not the
+	// master's fault.
 	copyingUntil time.Time
 	// replacedEpoch keeps the controller from replacing more than one master in the same outage. If the followers
-	// receive nothing from the second master either, another change would not help. The value is the epoch of the first
+	// cannot copy from the second master either, another change would not help. The value is the epoch of the first
 	// master that the controller has decided to replace, or 0 before that decision.
 	replacedEpoch int32
 }
@@ -133,11 +135,11 @@ func (l *Liveness) stalled(now time.Time, g *Group) time.Duration {
 	return max(m.lastRequest.Sub(m.copyingUntil), 0)
 }
 
-// stranded reports whether the master of a group should be replaced because its followers receive nothing from it.
+// stranded reports whether the master of a group should be replaced because its followers cannot copy messages from it.
 //
 // The result is true for only one master per outage. Suppose that the controllers replace master A with B, and the
-// followers still receive nothing. The result for B is false: the cause is elsewhere, and a second replacement would
-// not help.
+// followers cannot copy from B either. The result for B is false: the cause is elsewhere, and a second replacement
+// would not help.
 func (l *Liveness) stranded(now time.Time, g *Group) bool {
 	if l.stalled(now, g) < strandedAfter {
 		return false
@@ -149,7 +151,8 @@ func (l *Liveness) stranded(now time.Time, g *Group) bool {
 	return m.replacedEpoch == g.Epoch
 }
 
-// proposeSet proposes a master's request e to change the in-sync set to raft, and calls done with the result.
+// proposeSet handles e, a master's request to change its in-sync set. It submits the change to raft, and calls done
+// with the result.
 //
 // If the master asks to remove all its followers, some of them may stay in the set anyway (see Liveness.Keep). New
 // messages then still get a second copy.
@@ -163,17 +166,19 @@ func (reg *registry) proposeSet(e *Alter, arrived time.Time, done func(Result)) 
 		reg.view.mu.Unlock()
 	}
 	if len(kept) > 0 && now.Sub(arrived) < loneRequestWait {
-		// The followers that the master wants to remove still seem to run. But they may have crashed a moment ago,
-		// before the controller could notice. So delay the answer and check again.
+		// The master asks to remove its followers from the in-sync set, which is allowed only if they have failed. They
+		// still seem to run, but they may have crashed a moment ago. So do not answer the master yet, and check the
+		// followers again after a pause.
 		//
-		// Check again after 1 ms at first, because producers are waiting, and a crash is usually noticed within
-		// milliseconds. The pauses then grow, up to one raft tick (50 ms).
+		// The first pause is only 1 ms, because producers are waiting, and a crash is usually noticed within
+		// milliseconds. Later pauses grow, up to one raft tick (50 ms).
 		pause := min(max(now.Sub(arrived), time.Millisecond), tick)
 		time.AfterFunc(pause, func() { reg.consensus.call(func() { reg.proposeSet(e, arrived, done) }) })
 		return
 	}
-	// Let the request succeed, but with the followers that must stay added to the new set. The master learns from the
-	// response which brokers are really in the set.
+	// The master may have asked to remove followers that are still running (kept). Put them back into the requested
+	// in-sync set, so that new messages still get a second copy. Then let the request succeed. The response tells the
+	// master which brokers are really in the set.
 	//
 	// Refusing the request would be unsafe, because a delayed duplicate of it could later remove the followers without
 	// the master's knowledge. A successful request increases the version of the set (SetEpoch), which makes all its

@@ -56,9 +56,9 @@ func (l *Liveness) Judge(now time.Time, s *State) bool {
 			}
 			b := health.Broker{ID: r.ID, Server: serverOf(r), Master: r.ID == g.Master, Report: new(c.Health)}
 			if b.Master {
-				// The master measures its followers' lag only with new messages, so the lag in its report may not show
-				// that the followers have stopped copying. Raise the lag to at least the time for which they have
-				// copied nothing.
+				// The lag in the master's report is the time that followers need to copy a new message. If no new
+				// messages arrive, the lag can stay low although the followers have stopped copying. So raise the lag
+				// to at least the time for which they have copied nothing.
 				stalled := l.stalled(now, g).Milliseconds()
 				b.LagMillis = max(b.LagMillis, stalled)
 				b.LagFloorMillis = max(b.LagFloorMillis, stalled)
@@ -109,9 +109,9 @@ func (l *Liveness) healthier(now time.Time, g *Group, a, b *Replica) bool {
 	if ratingA != ratingB || ratingA == disabled {
 		return ratingA < ratingB
 	}
-	// A broker can be rated healthy although its disk is nearly full, because health.Judge rates only a minority of the
-	// servers as impaired. For example, if two of three servers lack space, at least one of the two stays healthy. So
-	// compare the disk usage directly.
+	// Compare the disk usage directly, because a broker with a nearly full disk can still be rated healthy. The reason
+	// is a limit in health.Judge: it may rate only fewer than half of the servers as impaired. For example, if two of
+	// three servers lack space, at least one of the two is rated healthy.
 	return health.LacksRoom(&l.contactOf(now, g, b).Health) && health.HasRoom(&l.contactOf(now, g, a).Health)
 }
 
@@ -143,8 +143,8 @@ func (l *Liveness) electable(now time.Time, g *Group) []*Replica {
 const reliefWait = 1500 * time.Millisecond
 
 // relieve decides whether the master of group g, which still runs, should be replaced. The possible reasons are that a
-// follower is healthier, or that the followers receive nothing from the master. relieve returns the planned switch to
-// the best follower, or nil if the master should stay for now. It must be called regularly.
+// follower is healthier, or that the followers cannot copy messages from the master. relieve returns the planned switch
+// to the best follower, or nil if the master should stay for now. It must be called regularly.
 func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 	master := g.Replica(g.Master)
 	t := l.timeOf(now, g)
@@ -260,7 +260,7 @@ func (l *Liveness) MissesMajority(now time.Time, s *State) bool {
 			}
 		}
 	}
-	// Usually at most one server's heartbeats are overdue, which points to that server and not to this controller.
+	// If only one server's heartbeats are late, the fault is probably at that server, and not at this controller.
 	if len(late) < 2 {
 		return false
 	}

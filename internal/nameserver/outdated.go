@@ -24,13 +24,14 @@ import (
 // long time.
 //
 // A controller elects the master of each broker group. If a controller runs in the same process, the name server
-// compares its routes with the elected masters. If a route has the wrong master or none, the name server reacts as
-// follows:
+// compares its routes with the elected masters. If a route has the wrong master or none, the name server tries to get
+// the correct route, or else to send the client to another name server:
 //  1. It delays route queries, to give the missing brokers time to register.
-//  2. If the brokers do not register, it answers with the routes that it has. The other name servers may have failed,
-//     and an outdated route is better than none.
-//  3. After it has answered, it closes the client's connection. The client then sends its next query to another name
-//     server.
+//  2. If the brokers do not register, it answers with the routes that it has, and then closes the client's connection.
+//  3. The client sends its next query to another name server.
+//
+// The name server still answers in step 2 because it may be the only one that is running. An outdated route is then
+// better than none.
 
 const (
 	// queryWait is the longest time that a client's query waits for a missing broker to register. The name server must
@@ -278,7 +279,8 @@ func (s *Server) watchRoutes(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		// masterCheck.masters needs no lock here: it never changes after mastersSet has been closed.
+		// Reading masterCheck.masters needs no lock. SetMasters sets that field only once, and this function has waited
+		// for SetMasters before the loop.
 		if masters, known := s.masterCheck.masters(); known {
 			s.table.forgetLostGroups(masters)
 		}
@@ -296,9 +298,9 @@ func (s *Server) watchRoutes(ctx context.Context) {
 // closeClients closes the connections of clients, so that they send their next route query to another name server. It
 // skips registered brokers. It also skips Go clients, which switch to another name server by themselves.
 //
-// Call closeClients repeatedly while the routes are outdated, and pass the result of each call to the next one as
-// firstSeen. That map records when each connection was first seen. A connection is closed once it was first seen at
-// least 500 ms ago (clientTime), and all its requests are answered.
+// A connection is not closed at once. It stays open for at least 500 ms (clientTime), and until all its requests are
+// answered. So call closeClients repeatedly while the routes are outdated, and pass each result to the next call as
+// firstSeen. That map holds the time at which each connection's 500 ms began.
 //
 // If closeUnused is true, closeClients also closes connections that have never sent anything. This is for Java clients
 // of version 5, which reconnect every 3 s to a name server that has disconnected them. Such a client could otherwise

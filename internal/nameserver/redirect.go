@@ -234,8 +234,9 @@ func (r *redirect) ask(req *remoting.Command) *remoting.Command {
 		return router.RefusalOf(fmt.Errorf("pass the query on to %s: %w", r.To, err))
 	}
 	body := resp.Body
-	// Clients older than 4.9.4 need routes in RocketMQ's old JSON dialect, so convert the route for them. The mirror
-	// has answered in standard JSON, because it saw the version of this name server and not that of the client.
+	// Convert the route to RocketMQ's old JSON dialect if the client is older than 4.9.4. This name server has
+	// forwarded the client's query to another cluster, but with its own version number. So that cluster has answered in
+	// standard JSON, which such a client cannot read.
 	if req.Code == protocol.GetRouteInfoByTopic && req.Version < protocol.V4_9_4 &&
 		req.Fields.Text("acceptStandardJsonOnly") != "true" {
 		var data protocol.TopicRouteData

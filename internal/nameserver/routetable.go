@@ -155,8 +155,8 @@ func (t *routeTable) sizes() (topics, brokers int) {
 	return len(t.topics), len(t.live)
 }
 
-// pauseEvery is how many topics a change of the route table handles before it briefly releases mu for waiting readers.
-// That many topics take about 100 microseconds.
+// pauseEvery keeps a large update of the route table from blocking route queries. The update briefly releases the
+// table's lock after every 256 topics, which is about every 100 microseconds.
 const pauseEvery = 256
 
 // pauseLocked releases mu for a moment at every 256th call (pauseEvery). Route queries can then run during a long
@@ -286,8 +286,10 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 //  2. The topic is created again.
 //  3. This process continues, and would now delete the route of the new topic.
 //
-// So an abandoned request skips each broker group whose master lists all its topics when it registers
-// (brokerGroup.complete). If the topic is really gone, that master's next registration removes the queues anyway.
+// So an abandoned request removes a broker group's queues only if nothing else would remove them:
+//   - For some groups, each full registration replaces the group's list of topics (brokerGroup.complete). deleteTopic
+//     skips these groups. If the topic is really gone, the next full registration removes its queues.
+//   - For the other groups, a registration only adds and updates topics. So deleteTopic must remove the queues.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()

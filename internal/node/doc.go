@@ -57,13 +57,13 @@
 //   - A planned stop begins with a drain: the server keeps serving while clients move to other servers (drain.go).
 //     Reason: a load balancer needs time to notice the stop, and remoting clients find a new master only at their next
 //     route refresh.
-//   - By default, a server drains if it usually runs behind a load balancer (Config.UsuallyBalanced). This means a
-//     server with listeners, or a gRPC endpoint without a broker. A master also drains if it hands over its role while
-//     RocketMQ's remoting clients are connected directly to it. Other servers do not drain. Reason: a drain helps only
-//     if clients can move, and the clients of a single server cannot.
+//   - By default, a server drains if it usually runs behind a load balancer (Config.UsuallyBalanced). That is a server
+//     with extra ports for clients (Config.Listeners), or a gRPC endpoint without a broker. A master also drains if it
+//     hands over its role while RocketMQ's remoting clients are connected directly to it. Other servers do not drain.
+//     Reason: a drain helps only if clients can move, and the clients of a single server cannot.
 //   - With or without a drain, requests in progress get up to 700 ms to finish. Reason: a single server should end
 //     within a second, and acknowledged messages are on disk anyway.
-//   - Requests to the gRPC endpoint or to a listener (an extra port for clients) get up to 2 s more, if clients can
-//     move to another server. Reason: these requests are relayed to brokers, and may have to wait for an election.
+//   - Requests to the gRPC endpoint or to an extra port for clients get up to 2 s more, if clients can move to another
+//     server. Reason: these requests are relayed to brokers, and may have to wait for an election.
 //   - A second SIGINT or SIGTERM ends the process immediately.
 package node

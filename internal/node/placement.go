@@ -39,15 +39,16 @@ func MostPlacedGroups(replicas int) int { return controller.MostPlacedGroups(rep
 // begin when all brokers have moved away. The server stops when the removal is complete.
 const removalPoll = 500 * time.Millisecond
 
-// storedBrokers finds the stores on this server's disk, and returns the instance ids of each. The controllers identify
-// a store by these ids. A broker generates a random instance id at each start, and saves it in its store.
+// storedBrokers finds the message stores on this server's disk, and returns a list of instance ids for each store. An
+// instance id is a random id that a broker generates at each start, and saves in its store. The controllers use these
+// ids to identify the store.
 //
-// The first id in a list is the one that the broker last registered with the controllers. Any others are from later
-// starts.
+// Each list begins with the id that the broker last registered with the controllers. Any further ids are from later
+// starts, at which the broker has not registered.
 //
-// The map key is the broker group in the name of the directory:
-//   - The server's first store, "store", has the key "".
-//   - "store-broker-b" has the key "broker-b".
+// The map key is the broker group, which is taken from the store's directory name:
+//   - The directory "store-broker-b" has the key "broker-b".
+//   - The server's first store is in the directory "store", and has the key "".
 func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 	stores := map[string][]string{}
 	add := func(group, root string) {
@@ -176,12 +177,13 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 	}
 	undeleted := map[string]error{}
-	// Do not reuse toDelete, because a broker may have rejoined its group just before it was stopped. Its store must
-	// then be kept. a.Released names stores by their instance ids (see storedBrokers), and these ids can change:
-	//  1. A broker restarts. Its store holds the old id X, and gets the new id Y.
-	//  2. a.Released contains X, so the group is in toDelete.
-	//  3. The broker registers with Y, which makes it a member of its group again. It removes X from its store.
-	//  4. The loop above stops the broker. The store now holds only Y, which is not in a.Released.
+	// Check a second time which stores may be deleted, now that their brokers are stopped. A broker may have rejoined
+	// its group since the first check, and its store must then be kept. For example:
+	//  1. A broker restarts, and saves its new instance id Y in its store. Its previous id X stays there too, until the
+	//     broker has registered with the controllers.
+	//  2. The controllers allow the deletion of the store that has the id X (a.Released). The first check finds X.
+	//  3. The broker registers with Y, and so becomes a member of its group again. It removes X from its store.
+	//  4. The loop above stops the broker. The second check finds only Y, so the store is kept.
 	for _, group := range deletableGroups() {
 		// Load the broker's settings to find its store. The first argument of ownSettings only selects the broker's
 		// ports, which do not matter here, so pass 0.

@@ -172,11 +172,13 @@ func (s *service) authenticate(ctx context.Context, method string) error {
 	return nil
 }
 
-// admit checks that the caller has the rights for one request, and returns the caller's user name. At the start of a
-// stream, there is no request yet and req is nil. admit then skips the rights on topics and consumer groups.
+// admit checks that the caller has the rights for the gRPC request req, and returns the caller's user name.
 //
-// stream is the stream that the request belongs to, or nil. It is closed if the caller later loses one of the rights
-// that were checked here.
+// If req has arrived on a gRPC stream, pass that stream too, and otherwise nil. The server closes the stream if the
+// caller later loses one of the rights that were checked here.
+//
+// admit is also called when a client opens a stream, before the client has sent a request on it. req is then nil, and
+// admit does not check rights on topics and consumer groups.
 func (s *service) admit(ctx context.Context, method string, req any, stream auth.Conn) (user string, err error) {
 	anonymous, unchecked := s.guard.Exempt(method[1:])
 	if anonymous {

@@ -240,14 +240,15 @@ func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d deliver
 	if err != nil {
 		return err
 	}
-	// Accept the message if it is in the topic that the handle refers to. That is the topic that the client consumes,
-	// or the group's retry topic for it. Accept a message in any other topic only if it belongs to the client's
-	// namespace.
+	// Accept the message if it passes one of two tests:
+	//  1. It is in the topic that the handle refers to. That is the topic that the client consumes, or its retry topic.
+	//  2. It belongs to the client's namespace.
 	//
-	// The topic is compared first because the namespace of a retry topic can be ambiguous, so a valid handle could fail
-	// the namespace test. For example, %RETRY%a_b%c has two readings:
-	//   - the group c, in the namespace a_b
-	//   - the group a and the topic c, in the namespace b
+	// Test 2 alone could reject a valid handle, because the name of a retry topic can be ambiguous. The name has the
+	// form %RETRY%GROUP or %RETRY%GROUP_TOPIC, and a group or a topic can begin with "NAMESPACE%". So %RETRY%a_b%c has
+	// two meanings:
+	//   - GROUP is a_b%c. The namespace is a_b.
+	//   - GROUP is a, and TOPIC is b%c. The namespace is b.
 	if string(record.Topic) != d.StoredTopic(d.group, d.topic) && !namespace.Holds(name, record) {
 		return errHandleSyntax
 	}

@@ -101,10 +101,9 @@ func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {
 // This proxy has no receipt handles for inherited messages. So it sends the ids of its clients to the brokers, and each
 // broker looks up these clients' messages and extends their invisible time.
 //
-// A message whose receipt handle some proxy still has needs no such help, and the timing leaves it out. With the
-// default invisible time of 60 s:
-//   - A proxy that has the handle extends the message when 30 s are left.
-//   - For renewInherited, a broker extends only the messages that have at most 20 s left.
+// The brokers extend only messages that will soon become visible: those with at most 20 s left of the default 60 s. So
+// they normally skip a message whose receipt handle a proxy still has, because that proxy already extends the time when
+// 30 s are left.
 //
 // Errors are ignored, because this method is called again periodically.
 func (s *service) renewInherited(ctx context.Context) {

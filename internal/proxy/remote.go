@@ -25,10 +25,11 @@ type remote struct {
 	bulk       *bulk
 	stopping   context.Context
 	name, addr string
-	// The next two fields let the proxy notice that a failover has replaced this broker while requests wait for it
-	// (failover.go). They are set only for a master that was found in a topic's route.
+	// The next two fields let the proxy notice that a failover has replaced this broker (failover.go). They are set
+	// only for a master that was found in a topic's route.
 	//
-	// topic names the route to read again, and calls counts the waiting requests.
+	// The proxy counts the requests that wait for this broker's response. While there are any, it regularly reads that
+	// topic's route again, to see whether this broker is still the master.
 	topic string
 	calls *masterCalls
 }

@@ -70,11 +70,13 @@ func (h *handles) resume(clientHandle string, r *renewal) {
 	h.renewed[clientHandle] = r
 }
 
-// take removes a message from h, so that the proxy stops extending its invisible time.
+// take makes the proxy stop extending a message's invisible time. clientHandle is the receipt handle that the client
+// has for the message. There are two results:
+//   - The delivery identifies the message in further requests to the broker. It has the newest receipt handle, which
+//     may differ from clientHandle.
+//   - The *renewal is needed only to undo the call, by passing it to h.resume.
 //
-// It returns the delivery with the message's newest receipt handle, which may differ from clientHandle. It also returns
-// the removed entry, which the caller can pass to h.resume to undo the call. If h does not have the message, take
-// returns fallback and nil.
+// If h does not have the message, take returns fallback and nil.
 func (h *handles) take(clientHandle string, fallback delivery) (delivery, *renewal) {
 	h.mu.Lock()
 	r := h.renewed[clientHandle]
@@ -116,11 +118,12 @@ func (s *session) deliveredBefore(t time.Time) (list []dueRenewal) {
 func (s *service) renewAll(ctx context.Context, now time.Time) {
 	alive, silent := s.sessions.expire(now.Add(-s.cfg.Timings.Expiry))
 	for _, session := range silent {
-		// Release only the unordered messages of this client. The client may have moved to another proxy, and may still
-		// be processing its ordered messages. Giving those to a second consumer would break the order.
+		// This client has stopped making calls, so releaseAll below makes its messages visible to other consumers. That
+		// must not happen to ordered messages. The client may have moved to another proxy and may still be processing
+		// them, so a second consumer would break the order.
 		//
-		// So take the ordered messages out of the session before releaseAll runs. They become visible when their
-		// invisible time ends, unless another proxy extends it.
+		// So first remove the ordered messages from the session. They stay invisible until their invisible time ends,
+		// and another proxy can extend that time.
 		for _, r := range session.deliveredBefore(now) {
 			if r.ordered {
 				session.handles.take(r.clientHandle, delivery{})
@@ -133,8 +136,9 @@ func (s *service) renewAll(ctx context.Context, now time.Time) {
 	s.renewDelivered(ctx, alive, now.Add(-s.cfg.Timings.Renewal/60), s.cfg.Timings.Renewal/2)
 }
 
-// renewDelivered calls service.renew, with maxLeft, for each message that the given clients are processing. That method
-// decides whether to extend the message's invisible time. Messages that were delivered after deliveredBy are skipped.
+// renewDelivered extends the invisible time of the messages that the given clients are processing. A message is
+// normally extended only if its remaining invisible time is at most maxLeft; see service.renew for the exceptions.
+// Messages that were delivered after deliveredBy are skipped.
 func (s *service) renewDelivered(
 	ctx context.Context, clients []*session, deliveredBy time.Time, maxLeft time.Duration,
 ) {
@@ -172,7 +176,8 @@ func (s *service) renew(ctx context.Context, from caller, r *renewal, maxLeft ti
 	// Extend an ordered message once even if much of its time is left. The extension stores the consumer's client id at
 	// the broker. Without that id, a crash could break the order:
 	//  1. This proxy crashes while the consumer processes message A. The consumer connects to another proxy.
-	//  2. The new proxy has no receipt handle for A. It could keep A invisible only by the client id (reconnect.go).
+	//  2. The new proxy cannot keep A invisible. It has no receipt handle for A, and the broker cannot find A by the
+	//     client id either (reconnect.go).
 	//  3. So A becomes visible. A second consumer processes A, and then the next message, B.
 	//  4. The first consumer finishes A after B.
 	//

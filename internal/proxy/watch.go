@@ -43,9 +43,9 @@ type watchKey struct {
 	//
 	// Normally member is the zero value, and the clients of a consumer group share their long polls.
 	member caller
-	// since is the starting point for the client in member: the time at which it first asked for messages of the topic.
-	// A broker that sees the client for the first time delivers the messages that were stored after that time. since is
-	// zero unless the consumer group has the attribute deliver.to=all.
+	// since is used only if the consumer group delivers every message to all its clients (deliver.to=all), and is zero
+	// otherwise. It is the time at which the client first asked for messages of the topic. A broker that sees this
+	// client for the first time delivers the messages that were stored after that time.
 	since time.Time
 	// filter is a checksum of the filter expression, or 0 if all messages match.
 	//
@@ -81,8 +81,11 @@ type watch struct {
 // notifier is a function that asks a master whether it has messages. It sends a notification request in the background,
 // and calls w.notified when the request has ended. There are two kinds of requests:
 //   - With longPoll, the master holds the request until it has a message or the poll times out.
-//   - Without longPoll, the master responds at once. This tests whether the master is alive. It also makes the master
-//     set the start offsets of a new consumer group.
+//   - Without longPoll, the master responds at once. The proxy sends this kind as its first request to a master, unless
+//     it begins with a pop. It also sends this kind after an error, to test whether the master is alive.
+//
+// A master does not know a new consumer group before the group's first request. So a request without longPoll also does
+// what a first pop would do: it makes the master set the offsets at which a new group starts to read.
 //
 // The notifier lets at least minDuration pass before it calls w.notified, even if the master responds sooner. This
 // slows down retries.
@@ -184,9 +187,8 @@ func (w *watch) signal() {
 
 // followLocked updates w.sources, the list of masters that are asked for messages, to match the given route.
 //
-// A master that is new in the list starts with a credit of 1. So the proxy can pop from it once, without first asking
-// whether it has messages. For a new consumer group, this first pop also makes the master set the group's start
-// offsets.
+// If a master is new in the list, the proxy may pop from it once without first asking whether it has messages. For a
+// new consumer group, this first pop also makes the master set the group's start offsets.
 func (w *watch) followLocked(route *topicRoute) {
 	if route == w.route {
 		return
@@ -258,9 +260,9 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 	return claimed, nil
 }
 
-// pause returns the backoff for a master whose recent requests have failed or found no messages. The backoff prevents a
-// busy loop, for example if the master keeps reporting messages that a pop does not find. The caller passes it to the
-// notifier as minDuration.
+// pause returns the backoff for a master whose recent requests have failed or found no messages. When the proxy next
+// asks this master whether it has messages, it lets at least this time pass before it acts on the result. That prevents
+// a busy loop, for example if the master keeps reporting messages that a pop does not find.
 //
 // The first 4 such requests in a row cause no backoff. The fifth causes 2 ms, the sixth 4 ms, and so on up to 256 ms.
 func (w *watch) pause(s *source) time.Duration {
@@ -278,8 +280,8 @@ func (w *watch) pause(s *source) time.Duration {
 }
 
 // refusedSince reports whether the master's last error is a refusal that arrived at or after t. A refusal is an error
-// response that a retry at the next master would not cure. So a timeout is not a refusal, and neither is the response
-// "service not available".
+// response such as "no permission", which would be the same after a failover. A timeout is not a refusal, and neither
+// are the responses GO_AWAY and "service not available".
 func (s *source) refusedSince(t time.Time) bool {
 	_, answered := errors.AsType[*protocol.Error](s.err)
 	return answered && !repeatable(s.err) && !s.failedAt.Before(t)
@@ -325,8 +327,8 @@ func (w *watch) popped(s *source, found bool, err error) {
 	w.signal()
 }
 
-// missed records that a request to this master has failed with err, or that a pop has found nothing (err is nil). It
-// sets the credit to 0, so that the proxy asks the master whether it has messages before it pops again.
+// missed records that a request to this master has failed with err, or that a pop has found nothing (err is nil).
+// Before the proxy pops from this master again, it must ask the master whether it has messages.
 func (s *source) missed(err error) {
 	s.credit = 0
 	s.misses++
@@ -334,9 +336,8 @@ func (s *source) missed(err error) {
 	s.failedAt = time.Now()
 }
 
-// stalled is called when a pop at the given master takes too long. It marks the master as slow and sets its credit to
-// 0, so that the waiting ReceiveMessage calls pop from other masters. The mark is removed when any pop at that master
-// ends.
+// stalled is called when a pop at the given master takes too long. It marks the master as slow, and makes the waiting
+// ReceiveMessage calls pop from other masters instead. The mark is removed when any pop at the slow master ends.
 func (w *watch) stalled(s *source) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -80,10 +80,10 @@ func (c *Copier) appendAgain(from, end int64, damagedOffsets []int64) error {
 	limit := int64(replayBytes)
 	for from < end {
 		rest := min(end, files.Start(from)+files.FileSize()) - from
-		// Stop before the next damaged record, and keep it away from AppendReplicated. That method verifies only the
-		// checksum of the body, so it would miss damage in a field such as the topic. It would add the record to a
-		// queue. The store would also compute new checksums from the damaged bytes, which would hide the damage
-		// forever.
+		// Read only up to the next damaged record, because that record must not be passed to AppendReplicated.
+		// AppendReplicated verifies only the checksum of the body, so it would miss damage in another field. For
+		// example, it would add a record with a damaged queue id to the wrong queue. The store would also compute new
+		// checksums from the damaged bytes, so that no later check could find the damage.
 		if i, _ := slices.BinarySearch(damagedOffsets, from); i < len(damagedOffsets) {
 			rest = min(rest, damagedOffsets[i]-from)
 		}

@@ -90,8 +90,8 @@
 //   - The record has a field checksum. The store adds that checksum only after it has written the record.
 //
 // With ASYNC_FLUSH, the checksum can reach the disk before its record does, and a power cut then loses only the record.
-// So in that mode, recovery accepts a checksum as proof only if the machine has been running ever since
-// (Deps.SameBoot).
+// So in that mode, recovery accepts a checksum as proof only if the machine has not restarted since the store was last
+// open (Deps.SameBoot).
 //
 // # Rules for callers
 //
@@ -125,7 +125,8 @@
 //     lose the message.
 //
 // Remove a topic from the broker's topic settings before you call Deleter.DeleteTopic. The topic's records stay in the
-// log, and recovery would rebuild their queues if the settings still listed the topic.
+// log, and recovery sometimes reads the whole log, for example after queue files were lost. If the settings still
+// listed the topic, recovery would then create its queues again.
 //
 // A new topic may later get the name of a deleted topic, so the log can hold records of both. To tell them apart,
 // recovery uses topic.Config.Since, the log position at which the new topic was created. Records before that position
@@ -162,8 +163,8 @@
 //	checkpointer.mu, Log.writing, Repairer.restoring > checksums.frame.mu > checksums.Table.mu > segment.Handles.mu
 //	checkpointer.mu, Log.writing > checksums.Table.saving > checksums.frame.mu
 //
-// Every other lock that comes after Log.writing in this list also comes after releaser.releasing. For example, the
-// order is Log.writing > releaser.releasing > dispatched.mu.
+// releaser.releasing comes directly after Log.writing, before all the other locks that follow Log.writing in this list.
+// For example, the order is Log.writing > releaser.releasing > dispatched.mu.
 //
 // # Decisions
 //
@@ -206,8 +207,8 @@
 // that disk.
 //
 // Deleter.DeleteTopic waits until the topic's pending messages are written, and then writes a checkpoint after them.
-// Recovery adds only the records after the last checkpoint to the queues. So after a crash, it does not add the deleted
-// topic's messages to a new topic with the same name.
+// After a crash, recovery normally adds only the records after the last checkpoint to the queues. So it does not add
+// the deleted topic's messages to a new topic with the same name.
 //
 // After a replicated store restarts, it does not know whether the followers have its newest records. So it must hide
 // these records from consumers until the followers confirm them:

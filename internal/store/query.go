@@ -30,7 +30,7 @@ type QueryResult struct {
 	// LastPhysicalOffset is the position of the newest indexed message. RocketMQ calls it indexLastUpdatePhyoffset.
 	LastPhysicalOffset int64
 	// AllFrom says which part of the log was searched completely: the result has every match at or above this physical
-	// offset. Below it, matches may be missing, because the key index may have been turned off at that time.
+	// offset. Older matches may be missing, because they may have been stored while the key index was turned off.
 	//
 	// AllFrom is math.MaxInt64 if no part is known to be complete, for example because the query has reached its limit
 	// on count, size or time.
@@ -200,8 +200,9 @@ func (k *keySearch) queryOnce(ctx context.Context, topics []string, q search) (Q
 	return res, nil
 }
 
-// temporary reports whether a record that could not be read may be readable later, for example after its repair. A
-// query fails on such an error. After any other error, it skips the record.
+// temporary reports whether err, an error from reading a record, may go away later, for example when the record has
+// been repaired. A temporary error makes the whole query fail. After a permanent error, the query skips the record and
+// continues.
 func temporary(err error) bool {
 	return err != nil && !errors.Is(err, commitlog.ErrNoRecord) && !vfs.DataLost(err)
 }
@@ -217,8 +218,8 @@ type search struct {
 	before     int64 // is a physical offset; only messages below it are searched
 
 	found []int64 // holds the physical offsets of the matching records
-	// matchedBytes is foundBytes plus the size of a match that did not fit into the result. So a value above queryBytes
-	// shows that the result is full, and that no further topic needs to be searched.
+	// matchedBytes is the total size of all matching records, including one that did not fit into the result. If it
+	// exceeds the result's size limit of 15 MiB (queryBytes), the query searches no further topics.
 	matchedBytes int
 	readBytes    int // counts the bytes that were read from the log
 	foundBytes   int // is the total size of the records in found

@@ -331,8 +331,11 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, remainingUnits []byte
 	// The queue entry u may be damaged and point to the wrong place in the log. There are two signs of that: the record
 	// cannot be read, or it is not message n of this queue.
 	//
-	// repairUnit returns true if it has corrected u, or if the repair has failed (x.fault). In both cases, discard the
-	// record. The caller then loads the corrected entry, or stops.
+	// repairUnit checks the entry, and has three outcomes:
+	//   - It has corrected the entry, and returns true. Discard the record. The caller reads the new entry.
+	//   - It has failed, sets x.fault, and also returns true. Discard the record. The caller stops.
+	//   - It has found nothing to correct, and returns false. The code below then looks for damage in the record
+	//     itself.
 	if (err != nil || (!x.q.isAt(x.dst[had:], n) && x.q.numbersRecords())) && x.repairUnit(u, n) {
 		x.dst = x.dst[:had]
 		return true

@@ -19,9 +19,11 @@
 // JournaledFile and Table use the same format for their journals. Both write the complete file through a small buffer,
 // so they need not hold its whole encoded content in memory.
 //
-// JournaledFile and Table both avoid a large write for a small change. If the state file is below 64 KiB (SmallBytes),
-// they rewrite it each time they save changes. They rewrite a larger file only when its journal has become as large as
-// the file.
+// JournaledFile and Table both avoid a large write for a small change. How often they rewrite the state file depends on
+// its size:
+//   - A file below 64 KiB (SmallBytes) is rewritten often. A JournaledFile rewrites it about 200 ms after a change. A
+//     Table rewrites it whenever the caller saves changes.
+//   - A larger file is normally rewritten only when its journal has become as large as the file, or at a clean stop.
 //
 // A Sealed file contains its own checksum, so damage is noticed. Its backup is a second copy of the current content, so
 // one damaged copy loses nothing. Sealed is used outside the message store, for example for the controller's state and

@@ -4,8 +4,9 @@
 // Package mirrorsite coordinates the servers of a mirror. A mirror is a cluster that copies another cluster, its
 // source, until an operator promotes the mirror to serve clients itself.
 //
-// Each broker of a mirror uses package broker/mirror to copy its own broker group from the source. This package does
-// the work that involves the controller and several brokers:
+// A mirror has the same broker group names as its source. For example, the mirror's broker-a copies the source's
+// broker-a. Package broker/mirror does that copying. This package does the work that involves the controller and
+// several brokers:
 //
 //   - source.go finds the broker groups of the source, and copies its users and settings.
 //   - requests.go serves the requests for the mirror's status and for a cut-over. A cut-over is the planned move of the

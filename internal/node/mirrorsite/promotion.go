@@ -89,10 +89,12 @@ func (p *promotion) leads(ctx context.Context) bool {
 	})
 }
 
-// lastServerWait keeps a slow server from delaying the choice of a mirror's first master. chooseFirst uses it twice:
-//  1. When the first server has finished copying the source cluster, the others get this long to finish too.
-//  2. If the best candidate is then another server, the server that runs the promotion gets this long again to finish.
-//     It is the preferred master.
+// lastServerWait keeps a slow server from delaying the choice of a master when a mirror takes over from the cluster
+// that it copies. A server must finish copying before it can be chosen. For example, the mirror has the servers A, B
+// and C, and A makes the choice:
+//  1. B finishes copying first. A and C now have 300 ms to finish too.
+//  2. If A has not finished by then, A alone gets another 300 ms. A is the preferred master, because the clients are
+//     already connected to it.
 //
 // 'goddard mirror promote --force' does not use this limit. It waits up to 3 s (reportTimeout) for all servers.
 const lastServerWait = 300 * time.Millisecond
@@ -151,12 +153,13 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 			rank[a.Server == self]-rank[b.Server == self],
 		)
 	})
-	// Prefer this server as the first master, because the clients are already connected to it. This server is the
-	// leader of the mirror's controllers, and until the promotion, the routes send clients to that leader.
+	// Prefer this server as the master, because the clients are already connected to it. While a cluster is a mirror,
+	// its routes send clients to the leader of its controllers, which is this server.
 	//
-	// Another server may have a longer log, but without --force, choosing this server loses nothing. If FinishMirror
-	// succeeds here, this server has all messages, topics, consumer groups and offsets of the source. The additional
-	// records in a longer log can then only describe topics, offsets and other state that this server has too.
+	// Without --force, this choice loses no data, even if another server has a longer log. A log holds both messages
+	// and records of state changes, such as a committed offset. If the request FinishMirror succeeds, this server has
+	// all messages of the cluster that it copies, and also that cluster's current state. So the longer log has no
+	// additional messages, only state changes whose result this server already has.
 	if first.Server != self && !p.request.Force {
 		again, cancel := context.WithTimeout(ctx, lastServerWait)
 		defer cancel()

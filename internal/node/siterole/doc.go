@@ -17,20 +17,17 @@
 //
 // # When a site ignores the flag
 //
-// Suppose that site B was a mirror of site A, and has been promoted. If A then starts with a --mirror flag that names
-// B, A is normally demoted.
-//
-// There is one exception. Site A ignores the flag if both of these conditions hold:
-//   - The flag is a leftover flag.
-//   - Site A has kept serving clients since site B was promoted.
-//
-// This example shows why the exception is needed:
+// Normally, a site is demoted if it starts with a --mirror flag that names its own mirror, and that mirror has been
+// promoted. But a leftover flag can cause the same situation by accident:
 //
 //  1. Site A starts as a mirror, with a --mirror flag that names site B.
-//  2. Site A is promoted, and serves the clients. Nobody removes the flag.
+//  2. Site A is promoted, and serves the clients. Nobody removes the flag, so it is now a leftover flag.
 //  3. Site B becomes a mirror of site A.
 //  4. An operator promotes site B, only to test disaster recovery. The clients stay at site A.
 //  5. Site A restarts, still with the flag from step 1. This looks like a request to demote site A.
 //
-// Site A has the real data, so it must ignore the flag and must not become a mirror of site B.
+// Site A has the real data, and must not become a mirror of site B. So a site ignores the flag if both of these
+// conditions hold:
+//   - The flag is a leftover flag.
+//   - The site has kept serving clients since the other site was promoted.
 package siterole

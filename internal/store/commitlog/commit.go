@@ -156,9 +156,10 @@ func (l *Log) writeFailed(g *group, err error) {
 	l.mu.Unlock()
 	// Erase the bytes that the failed write may have left in the file.
 	//
-	// Do not erase a batch that ends at or below l.reappendEnd. Its records were stored before a restart, and erasing
-	// them would lose messages. The store was only appending them a second time, at the same offsets, to hide them
-	// until the followers confirm them.
+	// Do not erase a batch that ends at or below l.reappendEnd, because that would lose messages. Its records were
+	// stored before a restart, and the failed write was only writing the same bytes again. The store repeats such
+	// writes so that the log treats the records as new. The log hides new records from consumers until the followers
+	// confirm them.
 	nothingWritten := errors.As(err, new(prepareError))
 	if !nothingWritten && g.end > l.reappendEnd {
 		l.leftoverEnd = g.end

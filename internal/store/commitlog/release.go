@@ -64,8 +64,10 @@ type releaser struct {
 	closed    bool
 	confirmed int64 // is the offset up to which followers have confirmed the log (Log.Confirm); Log.Cut can lower it
 	// replicatedEnd is the function that was passed to Log.ConfirmWith, or nil. It returns the physical offset up to
-	// which enough followers have the log right now. A batch becomes readable if it lies below that offset, or below
-	// confirmed. The result can decrease, for example when the broker loses its right to act as master.
+	// which enough followers have copied the records. That offset can decrease, for example when the broker loses its
+	// right to act as master.
+	//
+	// A batch of records becomes readable when either this function or a call of Log.Confirm has confirmed it.
 	replicatedEnd func() int64
 	groups        []unconfirmedGroup // holds the batches of records that wait for followers, oldest first
 	alarm         *time.Timer        // calls Log.onTimeout when a batch may have waited for Release.Timeout
@@ -128,13 +130,14 @@ func (l *Log) ReleaseTo(offset int64) {
 	l.release()
 }
 
-// ConfirmWith is like Confirm, for a confirmation that can be withdrawn, for example when the master loses its right to
-// act as master. Instead of an offset, it takes a function that returns the offset up to which enough followers have
-// the log. The log calls the function just before it makes messages readable, so it never acts on a withdrawn
-// confirmation.
+// ConfirmWith is like Confirm, but the caller can withdraw the confirmation. Instead of an offset, the caller passes
+// the function replicatedEnd, which returns the offset up to which enough followers have copied the messages.
 //
-// The log does not poll the function, so call ConfirmWith again each time the offset has increased. The function must
-// not call methods of the log.
+// replicatedEnd is called just before messages become readable. To withdraw a confirmation, it returns a lower offset
+// than before. For example, it returns 0 once the broker has lost its right to act as master.
+//
+// replicatedEnd is not polled, so call ConfirmWith again each time the offset has increased. replicatedEnd must not
+// call methods of the Log.
 func (l *Log) ConfirmWith(replicatedEnd func() int64) {
 	r := &l.releaser
 	r.mu.Lock()
@@ -247,8 +250,8 @@ func (r *releaser) next() (*group, Status) {
 }
 
 // checkOldestLocked reports whether the oldest batch that waits for followers may become readable now. If so, it also
-// returns the status for the batch's senders. If not, it makes sure that the timer for Release.Timeout is running,
-// where a timeout applies.
+// returns the status for the batch's senders. If the batch must keep waiting and Release.Timeout is set, it makes sure
+// that a timer will end the senders' wait.
 func (r *releaser) checkOldestLocked() (Status, bool) {
 	first := r.groups[0]
 	stored := OK

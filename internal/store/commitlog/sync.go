@@ -49,9 +49,9 @@ func (l *Log) writeLoop() {
 			} else {
 				l.writePending()
 			}
-			// With followers, each write costs a round trip to them, so it pays to pause and collect more records.
-			// groups.Done computes the pause from the duration of the sync and the number of waiting requests. The next
-			// call of groups.Wait makes the pause.
+			// With followers, each write costs a round trip to them. So pause before the next write, to collect more
+			// records for it. The call of Done only computes the length of the pause. The pause itself happens in the
+			// call of Wait at the top of this loop.
 			if l.releaser.waits() {
 				groups.Done(began, took, max(waiting, l.waitingRequests()))
 			}

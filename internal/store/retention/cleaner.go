@@ -157,8 +157,9 @@ type round struct {
 	// earlyEnd is the physical offset up to which log files may be removed before they expire. It caches the result of
 	// Options.MayRemoveEarly, and is nil until this round has called that function.
 	earlyEnd *int64
-	// earlyCause is the kind of space shortage for which earlyEnd was computed: CauseSize or CauseDisk. If the kind
-	// changes, the round computes earlyEnd again.
+	// earlyCause is the reason for which this round last wanted to remove a log file before it expired: the store was
+	// too large (CauseSize), or the disk was too full (CauseDisk). How many files may be removed depends on that
+	// reason. So if the reason changes, the round calls Options.MayRemoveEarly again.
 	earlyCause Cause
 }
 

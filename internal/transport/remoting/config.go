@@ -115,8 +115,9 @@ type Config struct {
 	// calls. On that path, each caller reads its own response from the socket (see readTurn). If responses are further
 	// apart, the connection's reader goroutine reads them.
 	callGap time.Duration
-	// holdLimit lets tests override the constant holdLimit (200 ms), which limits how long a stopping server delays its
-	// responses. Zero means no override. Where FullHold applies, it takes precedence over both.
+	// holdLimit is set only by tests. It is how long a stopping server may delay its responses to make a client stop
+	// sending. Zero means the default of 200 ms. If Config.FullHold is set, the server uses that duration instead for
+	// clients that have sent a request in the last 5 s.
 	holdLimit time.Duration
 }
 

@@ -50,8 +50,8 @@
 // Do not modify a response that your own code has not created. Some responses are global values that many requests
 // share, such as the broker's empty success response okAnswer.
 //
-// A callback that is passed to Conn.Go or Conn.Queue must not block. The goroutine that runs it serves other requests
-// too, so they would all wait.
+// A callback that is passed to Conn.Go or Conn.Queue must not block. It runs on a goroutine that serves other requests
+// too, so these requests would all have to wait.
 //
 // The same rule applies to the callback of type store.Waiter, through which a broker's handler learns that its message
 // is stored. It must not block, because it may run while a lock of the commit log is held.
@@ -63,7 +63,8 @@
 //
 // RocketMQ's clients do not understand the shutdown notice. So Conn.drain first makes such a client stop sending, and
 // then closes its connection. To stop the client, the server answers its next requests with the code GO_AWAY. If the
-// client is too old for GO_AWAY, the server delays the responses instead, because a waiting thread sends nothing.
+// client is too old for GO_AWAY, the server delays the responses instead. Each thread of the client then waits for the
+// response to its last request, and sends no new request.
 //
 // A client may still send a request just as the server closes the connection, and would then wait for its timeout. So
 // the server deliberately sends an invalid frame to each Java client that was active in the last 5 s (see
@@ -85,8 +86,9 @@
 // the client's writes. This works with every client, because it needs no support in the protocol. If the unsent
 // responses still grow too large, the server closes the connection. The code is in outgoing_wait.go.
 //
-// On the same port, a connection may begin with a TLS handshake, a load balancer's PROXY header or a RocketMQ frame.
-// The server tells them apart by their first bytes, which always differ. The code is in detect_protocol.go.
+// On the same port, a connection may begin with a TLS handshake, a load balancer's PROXY header or a RocketMQ frame. No
+// two of these can start with the same bytes, so the server recognizes each from the first bytes that it receives. The
+// code is in detect_protocol.go.
 //
 // The server presents itself as a Java server of RocketMQ 5.5.0: it reports the language JAVA and the version number
 // 513, which DefaultConfig sets. Clients use these values to decide which requests they may send.

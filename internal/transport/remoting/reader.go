@@ -218,12 +218,11 @@ const (
 	// After that time, the server closes the connection itself.
 	lingerTime = 200 * time.Millisecond
 	// activeTime is how long a client counts as active after its last request. An active client is likely to send a
-	// request just as a stopping server closes the connection. Conn.drain protects that request in two ways:
-	//   - It applies Config.FullHold, if the client does not support GO_AWAY.
-	//   - It sends a Java client an invalid frame, which makes the client repeat its unanswered requests at another
-	//     broker.
-	//
-	// An idle client gets neither.
+	// request just as a stopping server closes the connection. So Conn.drain takes two extra steps for such a client:
+	//   - If the client does not support the response code GO_AWAY, the server keeps the connection open longer, so
+	//     that the request still arrives in time. Config.FullHold sets how long, and zero turns this step off.
+	//   - If it is a Java client, the server sends it an invalid frame. The client reacts by repeating its unanswered
+	//     requests at another broker.
 	activeTime = 5 * time.Second
 )
 
@@ -298,9 +297,10 @@ func (c *Conn) drain() error {
 }
 
 // readUntilQuiet lets a stopping server handle requests until the client has stopped sending. It returns when all
-// requests are answered and nothing has arrived for the duration quiet.
+// requests are answered and the client has made a pause. The parameter quiet is the required length of that pause.
 //
-// A busy client may never pause for that long. What happens after the duration limit depends on holdsResponses:
+// A busy client may never pause, so the parameter limit sets how long to wait for a pause. When that time is over, the
+// next step depends on holdsResponses:
 //   - If it is true, readUntilQuiet returns, even if requests are unanswered or still arriving. The server has been
 //     holding back all responses, and the client needs them now.
 //   - If it is false, readUntilQuiet no longer waits for a pause. It returns once all requests are answered and a read
@@ -313,8 +313,8 @@ func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holdsResponses bool) e
 		}
 		answered := c.Unanswered() <= 0
 		late := time.Since(began) > limit
-		// Wait for the next request for the duration quiet, but not past the limit. Even near the limit, wait 30 ms
-		// (quietTime), because a client needs a moment after a response to send its next request.
+		// Compute how long to wait for the next request. The wait gets shorter when the time limit is near, but not
+		// shorter than 30 ms (quietTime). A client needs that moment after a response to send its next request.
 		wait := max(min(quiet, limit-time.Since(began)), quietTime)
 		if late && answered && !holdsResponses {
 			wait = 0
