@@ -108,7 +108,9 @@ type asyncSend struct {
 	result          SendResult
 	noWait          bool // a copy of Message.NoWait
 	alone           bool // whether the message must not be merged with others
-	declined        bool // whether the broker has declined the message as part of a merged request
+	// declined is true if the message shared a request with other messages, and the broker wants it in a request of its
+	// own. The message is then sent again alone, which does not count as a retry.
+	declined bool
 	// timer makes the attempt fail at attemptDeadline. It is usually nil, because the request has its own timeout.
 	//
 	// A request that carries several messages (a mergedRequest) uses the latest of their deadlines. A message gets a

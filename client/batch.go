@@ -119,16 +119,22 @@ func joinBatchErrors(parts []*Error) error {
 // batchPart lists the messages of a batch that may share a request, because they have the same topic and queue.
 type batchPart struct {
 	batchKey
-	messages []int  // indexes in the batch
-	home     string // in a topic with deduplication, the broker group to send to; "" if not chosen yet
+	messages []int // indexes in the batch
+	// home is the broker group that must receive these messages, or "" if none is chosen yet. It is used only if the
+	// topic drops duplicates. A duplicate must go to the broker group that has stored the original, because no other
+	// group can recognize it.
+	home string
 }
 
 // batchKey is what messages must have in common to be sent in one request.
 type batchKey struct {
 	topic string
 	queue Queue // the zero Queue if the messages may go to any queue
-	// noWait keeps the option Linger from putting messages with and without Message.NoWait into the same batch. In such
-	// a batch, the messages with NoWait would have to wait for the disk too. SendBatch always leaves this field false.
+	// noWait is a copy of Message.NoWait. It is set only in the batches that the producer collects itself (option
+	// Linger). Messages with NoWait get a separate batch there, because in a mixed batch they would have to wait for
+	// the disk too.
+	//
+	// SendBatch leaves noWait false: it does not split the application's batch by NoWait.
 	noWait bool
 }
 

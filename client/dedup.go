@@ -71,9 +71,9 @@ func (p *Producer) dedupTryDeadline(deadline time.Time, retries int) time.Time {
 // because only the brokers that have stored a message can recognize a retry as a duplicate.
 func (p *Producer) homeQueue(r *route.Route, home string) Queue {
 	q := p.rotation.next(r.Topic, r.Write, func(broker string) bool { return broker == home })
-	// If the route shows no writable queue in the given broker group, for example during a failover, q belongs to
-	// another group. Send to the given group anyway, and let its master choose the queue. If there is no master, the
-	// attempt fails and can be retried.
+	// During a failover, for example, the route may show no writable queue in the broker group home. The call above
+	// then returns a queue of another group. Send to home anyway, and let its master choose the queue. If home has no
+	// master, the attempt fails and can be retried.
 	if q.BrokerName != home {
 		q.BrokerName, q.QueueID = home, protocol.AnyQueue
 	}

@@ -316,9 +316,9 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	q.committing.Lock()
 	defer q.committing.Unlock()
 	if q.ctx.Err() != nil {
-		// This member is giving up the queue before its first pull. The offset that it loaded before the wait may be
-		// older than the one that the previous owner has stored since. Leave q.awaitsPreviousOwner true, so that
-		// groupQueue.commit does not store the older offset.
+		// This member is giving up the queue before its first pull, and must not store an offset. It still has the
+		// offset from the time when it got the queue, and the previous owner may have stored a newer one since. So
+		// leave q.awaitsPreviousOwner true: groupQueue.commit then stores nothing.
 		return false
 	}
 	q.mu.Lock()
@@ -330,8 +330,8 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	return true
 }
 
-// skipTo lets a new consumer group start at the oldest message that still exists. It is called if a pull at offset 0
-// finds that the broker has deleted that message.
+// skipTo lets a new consumer group start at the oldest message that still exists. It is called if the group pulls from
+// offset 0, but the broker has already deleted the first messages of the queue.
 //
 // skipTo returns false and changes nothing if the group already had a stored offset in this queue, or if this member
 // has moved past offset 0 or given up the queue. The caller must then call groupQueue.reset.
@@ -513,8 +513,8 @@ func (q *groupQueue) commit(ctx context.Context, leaving bool) error {
 
 // reset restarts the consumption of the queue at the given offset. It is called if the offset of a pull is outside the
 // queue, or if the broker requests an offset reset. A reset has three steps:
-//  1. The consumer gives up the queue. This discards the messages from the old position, and keeps running handlers
-//     from changing the offset.
+//  1. The consumer gives up the queue, and discards the messages from the old position. A handler that is still running
+//     can no longer change the offset.
 //  2. The consumer stores the new offset.
 //  3. A rebalance adds the queue again, starting at the stored offset.
 func (q *groupQueue) reset(offset int64) {

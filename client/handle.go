@@ -45,8 +45,10 @@ func (c *Consumer) run(tasks []*task) {
 		}
 		if q.end() && c.handlerCtx.Err() == nil {
 			c.handOver(q)
-			// While the handler was running, a rebalance may have given the queue back to this member. That rebalance
-			// could not add the queue, because q was still in c.queues. handOver has removed q, so try again.
+			// Rebalance again, because this member may need the queue that it has just given up:
+			//  1. A rebalance takes the queue away. q stays in c.queues, because its handler is still running.
+			//  2. A second rebalance gives the queue back, but cannot add it while q is in c.queues.
+			//  3. The handler returns, and handOver removes q. Only now can a rebalance add the queue.
 			c.rebalanceSoon()
 		}
 	}()

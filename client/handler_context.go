@@ -75,10 +75,10 @@ func (c *handlerContext) Err() error {
 	return nil
 }
 
-// Value returns the parent's value for key.
+// Value returns the value that c.parent has for key.
 //
-// Value asks c.timed, if that exists, and not c.parent. This saves a goroutine when a handler calls
-// context.WithCancel(c) or a similar function:
+// Once c.timed exists, the lookup goes through c.timed, which is a child of c.parent and inherits its values. This
+// saves a goroutine when a handler calls context.WithCancel(c) or a similar function:
 //  1. WithCancel calls c.Done, which creates c.timed.
 //  2. WithCancel calls c.Value with a private key of package context, and so finds c.timed.
 //  3. WithCancel attaches the new context directly to c.timed. If it had not found c.timed, it would start a goroutine

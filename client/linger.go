@@ -245,7 +245,8 @@ func (b *openBatch) sendOrHalve(p *Producer, deadline time.Time, indexes []int) 
 	for _, i := range indexes {
 		switch res := &b.results[i]; {
 		case res.Stored() && res.Status == Stored:
-			// This message is stored. The error belongs to another of the requests that sendPart has sent.
+			// This message is stored, so it gets no error. sendPart may split the messages into several requests, and
+			// err comes from a request that did not contain this message.
 		case halve && !res.Stored():
 			again = append(again, i)
 		default:

@@ -185,9 +185,10 @@ func CallTimeout(d time.Duration) Option {
 //     even if the broker's clock is up to an hour behind.
 //   - With any other position, it starts at the first message.
 //
-// If queues are added while no member of a group is running, a group with Latest can miss messages:
+// The rules above apply only if the client is already running when the queue appears. If you add queues while all
+// members of a group are stopped, a group with Latest can miss messages:
 //  1. The new queues receive messages. The group has no progress in these queues.
-//  2. A member starts, and begins after those messages.
+//  2. A member starts. The queues already exist, so it begins at their end and skips those messages.
 //
 // To prevent this, give the consumers of existing groups StartAt(Beginning()) before you add queues or brokers. Queues
 // in which the group has progress are not read again.

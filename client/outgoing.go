@@ -30,8 +30,10 @@ type outgoing struct {
 	// to a pool, so that later batches can reuse them.
 	memory *batchMemory
 	async  bool // whether SendAsync sends the message
-	// first is an attempt that SendAsync has begun, but that has failed or could not be sent. Producer.sendOnce
-	// finishes that attempt and clears the field. It is nil in all other sends.
+	// first is set only if SendAsync's first attempt to send the message has not succeeded. The next call of
+	// Producer.sendOnce clears the field and continues that attempt:
+	//   - If the request was sent, sendOnce handles the response or error that is saved here.
+	//   - If the request was not sent, sendOnce sends it.
 	first *firstAttempt
 	half  bool // whether this is a half message: the uncommitted message of a transaction
 	// events holds one trace event for each message. The events are completed and recorded after the send.

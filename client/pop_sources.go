@@ -24,9 +24,9 @@ type popSources struct {
 	// await sends a NOTIFICATION request to a broker, and blocks until that broker may have messages. It then returns
 	// true. It returns false if the broker does not respond.
 	//
-	// attempt is the id of a POP request that has failed in ordered (FIFO) mode, or "" if there is none. That POP
-	// request may have locked some queues although its response was lost. The NOTIFICATION request must carry the same
-	// id, or the broker ignores the messages in those queues.
+	// The parameter attempt is normally "". If a POP request has failed in ordered (FIFO) mode, the caller passes the
+	// attempt id of that request. The failed request may have locked some queues although its response was lost. The
+	// NOTIFICATION request must carry the same id, or the broker ignores the messages in those queues.
 	await    func(ctx context.Context, broker, attempt string) bool
 	filtered bool // whether the consumer has a filter that excludes some messages
 	watchers sync.WaitGroup
@@ -47,7 +47,8 @@ type popSource struct {
 	failedAttemptID string // id of a failed POP request in ordered mode, to be reused by its retry; or ""
 }
 
-// popTurn names the broker to which the next POP request is sent.
+// popTurn says which broker gets the next POP request. A SimpleConsumer asks the brokers of a topic in turn, one broker
+// per request.
 type popTurn struct {
 	broker string
 	// failedAttemptID is used only in ordered (FIFO) mode. It is the attempt id of an earlier POP request to this

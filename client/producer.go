@@ -38,8 +38,10 @@ type Producer struct {
 	replies  *replies
 
 	// The next three fields carry out the work of SendAsync.
-	merger    merger        // combines several sends into one request, if the broker supports that
-	flusher   flusher       // writes requests to the network in the background; the merger writes its own
+	merger merger // combines several sends into one request, if the broker supports that
+	// flusher writes requests to the network in the background. It is not used for the sends that were given to
+	// Producer.merger, which writes those itself.
+	flusher   flusher
 	callbacks callbackQueue // calls the application's functions with the results
 	// waitingSends counts the calls of Send and SendTo that are in progress, except those whose messages the option
 	// Linger has put into a batch. When the count is at least the constant mergeSendsFrom, Send may combine several

@@ -21,8 +21,9 @@ var pullBuffers = sync.Pool{New: func() any { return new(pullBuffer) }}
 // saves an allocation. It takes that buffer only when the response arrives, so a pull needs none while it waits at the
 // broker. Without a response, the returned buffer is nil.
 //
-// pullInto neither connects nor retries. The caller must do the rest:
-//  1. Pass t to finishTrip. If pullInto could not send the request, finishTrip sends it.
+// After pullInto has returned, the caller must take these steps:
+//  1. Pass t to finishTrip, which connects and sends the request if pullInto could not send it. pullInto itself never
+//     connects or retries.
 //  2. Decode the response.
 //  3. Release the buffer.
 func (s *session) pullInto(ctx context.Context, deadline time.Time, addr string, req *remoting.Command) (t trip, buffer *pullBuffer) {

@@ -12,7 +12,7 @@ package client
 // maxLargePull is the maximum number of messages that a consumer with a backlog asks for in one pull.
 const maxLargePull = 1024
 
-// sizeNextPull chooses how many messages the next pull asks for, given the result a of the last pull. It must be called
+// sizeNextPull uses the result of the last pull to choose how many messages the next pull asks for. It must be called
 // before r.offset is advanced.
 //
 // The number is twice the backlog from r.offset to the end of the queue, up to maxLargePull. Doubling leaves room for

@@ -48,7 +48,8 @@ func (s *queueShares) gather(sends []*asyncSend) {
 	s.assignBurst()
 }
 
-// assignBurst moves all messages in s.burst to one queue, and empties s.burst.
+// assignBurst gives all messages in s.burst the same queue, and empties s.burst. These messages are waiting to be sent
+// to one topic at the same time. In one queue, they can be sent, stored and pulled together.
 //
 // Round robin has already assigned a queue to each of these messages. assignBurst chooses one of those queues, because
 // their brokers are known to be connected and usable.

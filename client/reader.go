@@ -269,7 +269,8 @@ func (r *Reader) addLocked(placed []*readQueue) {
 //  2. A queue appears in the route at 10:30. The reader must return all its messages since 10:00.
 //  3. The reader reads that queue from 9:00, because the broker's clock may be up to an hour behind (maxClockSkew).
 //
-// So if the queue is old, and its broker was only down at 10:00, the reader also returns messages from 9:00 to 10:00.
+// The reader may therefore return messages that were stored between 9:00 and 10:00. This happens if the queue is not
+// new, but was missing from the route at 10:00 because its broker was down.
 func (r *Reader) followRoute() {
 	start := r.cfg.pull.start.ofLaterQueues(time.Now())
 	for {

@@ -182,15 +182,17 @@ func (q *readQueue) waitWhileRemoved(ctx context.Context, epoch int) (waited boo
 // deliverAll decompresses pulled messages and passes them to Poll. It returns false if ctx is canceled. If a body
 // cannot be decompressed, Poll gets an error in place of that message.
 //
-// deliverAll may spread the messages over several calls of Poll. One call gets at most the usual batch size. It also
-// gets no further compressed message if the bodies together would then exceed MaxMessageBytes.
+// deliverAll may spread the messages over several calls of Poll. It leaves a message for the next call in two cases:
+//   - The current call already has 32 messages, the default batch size. This limit does not apply with PullBatch.
+//   - The message is compressed, and its decompressed body would bring the total size of the current call's bodies
+//     above MaxMessageBytes.
 func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	limit, bytes := q.r.cfg.pull.maxBody, 0
 	pulled, most := d.msgs, q.r.cfg.pull.batchSize
 	if q.r.cfg.pull.fixedBatch {
-		// With the option PullBatch(n), do not split the response by the number of messages. It normally has at most n.
-		// It can have more if the broker has stored a producer's batch as one record, and Poll may then return more
-		// than n messages.
+		// With the option PullBatch(n), the pull has asked for only n messages, so there is no need to limit their
+		// number again. The broker may still return more if it has stored a producer's batch as one record. Poll may
+		// then return more than n messages too.
 		most = len(pulled)
 	}
 	part := delivery{q: d.q, epoch: d.epoch}
@@ -244,8 +246,9 @@ func upToEnd(msgs []*Received, end int64) []*Received {
 // retryLater pauses after a failed pull. It returns false if ctx is canceled. failures is the number of pulls that have
 // failed in a row.
 //
-// Before the pause, retryLater passes a permanent error to Poll. It passes any other error only from the second failure
-// on, so a single temporary failure does not reach the application.
+// Before the pause, retryLater decides whether Poll returns err to the application:
+//   - If err is permanent, Poll returns it even after the first failure.
+//   - If err may be temporary, Poll returns it only if at least two pulls in a row have failed.
 func (q *readQueue) retryLater(ctx context.Context, epoch int, err *Error, failures int) bool {
 	// INVALID_PARAMETER is usually a permanent error, but here it may be temporary. A broker also returns it for a
 	// queue that was just removed. Those errors stop when the queue disappears from the route.

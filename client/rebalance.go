@@ -224,11 +224,12 @@ type memberList struct {
 // mayBeIncomplete reports whether a broker's list of the group's members, newIDs, may be too short because the broker
 // has just restarted. A restarted broker lists a member only after that member's next heartbeat.
 //
-// The client cannot see a restart directly, so it goes by the time at which it connected to the broker. The result is
-// true if all of these are true:
+// The client cannot see a restart directly, so it takes a recent reconnection as a sign of one. The result is true if
+// all of these are true:
 //   - A member of the previous list is missing from newIDs.
-//   - The client connected less than registrationTime ago.
-//   - The client had already received a list before it connected. So this is not the connection from its own start.
+//   - The connection to the broker was opened less than registrationTime ago.
+//   - The connection was opened after the client received its first member list. This excludes the connections that the
+//     client opens when it starts.
 func (l memberList) mayBeIncomplete(newIDs []string, connectedAt, now time.Time) bool {
 	return connectedAt.After(l.firstListAt) && now.Sub(connectedAt) < registrationTime &&
 		slices.ContainsFunc(l.ids, func(id string) bool { return !slices.Contains(newIDs, id) })

@@ -415,11 +415,13 @@ func (s *session) checkSilentConn(silent *remoting.Conn) {
 			if conn != silent {
 				continue
 			}
-			// Requests are waiting on conn, but no data has arrived for a while. If conn leads to a broker that seems
-			// to hang, close it unless that broker is still a master:
-			//   - A producer assumes at once that the broker hangs.
-			//   - A consumer or reader assumes so only if a heartbeat gets no response either. A healthy broker also
-			//     sends nothing while pulls wait for new messages.
+			// Requests are waiting on conn, but no data has arrived for a while. Decide whether the broker hangs:
+			//   - A producer assumes at once that it does.
+			//   - A consumer or reader first sends a heartbeat, and assumes a hang only if that gets no response. A
+			//     healthy broker is silent too while pulls wait for new messages.
+			//
+			// If the broker hangs, close conn so that the requests can go to the new master. If the broker is still the
+			// master, the requests have nowhere else to go, so closeUnlessMaster leaves conn open.
 			if !s.names.Has(addr) && (s.roles.producer != "" || !s.responds(conn)) {
 				s.closeUnlessMaster(addr, conn, received)
 			}

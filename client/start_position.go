@@ -50,10 +50,11 @@ func AtTime(t time.Time) Start { return Start{kind: startTime, at: t} }
 func Committed() Start { return Start{kind: startCommitted} }
 
 // maxClockSkew is how far a broker's clock may be behind the client's clock without the client missing messages. It
-// applies to a client with the start position Latest, in a queue that joins the route later.
-//
-// For example, a client starts at 10:00, and a new queue gets a message at 10:05. A broker whose clock is 20 minutes
-// behind stores it with the time 9:45. The client still receives it, because it reads that queue from 9:00.
+// applies if the start position is Latest, and a queue appears while the client is running. The client reads that queue
+// from its own start time minus maxClockSkew. For example:
+//  1. A client starts at 10:00.
+//  2. A new queue gets a message at 10:05. The broker's clock is 20 minutes behind, so it records the time 9:45.
+//  3. The client reads the queue from 9:00, one hour before its start, and so receives the message.
 const maxClockSkew = time.Hour
 
 // ofLaterQueues returns the start position for a queue that joins the route after the client has started, at startedAt.
@@ -65,8 +66,8 @@ const maxClockSkew = time.Hour
 //   - AtOffset(n) would skip the first n messages of a new queue, so it becomes Beginning.
 //   - Any other position stays as it is.
 //
-// For Latest, reading the whole queue could deliver too much. The queue may have a long history, and may have been
-// missing from the route only because its broker was down.
+// Latest does not simply become Beginning, because the queue may not be new. It may have been missing from the route
+// while its broker was down. Beginning would then deliver all its old messages.
 func (s Start) ofLaterQueues(startedAt time.Time) Start {
 	switch s.kind {
 	case startLatest:

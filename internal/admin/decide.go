@@ -112,8 +112,9 @@ func (a *Conn) Decide(
 			if !mustRecord || answered || i < len(brokers)-1 {
 				continue
 			}
-			// No broker in the list could pass the change on to the controllers: each was unreachable, stopping or not
-			// a master. The change must be recorded, so wait until the last broker's group has a master, and try there.
+			// The caller requires that the controllers record the change (mustRecord), and only a master can pass it on
+			// to them. But every broker that this loop has tried was unreachable, stopping or not a master. b is the
+			// last one, so wait until its broker group has a master, and send the change there.
 			resp, err = a.ChangeMaster(ctx, &b, scoped)
 		}
 		answered = true
@@ -165,11 +166,15 @@ const applyGap = 10 * time.Millisecond
 // ChangeAll makes the change in req, such as the creation of a topic, on the given masters. It returns the masters that
 // have applied the change.
 //
-// An entry of masters with an empty Addr stands for a broker group that has no master now. If the controllers have
-// recorded the change, a missing master is not an error, because the group's next master will apply the change.
+// ChangeAll works in two steps:
+//  1. It asks the controllers to record the change in the cluster's shared metadata (see Conn.Decide). Nothing is
+//     recorded if the cluster has no shared metadata, or if the controllers do not answer.
+//  2. It sends the change to each master, and waits until that master has applied it.
 //
-// With includeAbsent, the recorded change also applies to broker groups that the name servers do not list at the
-// moment.
+// An entry of masters with an empty Addr stands for a broker group that has no master now. That is not an error if step
+// 1 has recorded the change, because the group's next master gets the change from the controllers.
+//
+// With includeAbsent, step 1 records the change also for broker groups that the name servers do not list at the moment.
 func (a *Conn) ChangeAll(
 	ctx context.Context, op string, masters []Broker, includeAbsent bool, req *remoting.Command,
 ) ([]Broker, *Decision, error) {

@@ -138,15 +138,15 @@ type needs struct {
 func (n needs) topic(name string) { n.check.Need(n.actions, auth.Topic, []byte(name)) }
 func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(name)) }
 
-// both checks the caller's rights on a topic and on a consumer group.
+// both is a method that checks two rights of the caller: one on a topic, and one on a consumer group.
 //
-// Do not use it for a request that could return another group's retry messages, because the caller could then read them
-// without permission. For example:
+// Do not use this method for a request that could return another group's retry messages, because the caller could then
+// read them without permission. For example:
 //  1. The topic %RETRY%a_b holds the retries of group "a_b", and also the POP retries of group "a" in topic "b".
 //  2. Reading that topic normally needs rights for both groups.
 //  3. The call both("%RETRY%a_b", "a") can succeed without any right for group "a_b".
 //
-// It is safe for a request that returns no messages, such as an acknowledgement.
+// The method is safe for a request that returns no messages, such as an acknowledgement.
 func (n needs) both(topic, group string) {
 	n.check.AsMember([]byte(group))
 	n.topic(topic)

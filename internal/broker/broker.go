@@ -369,9 +369,10 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	// Identify this broker as Goddard in its requests. Other servers recognize Goddard by LanguageGo together with the
 	// default rc.Version.
 	//
-	// This matters when another Goddard server stops. That server then lets this broker close the connection (see
-	// remoting.Server.Shutdown). Otherwise this broker could miss a response, and would not know whether its request
-	// was executed.
+	// A Goddard server that is stopping treats other Goddard servers specially (see remoting.Server.Shutdown). It asks
+	// them to send no new requests, and answers the requests that are already on their way. Without this, it could
+	// close the connection while a request of this broker is on its way. This broker would then get no response, and
+	// would not know whether the request was executed.
 	rc.Language = remoting.LanguageGo
 	b.client = remoting.NewClient(nil, d.Key.Dial, rc)
 	b.registrations = remoting.NewClient(nil, d.Key.Dial, rc)

@@ -125,10 +125,12 @@
 //  2. The topic is created again, the offsets are reset, or the group is deleted. The generation rises, say to 250.
 //  3. The slave passes the offset on to the master, with generation 100. The master ignores it, as 100 is below 250.
 //
-// The current generation is the larger of two stored numbers:
-//   - The topic's settings hold the end offset that the commit log had when the topic was created again.
-//   - offset.Table holds a number for the last reset of the offsets or deletion of the group. That number is max(end
-//     offset of the commit log, highest number in offset.Table) + 1, so it rises even if the log has not grown.
+// Generations are taken from the end offset of the commit log, which grows over time. The current generation is the
+// larger of two numbers:
+//   - The end offset at the time when the topic was created again. This number is stored in the topic's settings.
+//   - The end offset plus 1 at the time when the consumer offsets were last reset, or the group was deleted. This
+//     number is stored in offset.Table. If that table already has an equal or higher number, the new one is the table's
+//     highest number plus 1. So the generation rises even if the log has not grown.
 //
 // The broker registers with each name server on a separate goroutine (package registration), so that a slow name server
 // does not delay the others. Changes that happen during a registration are sent together in the next one. After a

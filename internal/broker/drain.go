@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// routeMargin is how much longer than shutdownWaitTimeSeconds Drain waits for clients. The extra time lets the name
-	// servers learn of the new master, and lets a client's request for the new route complete.
+	// routeMargin is added to the setting shutdownWaitTimeSeconds when Drain waits for clients. The extra time lets the
+	// name servers learn of the new master, and lets a client's request for the new route complete.
 	routeMargin = time.Second
 	// drainInterval is the pause between two calls of HasSlowClients, while Drain waits for clients to move to the new
 	// master.
@@ -57,8 +57,8 @@ func (s *Server) Drain() {
 //     server forwards their requests, and finds the new master at once.
 //   - Tools, which send no heartbeats.
 //
-// The result is false if shutdownWaitTimeSeconds is 0, or if this broker is a slave. A master that has handed over its
-// role in Drain does not become a slave: Role.IsMaster still returns true for it.
+// The result is false if shutdownWaitTimeSeconds is 0, or if this broker is a slave. The result can still be true after
+// Drain has handed the master role to another broker, because Role.IsMaster continues to return true here.
 func (s *Server) HasSlowClients() (found bool) {
 	b := s.Broker()
 	if b.cfg.Load().Stop.Wait == 0 || !b.role.IsMaster() {

@@ -41,8 +41,10 @@ const (
 	properties // the encoded properties of a message
 )
 
-// usualFields lists the header fields that hold names of topics and groups. Most request codes share this one list,
-// because clients differ in which fields they put into a request.
+// usualFields lists the header fields that hold names of topics and groups.
+//
+// Different clients put different fields into the same kind of request. So that no name is missed, most kinds of
+// request are searched for all of these fields.
 var usualFields = map[string]fieldKind{
 	"topic":         topicName,
 	"originTopic":   topicName,
@@ -154,8 +156,9 @@ var requests = map[int32]*entry{
 
 	// These are the requests of administration tools about groups.
 	//
-	// GetConsumerRunningInfo and some others return a consumer's own report of its state. The broker passes that report
-	// on unchanged, so its names include the namespace only if the consumer's names do.
+	// GetConsumerRunningInfo and some others return a report that a consumer has written about its own state. The
+	// broker does not remove the namespace from the topic and group names in that report. The tool sees them exactly as
+	// the consumer has written them.
 	protocol.UpdateAndCreateSubscriptionGroup:     {request: inRequest(fullGroupConfig)},
 	protocol.UpdateAndCreateSubscriptionGroupList: {request: inRequest(fullGroupConfigs)},
 	protocol.DeleteSubscriptionGroup:              inHeader,

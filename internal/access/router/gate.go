@@ -179,12 +179,13 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 			return err
 		}
 	}
-	// fromReplica decides below whether the connection stays open if the user loses a permission. It stays open for a
-	// request that a replica has forwarded, which has the remark ForwardedMark.
+	// fromReplica is true if a replica has forwarded the request. Such a request skips a protection below: its
+	// connection is not closed when the user loses a right.
 	//
-	// A client can forge that remark. Ignore it on requests that any server can serve, such as heartbeats, because
-	// replicas do not forward those. A pull or POP request that has the remark waits for at most one second, so forging
-	// it there gains little.
+	// A replica marks the request by setting req.Remark to ForwardedMark, but a client could do the same:
+	//   - On a request that replicas never forward, such as a heartbeat, the mark is ignored here.
+	//   - On a pull or POP request, the mark also limits long polling to one second. So a user who has lost a right can
+	//     wait for messages for at most one more second.
 	fromReplica := identityInHeader || (forwarded && r.Access.ServedBy != AnyServer)
 	// Some requests run for a long time, such as a long-polling pull. Tell the Guard to watch their connection. If the
 	// user loses a needed right, the Guard ends the request by closing the connection.

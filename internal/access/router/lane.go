@@ -116,8 +116,10 @@ func (l *Lane) submit(r *Router, route *route, x *remoting.Exchange) error {
 	// that floods the lane cannot lock out the others. The busiest connection is the one with the most waiting requests
 	// or, if only MaxBytes is exceeded, the most waiting bytes.
 	//
-	// x itself is refused if its own connection is at least as busy as the average, or nearly as busy as the busiest.
-	// popLargest then returns nil.
+	// In two cases popLargest returns nil, and x itself is refused:
+	//   - The connection of x is at least as busy as the average connection.
+	//   - It is less busy than the average, but only one request (or byte) behind the busiest connection. Refusing a
+	//     request there would only make the two connections swap places.
 	for !full && l.running >= l.cfg.Workers && (l.queue.n >= l.cfg.Capacity || l.queue.bytes+size > l.cfg.MaxBytes) {
 		if j := l.queue.popLargest(x.Conn.ID(), l.queue.n < l.cfg.Capacity); j != nil {
 			refused = append(refused, j)

@@ -82,7 +82,7 @@ type Cutover struct {
 	//  2. An operator runs an undo, which stores a new random id "b" at the mirror.
 	//  3. The cut-over command sends "a" with its next request (protocol.LeadMirrorHeader). The mirror refuses it.
 	undoID string
-	// token is this command's fencing token, which keeps an outdated command from changing the source cluster. The
+	// token is this command's fencing token. It ensures that an outdated command cannot change the source cluster. The
 	// first cut-over has the token 1, its undo has 2, the next cut-over has 3, and so on.
 	//
 	// Run sends the token with its requests to stop storing messages and to redirect clients. After the source has
@@ -356,8 +356,9 @@ func (c *Cutover) Undo(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	// Call unfence once more. A 'goddard mirror promote' that still runs in another process may have made the source
-	// read-only again, or redirected its clients again, while this command waited for the clients.
+	// Make sure once more that the source cluster (the one that the mirror copies) accepts messages and keeps its
+	// clients. A 'goddard mirror promote' may still be running in another process. While Undo slept above, that process
+	// may have made the source cluster read-only again, or redirected the clients to the mirror again.
 	if err := c.unfence(ctx); err != nil {
 		return err
 	}
@@ -381,12 +382,13 @@ func (c *Cutover) Undo(ctx context.Context) error {
 //  4. Run A continues. It must not remove the new fence.
 func (c *Cutover) unfence(ctx context.Context) error {
 	var token int64
-	// Get this undo's fencing token from the mirror. Each later command gets a higher token, so the source can refuse
-	// an outdated one.
+	// Ask the mirror for the fencing token of this run of 'goddard mirror promote --undo'. The token is a number that
+	// grows with each cut-over and each undo. The source cluster refuses a request whose token is lower than one it has
+	// stored, so an outdated run cannot change that cluster.
 	//
-	// The token is ours only if the mirror reports c.undoID as its latest undo. Retry for a while if it reports another
-	// id, because the server that answers may not have received our undo yet. If the id never matches, a later undo has
-	// started, and this one gives up.
+	// The mirror reports the id and the token of the latest undo that it knows. If the id is not c.undoID, retry for a
+	// while, because the server that answers may not know of this run yet. If the id never matches, a later undo has
+	// started, and this run gives up.
 	if err := persist(ctx, func() error {
 		status, err := askMirrorStatus(ctx, c.Mirror.conn, "")
 		if err != nil {

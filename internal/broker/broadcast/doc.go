@@ -33,11 +33,13 @@
 //  4. The client adopts the old member. The broker removes the second member.
 //
 // At an adoption, the broker moves the member's offsets back to the time of the new client's first request. So the new
-// client may get some messages twice, but it misses none. This holds even if the broker has mistaken another process on
-// the same host for a restart. For example:
-//  1. The old client asks for messages just before 10:00:00. Its request waits at the broker.
-//  2. The new client first asks for messages at 10:00:00.
-//  3. A message is stored at 10:00:05. The old client receives it, and then stops.
+// client may get some messages twice, but it misses none.
+//
+// No message is missed even if two consumers run on one host at the same time, and the broker takes them for a restart.
+// The broker can make this mistake if the old client sends no further request after the new client's first one:
+//  1. At 9:59:59, the old client sends its last request. The request waits at the broker for a message.
+//  2. At 10:00:00, the new client sends its first request.
+//  3. At 10:00:05, a message is stored. The old client receives it through the waiting request, and then stops.
 //  4. The new client adopts the member. The broker moves the member's offsets back to 10:00:00.
 //  5. The new client gets the message. This is a duplicate if it also received the message before the adoption.
 //
@@ -54,7 +56,7 @@
 // draining a broker and for retention reads these offsets, so it need not know about members.
 //
 // For each topic, progress.go sets the group's offsets to those of the slowest member that reads the topic. Departed
-// members are left out, so that they cannot keep the group's offsets from advancing.
+// members are left out, because otherwise the group's offsets could not advance.
 //
 // # Switching an existing group to deliver.to=all
 //

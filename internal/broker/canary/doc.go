@@ -43,8 +43,8 @@
 // and in the consumer offsets, so a new master continues where the previous master has stopped.
 //
 // After a lane is deleted, its rules stay stored, because the base must keep skipping the messages that the lane took.
-// Service.RemoveGroup drops these old rules when the user deletes the base group together with its offsets. A lane that
-// the user has not deleted still exists then, so it keeps its rules.
+// When the user deletes the base group together with its offsets, Service.RemoveGroup drops the rules of the deleted
+// lanes. Deleting the base does not delete its other lanes, so those keep their rules.
 //
 // A single background goroutine changes the state of the lanes. The only exception is RemoveGroup, which runs on the
 // goroutine of the request.

@@ -173,11 +173,12 @@ func (h *Reader) recheck(p *attempt) *pullRefusal {
 	return nil
 }
 
-// isMember reports whether the client on conn may pull although rejectPullConsumerEnable is set. consumers holds the
-// members of the client's group, and is nil if there are none.
-//   - In a group without members, no client may pull.
-//   - In a group of pull consumers, a client may pull if it has joined with a heartbeat on conn.
-//   - In a group of push consumers, any client may pull.
+// isMember reports whether the client on conn counts as a member of its consumer group. The setting
+// rejectPullConsumerEnable uses this check to refuse pulls from other clients. consumers holds the group's members. If
+// the group has none, consumers is nil and the result is false.
+//
+// In a group of pull consumers, the client must have joined with a heartbeat on conn. In a group of push consumers,
+// every client counts as a member, because RocketMQ does not apply the setting to such groups either.
 func isMember(consumers *group.Consumers, conn Peer) bool {
 	return consumers != nil && (consumers.Type != protocol.ConsumeActively ||
 		slices.ContainsFunc(consumers.Members, func(c group.Client) bool { return c.Conn.ID() == conn.ID() }))

@@ -15,14 +15,15 @@
 //   - If only the definition has changed, the master copies the definition into its table. The slaves then copy the
 //     table as usual.
 //   - If only the table has changed, the master reports the change to the controllers, which update the definition.
-//   - If both have changed, the master reports its change too, and the change to the definition is overwritten. The
-//     master's change wins because the master has already told a client that this change succeeded.
+//   - If both have changed, the master's table wins, because the master has already told a client that its change
+//     succeeded. The master reports its settings to the controllers, which replace the definition with them.
 //
 // # Terms
 //
 //   - A definition is the entry of a topic or consumer group in the cluster's metadata. See metadata.Definition.
 //   - An agreement is a saved copy of the settings of a topic or consumer group, from the last time when the master and
-//     the cluster's metadata had the same settings. Every broker of the broker group stores the agreements.
+//     the cluster's metadata had the same settings. It also has values that tell a deleted topic from a new one of the
+//     same name (see below). Every broker of the broker group stores the agreements.
 //   - In an import, the controllers take a broker group's existing topics and consumer groups into the metadata. The
 //     master starts an import when its broker group first joins a cluster with controllers. It starts another whenever
 //     the cluster's id changes. If the metadata already has different settings under the same name, the import does not
@@ -44,14 +45,17 @@
 //
 // The master repeats steps 1 and 2 regularly.
 //
-// The master must tell apart two topics with the same name, such as a deleted topic in its table and the re-created
-// topic in the metadata. For this purpose, the topic's agreement holds three values, which the master compares with the
-// current ones:
-//   - The cluster's id ("source" in the code). If the id has changed, the metadata is from another cluster.
-//   - The time of the topic's last deletion, taken from the metadata. If this time has increased, the topic was deleted
-//     again.
-//   - The log position at which the topic began, taken from the broker's table. If this position has increased, the
-//     broker has created the topic again.
+// When the metadata records the deletion of a topic, the master must decide whether to delete its own topic of that
+// name. Its own topic may be a different one. To decide, the master saves three values in each agreement, next to the
+// settings:
+//   - The cluster's id ("source" in the code). If the metadata now comes from an unrelated cluster, the deletion is
+//     about another topic. The master keeps its topic.
+//   - The time of the last deletion that the master has applied. If the metadata shows no later time, the deletion is
+//     not new. The master keeps its topic.
+//   - The log position at which the topic began. If the topic in the master's table begins at a higher position, the
+//     broker has already created it again. The master keeps this new topic.
+//
+// In all other cases, the master deletes its topic.
 //
 // The master deletes a topic only if the metadata explicitly records the deletion. A topic that is merely missing from
 // the metadata stays. A recorded deletion applies only to the old topic, and not to one that was created again under

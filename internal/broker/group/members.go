@@ -116,8 +116,9 @@ func (m *Members) Join(c Client, ms Membership, now time.Time) (known bool) {
 		}
 		// Remove closed connections from the group. There are two ways in which one can be left there:
 		//   - This connection has closed just before the join, so Disconnect ran too early to remove it.
-		//   - The client has moved here from a stopping server, and DisconnectAfter has kept its old connection in the
-		//     group until now.
+		//   - The client used to reach this broker through another Goddard server, which has stopped. DisconnectAfter
+		//     has left the closed connection from that server in the group, so that the client stays a member until it
+		//     joins again.
 		if c.Conn.Closed() {
 			m.Disconnect(c.Conn)
 		} else {
@@ -232,7 +233,7 @@ const (
 //   - The groups and subscriptions of all clients together exceed MembersOptions.MaxSize.
 //   - The client on conn is large: the memory that it already uses, plus size, exceeds smallClient.
 //
-// The second condition keeps a few large clients from locking out the small ones.
+// Because of the second condition, a few large clients cannot lock out the small ones.
 func (m *Members) Full(conn Peer, size int) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -339,8 +339,8 @@ func (t *Table) deleteLocked(name string) uint64 {
 // table's version (RocketMQ's DataVersion).
 func (t *Table) appendLocked(c change) uint64 { return t.stored.AppendLocked(c.at, t.o.Record) }
 
-// waitCommitted blocks until change number n of the journal is on disk and the slaves have it. The string describes the
-// change in error messages.
+// waitCommitted blocks until change number n of the journal is on disk and the slaves have it. The parameter "what"
+// names the change in error messages, for example "settings" or "deletion".
 func (t *Table) waitCommitted(n uint64, what string) error {
 	if err := t.stored.WaitDurable(n); err != nil {
 		return fmt.Errorf("save the %s of a consumer group: %w", what, err)
