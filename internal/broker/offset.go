@@ -207,11 +207,9 @@ func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 		return nil
 	}
 	if !h.state.Recording() {
-		// Respond at once. This broker currently does not use the commit log to store offsets, so there is nothing to
-		// replicate.
-		//
-		// A master switches on the logging of offsets only when it is needed: when a slave first asks for the master's
-		// tables, or when a feature such as POP first saves its state in the log (see State.StartRecording).
+		// Respond at once. This broker has not begun to write offset changes to its commit log, so there is nothing to
+		// replicate. A master begins only when that is needed, for example when a slave connects, or when POP first
+		// saves its state (see State.StartRecording).
 		return okEmpty
 	}
 	if !x.ReplyTo().Oneway() {

@@ -194,7 +194,7 @@ type reply struct {
 	to         remoting.ReplyTo
 	sender     uint64 // the id of the connection that sent the reply
 	result     *produce.Result
-	unfinished atomic.Int32 // how many of the two steps, push and store, have not finished
+	unfinished atomic.Int32 // counts down from 2 as the reply is pushed to the waiting client and stored in the log
 }
 
 // pushed records the outcome of pushing the reply to the client that waits for it. A nil error means success. It does

@@ -365,11 +365,10 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 // startRole brings the broker's tables (topics, offsets and so on) up to date, by replaying the changes that are
 // recorded in the log. It then starts the broker in its initial replication role, such as master or slave.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// b.state.Open replays changes from the log, and may delete a topic and create it again. The topic's consumer
-	// groups must then be reset to the first message of the new topic. The hooks that normally do this are not set yet,
-	// so set a temporary one.
+	// Set a temporary hook that resets consumer groups to the first message when a deleted topic is created again. That
+	// can happen while b.state.Open replays the log, and the broker's normal hooks are not set yet.
 	//
-	// Without it, the reset would come too late, and the groups would get messages twice:
+	// Without the temporary hook, the groups would get messages twice:
 	//  1. The replay creates the topic again, but the offset table still lists the topic as deleted.
 	//  2. The groups consume the new topic.
 	//  3. At the next start, openTables notices that the deleted topic exists, and resets the groups to its beginning.

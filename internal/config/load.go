@@ -149,13 +149,14 @@ func (l *Loaded) Lay(layers ...Layer) error {
 		}
 		for _, s := range layer.Settings {
 			hasField, processWide, err := l.applySetting(layer, s)
-			// A server must not silently ignore a safety feature that Goddard lacks, such as DLedger. So record
-			// settings that ask for one. The server then refuses to start without a flag such as --ignore-setting.
+			// If the setting turns on a safety feature that Goddard lacks, such as DLedger, add it to l.unsupported. A
+			// server must not silently run without such a feature. So it refuses to start, unless the operator accepts
+			// the risk, for example with --ignore-setting.
 			//
-			// There are two exceptions:
-			//   - An admin request must not make the next start fail. So do not record a setting from such a request.
-			//   - If processWide is true, Goddard does support the setting, as an option of the whole process such as
-			//     TLS. So there is nothing to record.
+			// Skip this check in two cases:
+			//   - The setting comes from an admin request. A request must not make the next start fail.
+			//   - applySetting has just applied the setting to the whole process (processWide), as it does with TLS
+			//     options. Such a setting is in effect.
 			isSafetyKey := layer.Source != FromRequest && !processWide && l.trackUnsupported(layer.Source, s)
 			if err == nil && !isSafetyKey && !hasField && !l.warned[s.Key] {
 				l.warned[s.Key] = true

@@ -37,10 +37,11 @@ type names struct {
 
 	// everyTopic is the topic name to use in the access check if an operation can reach any topic. The method
 	// call.everyTopic chooses one of two values:
-	//   - Normally it chooses "". The access check treats the empty name as "all topics of the cluster".
-	//   - For a user who is confined to a namespace such as "test", it chooses "test%", which means all topics of that
-	//     namespace. But it chooses "" if the operation can reach a topic outside the namespace, or if a "deny" entry
-	//     of the user might match a topic inside it.
+	//   - Normally it chooses "", which stands for all topics of the cluster.
+	//   - It chooses "test%" if both the user and the operation are confined to the namespace "test".
+	//
+	// If a "deny" entry of the user might match a topic in the namespace, such as "test%secret", the value is always
+	// "". The access check treats "test%" as the name of a single topic, so it would overlook that entry.
 	everyTopic string
 	confinedTo string // the namespace to which the user is confined, or ""
 }
@@ -54,8 +55,8 @@ func (o *operation) require(k *auth.Check, n names) {
 	topic := func(actions auth.Actions, name string) {
 		isTrace := name == protocol.TopicTrace || name == namespace.Full(n.confinedTo, protocol.TopicTrace)
 		if isTrace && actions == auth.Sub {
-			// Trace messages reveal the message keys and tags of all topics. So require the right to read all topics,
-			// which the empty name stands for.
+			// Trace messages reveal the message keys and tags of all topics, so require the right to read all topics.
+			// An empty topic name means "all topics".
 			name = ""
 		}
 		k.Need(actions, auth.Topic, []byte(cmp.Or(name, n.everyTopic)))
@@ -82,7 +83,7 @@ func (o *operation) require(k *auth.Check, n names) {
 		if protocol.IsRetryTopic(n.Topic) || protocol.IsDeadLetterTopic(n.Topic) || protocol.IsSystemTopic(n.Topic) {
 			// A message in a retry, dead-letter or system topic may be a copy of a message from another topic.
 			// Resending puts the message into that original topic, which can be any topic. So require the right to send
-			// (Pub) to all topics, which the empty name stands for.
+			// (Pub) to all topics. An empty topic name means "all topics".
 			n.Topic = ""
 		}
 		topic(auth.Pub, n.Topic)
@@ -138,7 +139,8 @@ func (o *operation) require(k *auth.Check, n names) {
 //
 // restricted reports whether that check is needed. For most users it is not, because their console role alone decides.
 // It is needed for two kinds of users:
-//   - A user who has authenticated with a secret key. The console checks no role for this user.
+//   - A user who has authenticated with a secret key. Console roles do not apply to this user, so the ACL entries alone
+//     decide.
 //   - A user with a "deny" entry, if access control is on. The entry can forbid something that the role allows.
 func (c *call) caller() (guard *auth.Guard, caller auth.Caller, restricted bool) {
 	stored, _ := c.users.directory.Find(c.user.Name)

@@ -80,11 +80,12 @@
 //   - A delayed duplicate of a request must not change the set without the master's knowledge. So each request carries
 //     counters that only grow, such as the version of the set. State.alter refuses a request whose counters are out of
 //     date, and will therefore refuse its duplicates too.
-//   - If a master asks to remove all its followers, those that still run stay in the set (registry.proposeSet). The
-//     response tells the master which brokers are in the set. Reason: new messages should get a second copy.
-//   - The controllers accept a request to remove all followers even if they keep every follower in the set. Reason:
-//     accepting it increases the version of the set, so its duplicates are out of date. Refusing it would leave the
-//     version unchanged, so a delayed duplicate would still be valid, and could remove the followers later.
+//   - If a master asks to remove all its followers, the controllers remove only those that have failed
+//     (registry.proposeSet). The response tells the master which brokers are in the set. Reason: new messages should
+//     get a second copy.
+//   - If no follower has failed, the members of the set stay the same, but the controllers still increase its version.
+//     Reason: the new version makes all duplicates of the request out of date. Otherwise a delayed duplicate could
+//     arrive later and remove the followers.
 //
 // These decisions concern the election of masters:
 //

@@ -61,11 +61,11 @@ type State struct {
 	// key "groupCount". It expects an int, finds a string, and fails.
 	RefuseOlder string `json:"GroupCount,omitempty"`
 
-	// Format is the highest version of the data format that the servers of the cluster may write. It is set when an
-	// empty cluster is created, and when an upgrade is finished, by an operator or automatically after a delay.
+	// Format is the number of the newest data format that the servers of the cluster may write. It is set when an empty
+	// cluster is created, and when an upgrade is finished, by an operator or automatically after a delay.
 	//
-	// If Format is 0, the limit is version 4 (dataformat.LastAutomatic). Up to that version, a server begins to write a
-	// newer format as soon as a feature needs it, without waiting for an operator.
+	// The formats up to 4 (dataformat.LastAutomatic) are allowed even while Format is 0. A server begins to write one
+	// of these formats as soon as a feature needs it.
 	Format int `json:"dataFormat,omitempty"`
 	// RefuseFormat4 makes old versions of Goddard fail when they load this state. It stops the versions that lack the
 	// field Format, and so know only the data formats up to 4. It is set whenever Format is set.
@@ -124,8 +124,8 @@ type Replica struct {
 	// Suspect is the reason why the broker may have lost messages, or "" if there is none. A broker with such a reason
 	// is not normally elected.
 	//
-	// A broker outside the in-sync set cannot be elected anyway, and must copy all missing messages before it rejoins
-	// the set. So clearSuspects clears the field for such a broker.
+	// clearSuspects clears the field when the broker is outside the in-sync set. The broker cannot be elected then
+	// anyway, and it must copy all missing messages before it rejoins the set.
 	Suspect string `json:"suspect"`
 	// Epoch is the newest epoch that the broker had on its disk when it registered.
 	Epoch int32 `json:"epoch"`
@@ -134,13 +134,13 @@ type Replica struct {
 	// Lease is true if the broker, as master, needs a lease: a permission from the controllers to acknowledge messages
 	// for a limited time. Brokers that run with allAckInSyncStateSet=false need a lease.
 	Lease bool `json:"lease"`
-	// Since keeps a broker that may have lost messages from being the master twice in the same epoch. The broker may be
-	// the master only in epochs higher than Since. For example, Since = 5 prevents this sequence:
+	// Since is an epoch number. The broker may be the master only in higher epochs, so it cannot resume an epoch after
+	// it has lost messages. For example, the value 5 prevents this sequence:
 	//  1. The broker is the master of epoch 5, and writes a message at offset 100. A follower copies it.
 	//  2. The broker loses that message, but continues as the master of epoch 5.
 	//  3. It writes another message at offset 100. The two logs now differ, although epoch and offset are the same.
 	//
-	// Since is set to the group's present epoch in two cases:
+	// The field is set to the group's present epoch in two cases:
 	//   - The broker is added to the group. It could be a former member that has lost its disk.
 	//   - The broker has reported a possible loss of messages (Replica.Suspect), and clearSuspects clears that report.
 	//     The broker's log may still be incomplete at that time.
@@ -156,8 +156,8 @@ type Node struct {
 	NameServer bool `json:"nameServer"`
 }
 
-// MaxGroups is the highest allowed value of State.GroupCount. So a cluster in which every server runs every broker
-// group has at most this many groups.
+// MaxGroups is the highest allowed value of State.GroupCount, the number of broker groups in a cluster in which every
+// server runs every group.
 const MaxGroups = 16
 
 // ServerGroups returns the names of the broker groups that every server runs if State.Placement is nil. The list begins

@@ -38,7 +38,7 @@ const (
 	// unreachableAfter limits how long producers wait for followers that send heartbeats, but copy nothing. After this
 	// time, the controllers let the master remove these followers from the in-sync set.
 	//
-	// It is longer than strandedAfter, so that the controllers first try another master:
+	// The controllers should first try another master, so unreachableAfter is longer than strandedAfter:
 	//  1. At 0 s, the followers stop copying.
 	//  2. At 4 s (strandedAfter), the controllers replace the master.
 	//  3. At 10 s (unreachableAfter), if the followers still copy nothing, the new master continues alone.
@@ -82,8 +82,9 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trustTimeouts bool) (
 	if master == nil || e.Epoch != g.Epoch || e.SetEpoch != g.SetEpoch || !slices.Equal(e.InSync, []int64{g.Master}) {
 		return nil
 	}
-	// Keep no followers if the master runs with allAckInSyncStateSet=false (master.Lease). Such a master does not wait
-	// for the whole in-sync set, so keeping followers in the set would not protect the messages.
+	// Let the master remove all followers from the in-sync set if it runs with allAckInSyncStateSet=false
+	// (master.Lease). Such a master does not wait for the whole set, so keeping followers in the set would not protect
+	// the messages.
 	if master.Lease {
 		return nil
 	}
@@ -125,8 +126,11 @@ func (l *Liveness) noteLoneRequest(now time.Time, g *Group) {
 	}
 }
 
-// stalled returns how long the followers of a group have copied nothing from their master. This time is measured only
-// while the master is asking to remove all followers from the in-sync set. At other times, stalled returns 0.
+// stalled returns how long the followers of a group have copied nothing from their master. The controllers use the
+// result to decide when to replace the master, or to let it continue alone.
+//
+// A master that has lost contact with its followers asks repeatedly to continue without them. The controller measures
+// the followers' progress at each of these requests. If there is no recent request, stalled returns 0.
 func (l *Liveness) stalled(now time.Time, g *Group) time.Duration {
 	m := l.lone[g.Name]
 	if m == nil || m.epoch != g.Epoch || now.Sub(m.lastRequest) > loneRequestWait {
@@ -166,9 +170,9 @@ func (reg *registry) proposeSet(e *Alter, arrived time.Time, done func(Result)) 
 		reg.view.mu.Unlock()
 	}
 	if len(kept) > 0 && now.Sub(arrived) < loneRequestWait {
-		// The master asks to remove its followers from the in-sync set, which is allowed only if they have failed. They
-		// still seem to run, but they may have crashed a moment ago. So do not answer the master yet, and check the
-		// followers again after a pause.
+		// The master asks to remove all its followers from the in-sync set. New messages would then have only one copy,
+		// so the controllers agree only if the followers have failed. Some still seem to run, but may have crashed a
+		// moment ago. So do not answer the master yet, and check the followers again after a pause.
 		//
 		// The first pause is only 1 ms, because producers are waiting, and a crash is usually noticed within
 		// milliseconds. Later pauses grow, up to one raft tick (50 ms).
@@ -176,13 +180,14 @@ func (reg *registry) proposeSet(e *Alter, arrived time.Time, done func(Result)) 
 		time.AfterFunc(pause, func() { reg.consensus.call(func() { reg.proposeSet(e, arrived, done) }) })
 		return
 	}
-	// The master may have asked to remove followers that are still running (kept). Put them back into the requested
-	// in-sync set, so that new messages still get a second copy. Then let the request succeed. The response tells the
-	// master which brokers are really in the set.
+	// The list "kept" holds the followers that the master wants to remove, but that still run. Leave them in the
+	// in-sync set, so that new messages still get a second copy. The response tells the master which brokers are in the
+	// set.
 	//
-	// Refusing the request would be unsafe, because a delayed duplicate of it could later remove the followers without
-	// the master's knowledge. A successful request increases the version of the set (SetEpoch), which makes all its
-	// duplicates invalid.
+	// Do not refuse the request instead. Only a successful request increases the version of the set (SetEpoch), which
+	// makes its duplicates invalid. After a refusal, this could happen:
+	//  1. A delayed duplicate of the request arrives when the followers seem to have failed.
+	//  2. The controllers accept it, and remove the followers without the master's knowledge.
 	e.InSync = append(e.InSync, kept...)
 	reg.proposer.propose(Event{Alter: e}, func(r Result) {
 		if r.Err == nil {

@@ -11,23 +11,14 @@
 // # Terms
 //
 //   - An own setting is one that an operator has set on this broker, for example with a flag or in a file. The broker
-//     keeps this value even if the master has another one. See "Exceptions" below.
+//     keeps this value even if the master has another one. For the exception, see "Light message queues" below.
 //   - An inherited setting is one that no operator has set on this broker. The broker uses the value that it last
 //     copied from a master. If it has copied none, it uses the default.
-//   - A removed setting was an own setting at an earlier start of this broker, but the operator no longer sets it.
 //
 // Before an operator makes a replica or a mirror the master, its own settings are compared with the master's values:
 //   - A more generous limit than the master's, such as a longer retention time, is accepted.
 //   - Any other difference is reported. "goddard cluster elect" still elects the replica. "goddard broker promote" and
 //     "goddard mirror promote" need the flag "--accept-loss settings".
-//
-// In a group with controllers, a removed setting returns to its default only when no broker sets it any more:
-//  1. An operator removes the setting, for example by leaving out its flag, and restarts the broker.
-//  2. The broker reads the old value from its file config/dataSettings.json, and treats the setting as inherited.
-//  3. The master regularly asks all brokers of the group for their own settings. If all answer, and none lists this
-//     setting, the master restores the default.
-//
-// A master without controllers skips steps 2 and 3. If it restarts without the flag, it uses the default at once.
 //
 // A replica reads its master's settings with the request GET_BROKER_CONFIG, which Java brokers and earlier releases
 // answer too. The replica sends this request:
@@ -37,15 +28,27 @@
 //
 // RocketMQ does not copy settings between brokers. Each of its brokers uses only its own configuration file.
 //
-// # Exceptions
+// # Removed settings
+//
+// If an operator removes an own setting in a group with controllers, the setting does not return to its default at
+// once. For example:
+//  1. A broker has run with a flag for messageDelayLevel. An operator restarts it without that flag.
+//  2. The broker finds the old value in its file config/dataSettings.json, and keeps it as an inherited setting.
+//  3. The master regularly asks all brokers of the group for their own settings. If all answer, and none lists
+//     messageDelayLevel, the master restores the default.
+//
+// A master without controllers skips steps 2 and 3. If it restarts without the flag, it uses the default at once.
+//
+// # Light message queues
 //
 // If enableLmq or enableMultiDispatch is on at the master, the replica switches it on too, even against its own
 // setting. The replica needs it to build its queues from the copied log.
 //
-// A low storage limit (config.StorageLimits) on the master must not make the replicas delete their messages early too.
-// So a replica never lowers such a limit below the default. For example, the default of fileReservedTime is 72 hours.
-// If an operator lowers it from 100 to 24 hours on the master only, the replicas lower it from 100 to 72 hours. A
-// replica whose value is already below the default, such as 48 hours, keeps that value.
+// # Storage limits
 //
-// This protection applies only to replicas. A mirror inherits the master's value, here 24 hours.
+// A low storage limit (config.StorageLimits) on the master must not make the replicas delete their messages early too.
+// For example, the default of fileReservedTime is 72 hours, and an operator sets 24 hours on the master only:
+//   - A replica that had 100 hours lowers its value, but stops at the default of 72 hours.
+//   - A replica that had 48 hours, which is already less than the default, keeps 48 hours.
+//   - A mirror gets no such protection, and uses 24 hours.
 package inherit

@@ -53,9 +53,10 @@ type Options struct {
 	// ReadsLite reports whether a consumer group reads lite topics, which are small streams inside a parent topic. It
 	// is called with locks held, and must not block. A nil function means false.
 	//
-	// Most consumers keep offsets in memory. So when a topic is deleted, the table remembers which groups have read it,
-	// and makes them start at offset 0 if the topic is created again. Consumers of lite topics keep no offsets. So when
-	// a lite topic is deleted, the table does not remember a group for which ReadsLite returns true.
+	// The table uses it when a topic is deleted. An ordinary consumer keeps its offset in memory, say 500. If the topic
+	// is created again, that consumer would skip the first 500 new messages. So the table remembers the consumer's
+	// group, and later resets it to offset 0. Consumers of lite topics keep no offsets in memory, so the table need not
+	// remember their groups when a lite topic is deleted.
 	ReadsLite func(group string) bool
 
 	// AllowJournal decides how the table saves its changes. If it returns nil, or is nil, the table may append them to
@@ -122,8 +123,10 @@ type Table struct {
 	commits                        atomic.Int64 // the number of commits since the table was opened
 	// pendingResets is the number of offset resets that no consumer has received yet.
 	pendingResets atomic.Int64
-	rewinds       rewinds     // recent offset resets that the consumer of a queue may have missed
-	dirty         atomic.Bool // true if the table has a change that the file lacks
+	// rewinds remembers recent resets to an earlier offset. A consumer that was disconnected during such a reset may
+	// come back and pull at its old offset. The broker then tells it about the reset (see rewind.go).
+	rewinds rewinds
+	dirty   atomic.Bool // true if the table has a change that the file lacks
 
 	// writing guards the fields below, and is held while the offset file is written. That can take long, because the
 	// write first waits for Options.Sync to make the stored messages durable.
@@ -131,9 +134,8 @@ type Table struct {
 	file    *statefile.Table
 	// saving holds the changed entries that are being written to the offset file at this moment.
 	saving atomic.Pointer[[]*entry]
-	// savingAt is the value that the field logOffset will get if the current write of the offset file succeeds. Both
-	// fields are positions in the commit log, where the broker also logs changes of consumer offsets. The offset file
-	// stores this position, so that a restarted broker replays only the changes that were logged after it.
+	// savingAt is the commit log position that is being written into the offset file. The file will contain all offset
+	// changes that were logged before this position, so a restarted broker replays only the later ones.
 	savingAt int64
 	// logOffset is the position in the commit log up to which the offset file on disk is current. The file contains
 	// every change of this table that was logged before this position.
@@ -227,8 +229,8 @@ func (e *entry) strayLocked(queueCount int32) (n int) {
 // commit sets the committed offset of a queue. It returns false, and changes nothing, if e has been removed from the
 // table. The caller must then look up the entry again and repeat the commit.
 //
-// With bumpRevision, a changed offset also increases the entry's revision number. That is how the POP service notices
-// the changes that it has not made itself.
+// If bumpRevision is true and the offset changes, commit increases the entry's revision number. The POP service watches
+// that number to notice commits by others. So it passes false for its own commits, and all other callers pass true.
 func (e *entry) commit(t *Table, queue int32, offset int64, bumpRevision bool) bool {
 	e.mu.Lock()
 	if e.gone {
@@ -360,8 +362,8 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 // RemoveGroup removes all offsets of a consumer group, and reports whether there were any. The removal is on disk after
 // the next Flush.
 //
-// Set hasMembers if consumers of the group are still connected. The table then goes on protecting these consumers from
-// skipping messages in a topic that is deleted and created again. For example:
+// Set hasMembers if consumers of the group are still connected. They have offsets in memory, so the table must still
+// reset them to 0 if a deleted topic is created again. For example:
 //  1. A consumer reads the topic "orders" up to offset 500, and keeps that offset in memory.
 //  2. An operator deletes the topic and the group. The consumer keeps running, and so auto-creates the group again.
 //  3. The operator creates "orders" again.

@@ -67,9 +67,10 @@ func (s *Service) cancelStalePolls(ctx context.Context) error {
 
 // expirer is the background task that retries unacknowledged messages. Other comments call it the expiry task.
 //
-// When the invisible time of a popped message ends, the expirer copies the message to the retry or dead-letter topic.
-// Only when the copy is in the log does it remove the lease, which marks the message as unacknowledged. So a crash
-// cannot lose the message.
+// The broker keeps a record, called a lease, for each message that is popped but not acknowledged. When the message's
+// invisible time ends, the expirer takes two steps, in an order that loses nothing in a crash:
+//  1. It copies the message to the retry or dead-letter topic.
+//  2. When the copy is in the log, it removes the lease.
 type expirer struct {
 	*Service
 	// earlierCopies caches what copiedBefore has found in each retry or dead-letter queue: the messages that an earlier
@@ -78,11 +79,11 @@ type expirer struct {
 	// The inner map leads from a copy's PreparedOffset, which identifies the original message, to the time at which the
 	// copy was stored.
 	earlierCopies map[copyQueue]map[int64]int64
-	// wasReset holds the queues of %RETRY%GROUP in which an operator has reset the group's offset.
+	// wasReset holds the queues of the topic %RETRY%GROUP in which an operator has reset the group's offset.
 	//
-	// That topic holds the retries of pull consumers. When a group uses POP, the expirer forwards them to the group's
-	// POP retry topics (see forward.go). It normally skips a message that an earlier master has forwarded. In these
-	// queues it does not, because the operator wants the messages delivered again.
+	// POP consumers do not read %RETRY%GROUP, so the broker copies its messages to the group's POP retry topics (see
+	// forward.go). To avoid duplicates, the broker normally skips a message that was already copied before a restart or
+	// failover. But a reset asks for a second delivery, so the broker skips nothing in a queue that was reset.
 	wasReset map[key]bool
 	// unconfirmed prevents duplicates when messages are copied from %RETRY%GROUP to the group's POP retry topics (see
 	// forward.go). For example:
@@ -362,12 +363,11 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		limit -= maxMemberProperty
 	}
 	if len(m.Properties) > limit {
-		// The properties are too large, so drop the two that were just added: the time of the first pop and the group's
-		// name.
+		// The properties are too large, so drop the two that were just added: PropFirstPopTime and PropOriginGroup.
 		//
-		// Drop PropRetryTopic too, or the POP consumers might never get this retry. POP and pull consumers can share a
-		// retry topic. There, retry.Filter assumes that a message belongs to the pull consumers if it has
-		// PropRetryTopic but no group name.
+		// Also drop PropRetryTopic, which names the message's original topic. If it remained without PropOriginGroup,
+		// retry.Filter would mistake the message for a retry of a pull consumer. In a retry topic that POP and pull
+		// consumers share, the POP consumers would then never get the message.
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	deadLetter := x.deadLetter

@@ -31,8 +31,10 @@ func (n name) base() string {
 	return group
 }
 
-// groupExists reports whether the consumer group in n exists. In a broadcasting group (deliver.to=all), n.group can be
-// the internal name of one member. Then both the group and that member must exist.
+// groupExists reports whether the consumer group n.group exists.
+//
+// In a broadcasting group (deliver.to=all), each member needs its own offsets, so the broker tracks each member as a
+// separate, internal group. If n.group is such an internal group, both the real group and the member must exist.
 func (s *Service) groupExists(n name) bool {
 	return s.hasGroup(n.base()) && (n.base() == n.group || s.d.Broadcast.Label(n.group) != "")
 }

@@ -45,11 +45,11 @@ type queue struct {
 	// reading is a mutex that a pop holds while it reads messages from the store and moves the cursor past them. It
 	// keeps two pops from taking the same messages.
 	reading vsync.Mutex
-	// contendedSince limits how long pops wait for the mutex q.reading when their messages are in tiered storage.
-	// Without a limit, one slow read from tiered storage could block the goroutines that also serve local messages.
+	// contendedSince is the time at which pops began to wait for another pop's read from tiered storage, or nil. The
+	// reading pop holds q.reading, and sets this field to nil when it is done.
 	//
-	// The first pop that has to wait stores the current time here. When that time is more than maxContention ago, the
-	// waiting pops give up on this queue. The pop that holds the mutex sets the field to nil when its read is done.
+	// Tiered storage can be slow, and each waiting pop occupies a goroutine that could serve other requests. So the
+	// waiting pops give up on this queue after 250 ms (maxContention).
 	contendedSince atomic.Pointer[time.Time]
 	seen           observed
 	// users is the number of pops that are using this queue at this moment.
@@ -130,11 +130,11 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 		return nil, true
 	case q.locked(d, now):
 		for l := range q.leases.from(0) {
-			// If the oldest unacknowledged message has no retries left, have the expirer check this queue now. The
-			// queue is blocked until the expirer moves that message to the dead-letter topic.
+			// If the oldest unacknowledged message has no retries left, it blocks the queue until a background task
+			// moves it to the dead-letter topic. Make that task check this queue now.
 			//
-			// This matters after an operator has lowered the group's retry limit. The expirer may have checked the
-			// message under the old limit, and would not look at it again.
+			// This matters after an operator has lowered the group's retry limit. The task may have checked the message
+			// under the old limit, and would not look at it again.
 			if l.visibleAt <= now && l.exhausted(d.retries) {
 				t.checkBy(q, now)
 			}
@@ -294,11 +294,12 @@ type expiry struct {
 	deadLetter bool
 }
 
-// ended returns the work that is due because invisible times have ended by the time now:
-//   - list holds up to limit messages to copy to a retry or dead-letter topic. The caller must pass each one to
+// ended finds the popped messages whose invisible time is over. The argument "now" is the current time. There are two
+// results:
+//   - "list" holds up to limit messages to copy to a retry or dead-letter topic. The caller must pass each one to
 //     table.finish or table.postpone.
-//   - ordered holds the ordered queues that may be able to deliver again. The caller must wake the pops that wait for
-//     them.
+//   - "ordered" holds the checked queues that are consumed in order. Such a queue delivers nothing while one of its
+//     messages is invisible. It may be able to deliver now, so the caller must wake the pops that wait for it.
 func (t *table) ended(now int64, limit int, maxRetries func(group string) int32) (list []expiry, ordered []*queue) {
 	for len(t.active) > 0 && t.active[0].checkAt <= now && len(list) < limit {
 		q := t.active[0]

@@ -159,12 +159,11 @@ func (h *Sender) startSlot(
 	return declined
 }
 
-// sharesAppend reports whether the message may be appended together with others, in one call of the store. Only
-// ordinary messages may, and not delayed, transactional or deduplicated ones, for example. A shared call has two
-// limits:
-//   - If the store refuses one message, it refuses them all.
-//   - The store returns only the queue offset of the first message. So the others must get the following offsets in the
-//     same queue.
+// sharesAppend reports whether the message may be appended together with others, in one call of the store.
+//
+// The store refuses all messages of a call if it refuses one. It also returns only the first message's queue offset, so
+// the messages must get consecutive offsets in one queue. Because of these two limits, the result is false for messages
+// that need special handling, such as delayed, transactional or deduplicated messages.
 func (s *sending) sharesAppend() bool {
 	m := &s.message
 	redirected := m.Topic != s.topic.TopicName

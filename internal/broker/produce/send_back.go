@@ -105,9 +105,11 @@ func (h *Sender) repeatWindow(to redelivery.Target) time.Duration {
 	if to.Level == 0 {
 		return deadLetterRepeatWindow
 	}
-	// A consumer may ask twice for a retry of the same message. The first request has scheduled a retry, for example in
-	// 10 s. During these 10 s, ignore further requests, because that retry is still to come. A later request may report
-	// a new failure, for example after a rebalance has delivered the original message again.
+	// A consumer may ask twice for a retry of the same message. Suppose that the first request schedules a retry in 10
+	// s:
+	//   - Within these 10 s, ignore a second request, because the retry is still to come.
+	//   - After these 10 s, accept a second request, because it may report a new failure. For example, a rebalance may
+	//     have delivered the original message again.
 	//
 	// Subtract 1 ms, because store times are rounded down to whole milliseconds, so the retry can be due that much
 	// early.

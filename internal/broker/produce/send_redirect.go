@@ -46,10 +46,11 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	// Ignore the property WAIT=false in a send to a retry topic, and always wait for the disk and the slaves. After the
 	// response, the consumer commits an offset past the failed message, so a lost retry would be a lost message.
 	//
-	// Retries can have WAIT=false by accident:
-	//  1. A consumer asks for a retry. As in RocketMQ, the broker stores the retry with WAIT=false.
-	//  2. The consumer fails to process the retry too. It sends the message to the retry topic itself, with all the
-	//     properties that it has received.
+	// Such a send can have WAIT=false by accident:
+	//  1. A consumer fails to process a message, and sends the request CONSUMER_SEND_MSG_BACK, which is not handled
+	//     here. As in RocketMQ, the retry that this request creates has the property WAIT=false.
+	//  2. The consumer receives that retry, and fails again.
+	//  3. This time it uses an ordinary send to the retry topic, and copies all properties, including WAIT=false.
 	s.message.NoWait = p.noWait && !s.topic.IsRetry()
 	s.half = p.transaction && !(s.req.ReconsumeTimes > 0 && level > 0)
 	if s.half {

@@ -64,11 +64,11 @@ func illegalTime(c *TimerSettings) error {
 // RecallTime returns the time to put into the recall handle of a timed message. A client uses the handle to cancel the
 // message.
 //
-// The broker groups timed messages by due time into intervals, called slots. It uses the time in the handle to find the
-// message's slot, so that time must lie inside the slot.
+// The broker groups timed messages by due time into intervals, called slots. It finds the message's slot from the time
+// in the handle, so that time must lie inside the slot.
 //
-// For example, a slot covers the times 1001 to 2000. The argument is then 1000, the value of the property TIMER_OUT_MS
-// (see timer.SlotOf), and the result is 1001.
+// A slot is identified by the last millisecond before it (see timer.SlotOf), so RecallTime adds 1. For example, slot
+// 1000 covers the times 1001 to 2000, and RecallTime(1000) is 1001.
 func RecallTime(slot int64) int64 { return slot + 1 }
 
 // writeTimed addresses a timed message to rmq_sys_wheel_timer, the system topic in which it waits until it is due. It

@@ -146,12 +146,15 @@ func (s *sending) writeHalf() (drop func(name []byte) bool) {
 
 // notStoredHalf reports whether the broker removes the named property from a half message before storing the message.
 //
-// The delay level is removed for the sake of a Java broker that may later run on this store. A Java broker would never
-// deliver a half message that has a delay level.
+// A Java broker may later start on this store, and would never deliver a half message that has a delay level. So the
+// delay level is removed.
 //
 // PropCheckTimes and PropPreparedQueueOff are removed so that a client cannot overwrite another client's half message.
-// When a Java broker checks a transaction, it stores a copy of the half message with these two properties. At its
-// start, Goddard uses each such copy in place of the half message with the same id. A client that could store the
+// When Goddard starts, it assumes that a half message with PropCheckTimes comes from this sequence:
+//  1. A Java broker ran on this store before Goddard.
+//  2. It checked a transaction, and stored a copy of the half message with these two properties.
+//
+// Goddard therefore uses such a message in place of the half message with the same id. A client that could store the
 // properties could forge a copy.
 func notStoredHalf(name []byte) bool {
 	switch string(name) {

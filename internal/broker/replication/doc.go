@@ -38,13 +38,14 @@
 //     A becomes the master at offset 100, and gets no messages. Starting an epoch writes nothing to the log, so when B
 //     replaces A, B's epoch begins at 100 too. A's epoch has no records, so dropping it loses nothing.
 //
-//   - When a replica moves to another server, pace.go limits the speed of the copy. The limit controls how fast the
-//     replica's lag shrinks, not how many bytes it receives. For example, with a limit of 10 MB/s and producers that
-//     send 20 MB/s, the replica receives 30 MB/s. Reason: at 10 MB/s in total, it would never catch up.
+//   - When a replica moves to another server, pace.go limits how fast it catches up with the master. New messages do
+//     not count against the limit. For example, with a limit of 10 MB/s and producers that send 20 MB/s, the replica
+//     receives 30 MB/s. Reason: at 10 MB/s in total, it would never catch up.
 //
-//   - A master assumes that it is cut off from the cluster (Replica.Isolated) after these steps. First, a follower
-//     stops responding. Second, the master asks the controllers to remove that follower from the in-sync set, and gets
-//     no answer. Third, the master's lease (a time-limited right to act as master) has expired.
+//   - A master refuses sends while it seems to be cut off from the cluster (Replica.Isolated). Reason: another broker
+//     may have become the master. Three conditions must all hold. First, a follower has stopped responding. Second, the
+//     controllers do not answer the request to remove that follower from the in-sync set. Third, the master has no
+//     valid lease (a time-limited right to act as master).
 //
 //   - Answered heartbeats do not convince a master that it is still connected to the cluster. It relies on the answer
 //     to its request to change the in-sync set instead. Reason: any controller answers heartbeats, even one that is

@@ -41,9 +41,10 @@
 // A new master also finds out which delayed and timed messages the old master has already delivered, so that it does
 // not deliver them again. State.Lead and redelivery.FindDelivered implement this step.
 //
-// To deliver a delayed message, the master appends a copy of it to the log. The master saves its delivery progress in a
-// separate file, but only after the slaves have confirmed the copy. Saving earlier could lose the message:
-//  1. The master appends the copy, and saves progress that counts the message as delivered.
+// To deliver a delayed message, the master appends a copy of it to the log. A file outside the log records which
+// delayed messages are delivered. The master updates that file only after the slaves have confirmed the copy. Updating
+// it earlier could lose the message:
+//  1. The master appends the copy, and records in the file that the message is delivered.
 //  2. Another broker is elected before the slaves have the copy.
 //  3. The former master truncates the unconfirmed end of its log, which removes the copy.
 //  4. The former master's file still counts the message as delivered. If that broker becomes the master again with this
@@ -61,11 +62,12 @@
 // Only a master can serve some requests, such as sends. Another broker that receives such a request can forward it to
 // the master. The code is in forward.go.
 //
-// A replaced master that is still in the in-sync set forwards only oneway requests. A request that needs a response
+// After an election, the replaced master keeps running for a moment before it is closed and opened again as a slave. If
+// it is still in the in-sync set, it forwards only oneway requests during that time. A request that needs a response
 // would hang:
 //  1. The replaced master forwards a send to the new master.
 //  2. The new master waits until all in-sync replicas have copied the message.
-//  3. The replaced master is one of these replicas, but it copies nothing until it has been reopened as a slave.
+//  3. The replaced master is one of these replicas, but it copies nothing until it has become a slave.
 //
 // # Decisions
 //
@@ -113,6 +115,6 @@
 //   - A slave keeps track of the pending transactions (transaction/follow.go). Reason: as a new master, it must accept
 //     commits and rollbacks at once.
 //
-//   - A slave keeps no index of timed messages, because it does not need one to take over quickly. As a new master, it
-//     builds the index and delivers timed messages at the same time (timer/progress.go).
+//   - A slave keeps no index of timed messages. Reason: the missing index does not delay a failover. A new master
+//     already delivers timed messages while it builds the index (timer/progress.go).
 package role

@@ -71,11 +71,11 @@ type failover struct {
 	noRoom atomic.Bool
 
 	// Each field below limits how often one kind of fault is logged.
-	unreachable faultlog.Fault // The controllers cannot be reached.
-	foreign     faultlog.Fault // A controller that this broker contacts belongs to another cluster.
-	disk        faultlog.Fault // The disk of this master does not work.
-	kept        faultlog.Fault // Producers must wait, because the controllers keep slow followers in the in-sync set.
-	unelected   faultlog.Fault // This master has resigned, but no other master was elected.
+	unreachable faultlog.Fault // logs that the controllers cannot be reached
+	foreign     faultlog.Fault // logs that a contacted controller belongs to another cluster
+	disk        faultlog.Fault // logs that this master's disk does not work
+	kept        faultlog.Fault // logs that sends wait for slow followers that the controllers keep in the in-sync set
+	unelected   faultlog.Fault // logs that this master has resigned, but no other master was elected
 
 	// ready is closed when the controllers have admitted the broker to its broker group.
 	ready chan struct{}
@@ -234,8 +234,9 @@ func (f *failover) open(
 	return nil
 }
 
-// saveReopening writes to config/replica.json what a reopened broker must still know after a crash:
-//   - at which offset to truncate the log, if e asks for a truncation,
+// saveReopening saves in config/replica.json why the broker was closed and opened again within its running process. A
+// crash then cannot make the broker forget these parts of e:
+//   - the offset at which to truncate the log, if e asks for a truncation,
 //   - why messages may have been lost, if e reports a possible loss. An example is a damaged log.
 func (f *failover) saveReopening(e *ReopenError) error {
 	change := func(s *replication.Saved) {
@@ -538,11 +539,11 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	// Do not become the master if a change is missing from this broker's tables (topics, offsets and so on). The other
 	// brokers copy the master's tables, so the whole group would lose that change.
 	//
-	// Become the master anyway if the controllers have elected this broker despite its warning, for example because an
-	// operator forced the election. That requires both of these conditions:
-	//   - The broker warned of missing data when it registered (f.suspect is set).
-	//   - The broker has not copied all tables from a master since it was opened (WasComplete is false). A change that
-	//     goes missing after such a copy is not covered by the earlier warning.
+	// There is one exception. A broker can warn the controllers of missing data when it registers (f.suspect). If they
+	// elect it anyway, for example because an operator forces them to, it accepts the role.
+	//
+	// The exception ends once the broker has copied all tables from a master (WasComplete). A change that is missing
+	// after that copy is a new loss, of which the controllers were not warned.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}

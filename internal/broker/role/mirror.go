@@ -72,7 +72,8 @@ func (f *failover) describeMirror(b *registration.Broker) {
 	}
 }
 
-// mirrorPhase returns how far this broker's cluster, a mirror, has taken over from the source cluster that it copies:
+// mirrorPhase returns the current phase of the mirror to which this broker belongs. A mirror is a cluster that copies
+// another cluster, the source, and can replace it. The phases are:
 //   - protocol.MirrorFollowing: the mirror only copies the source.
 //   - protocol.MirrorForwarding: the mirror also serves clients, and forwards their writes to the source.
 //   - protocol.MirrorPromoted: the mirror has taken over, but this broker has not registered with the controllers yet.
@@ -99,11 +100,11 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// Have the request signed with the mirror's credentials for the source cluster. router.Signer skips requests
-		// with the remark ForwardedMark, so clear the remark.
+		// The sender of this request has the cluster key, so it is one of the mirror's own servers, such as the gRPC
+		// endpoint. That server has already checked the rights of its client. Only for such a sender is it safe to sign
+		// the forwarded request with the mirror's credentials for the source cluster.
 		//
-		// This is safe only because the caller has the cluster key. Such a caller is one of the mirror's own servers,
-		// such as the gRPC endpoint, and has already checked the rights of its client.
+		// Clear the remark, because router.Signer does not sign a request whose remark is ForwardedMark.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

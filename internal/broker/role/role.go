@@ -432,9 +432,10 @@ type ReopenError struct {
 	//  1. An operator stops the brokers of a group, and edits topics.json on each of them. The edits may differ.
 	//  2. Each broker notices at its start that the file has changed. For now it uses the old content, from its second
 	//     copy of the file.
-	//  3. The broker asks the others whether their topics.json has changed too. If one of them says no, the broker
-	//     rejects the edit.
-	//  4. If a majority of the group, including this broker, has a changed file, the broker reopens with UseEdits.
+	//  3. The broker asks the others whether their topics.json has changed too. Some may be down and not answer.
+	//  4. If any broker answers no, the edit is rejected.
+	//  5. If all answers are yes, the broker counts them, and adds one for itself. If that is a majority of the group,
+	//     it closes and opens again with UseEdits.
 	//
 	// See inventory.Options.UseEdits.
 	UseEdits bool

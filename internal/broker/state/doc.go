@@ -44,8 +44,8 @@
 //   - What must be removed with a topic or a consumer group (Dependents, RemoveTopic, RemoveGroup)? See
 //     State.RemoveTopics and State.RemoveGroup.
 //   - How does the table drop only a topic's messages below a given log offset (RemoveBefore)? This is needed when a
-//     replica group learns late that the cluster has deleted the topic. The messages that the group has accepted since
-//     the deletion must stay. See State.RemoveBefore.
+//     master learns late that a topic was deleted and created again. Its newer messages may belong to the new topic, so
+//     they must stay. See State.RemoveBefore.
 //
 // Add a table after the tables that it depends on. State handles the tables in the order of the calls of State.Add when
 // it copies them, when the broker becomes the master, and when it closes them.

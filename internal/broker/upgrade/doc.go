@@ -4,8 +4,8 @@
 // Package upgrade decides when the upgrade of a broker group is finished, which means that the group may write new data
 // formats and can no longer be rolled back.
 //
-// Until then, the group uses no data format newer than dataformat.LastAutomatic, so that the previous version can still
-// read its data.
+// Data formats are numbered. Until its upgrade is finished, a group writes no format above 4
+// (dataformat.LastAutomatic), so that the previous version of Goddard can still read its data.
 //
 // When an upgrade counts as finished depends on how the broker group was created:
 //
@@ -17,8 +17,8 @@
 //     controller.
 //
 //   - A new broker group without controllers also begins with a finished upgrade. It is new if its master starts on an
-//     unused data directory. The master still keeps the old data format until a record needs a newer one, so that Java
-//     slaves can copy its log for as long as possible.
+//     unused data directory. The master is then allowed to write the newest format, but moves to a higher format only
+//     when a record needs it. This lets Java slaves copy its log for as long as possible.
 //
 //   - Copied data keeps its upgrade status (finished or unfinished). A slave gets the status from its master. A mirror
 //     gets it from the source cluster. A restored store gets it from the backup.

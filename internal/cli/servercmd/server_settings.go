@@ -158,14 +158,13 @@ func (f *serverFlags) setRoleDefaults(s *settings, r roles) {
 }
 
 // layers returns one config.Layer for each source of settings, except for the changes that admin requests have made at
-// run time. The layers come in two lists:
-//   - below has a lower priority than the run-time changes. It includes the configuration file.
-//   - above has a higher priority than the run-time changes. It holds the environment, the flags and finally the
-//     overrides.
+// run time. A later source overrides an earlier one, so the caller must apply them in this order:
+//  1. The first result, "below", which includes the configuration file.
+//  2. The changes made at run time.
+//  3. The second result, "above", which holds the environment, the flags and finally the argument "overrides".
 //
-// So the caller must first apply the result "below", then the run-time changes, and then the result "above".
-//
-// overrides holds the settings in which an additional broker differs from the server's first broker, such as the port.
+// The argument "overrides" holds the settings in which an additional broker differs from the server's first broker,
+// such as the port.
 func (f *serverFlags) layers(
 	s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, overrides []config.KV,
 ) (below, above []config.Layer, err error) {
@@ -419,9 +418,9 @@ func (f *serverFlags) layersAbove(
 	}
 	layers := []config.Layer{listen, env, namedByEnv, set, named}
 	if r.nameServer && r.broker {
-		// The name server and the broker both have the settings bindAddress and listenPort, but cannot share an
-		// address. So add layers that apply only to the name server, with the values of --listen and
-		// --nameserver-listen.
+		// The name server needs another port than the broker in the same process. So it ignores the general settings
+		// bindAddress and listenPort, and gets its own values here. Its port comes from --nameserver-listen. Its host
+		// comes from that flag too, or from --listen if that flag names no host.
 		listen.Only = s.node.NameServer
 		nameServer := config.Layer{Source: config.FromDefault, Only: s.node.NameServer}
 		if flags.Changed("nameserver-listen") {

@@ -11,6 +11,8 @@
 //
 // # Terms
 //
+//   - A server is one Goddard process. It can run several brokers, each in a different broker group. Brokers report
+//     measurements, but Judge rates whole servers.
 //   - A symptom is a measurement that points to a fault. Some results are always symptoms, such as failed disk reads.
 //     Others, such as slow disk syncs, are symptoms only if they are much worse than at the other brokers of the broker
 //     group.
@@ -32,9 +34,9 @@
 //   - The Meter times the real writes to the log, and makes no test writes. Reason: a server with traffic has real
 //     writes to measure. On a server without traffic, a slow disk delays no client, and test writes would only keep the
 //     disk from being idle.
-//   - If the followers of a master lag, Judge may rate the master's server as impaired. The usual cause is a slow
-//     network link at that server.
-//   - If two servers each have a master with lagging followers within the same minute, Judge blames neither server.
-//     Reason: the cause is probably high load, and replacing the masters would not help. This rule does not end a
-//     probation early: a server that is already impaired stays so until its probation ends.
+//   - If a master runs on server A and its followers lag, Judge may rate A as impaired. The usual cause is a slow
+//     network link at A.
+//   - If the followers of a master on server B also lag within the same minute, Judge blames neither A nor B. Reason:
+//     the cause is probably high load, and replacing the masters would not help. A server that is already impaired
+//     still stays so until its probation ends.
 package health
