@@ -26,16 +26,16 @@ import (
 // A controller elects the master of each broker group. If a controller runs in the same process, the name server
 // compares its routes with the elected masters. If a route has the wrong master or none, the name server tries to get
 // the correct route, or else to send the client to another name server:
-//  1. It delays route queries, to give the missing brokers time to register.
-//  2. If the brokers do not register, it answers with the routes that it has, and then closes the client's connection.
+//  1. It delays route queries, to give the elected masters time to register.
+//  2. If they do not register, it answers with the routes that it has, and then closes the client's connection.
 //  3. The client sends its next query to another name server.
 //
 // The name server still answers in step 2 because it may be the only one that is running. An outdated route is then
 // better than none.
 
 const (
-	// queryWait is the longest time that a client's query waits for a missing broker to register. The name server must
-	// answer before Java clients give up, which they do after 3 s.
+	// queryWait is the longest time that a client's query waits for a broker to register, such as a newly elected
+	// master. The name server must answer before Java clients give up, which they do after 3 s.
 	queryWait = 2 * time.Second
 	// outdatedTime is how long the name server tolerates a wrong or missing master in its routes. After that time, it
 	// treats its routes as outdated, and sends its clients to another name server. The delay keeps an ordinary election
@@ -107,7 +107,8 @@ func (s *Server) SetMasters(masters Masters) {
 
 // compare compares the route table with the masters that the controllers have elected. It answers two separate
 // questions:
-//   - Should route queries wait? wait is true if a missing broker is expected to register soon.
+//   - Should route queries wait? wait is true if a broker is likely to register soon, for example just after the
+//     controllers have elected a new master.
 //   - Should clients ask another name server? If so, outdated is the reason. Otherwise it is nil.
 func (m *masterCheck) compare() (wait bool, outdated error) {
 	m.mu.Lock()
@@ -161,9 +162,9 @@ type comparison struct {
 	//
 	// A group that is not in the route table at all is counted in comparison.absent instead.
 	noMaster string
-	// absent counts the broker groups that the controllers know, but that are not in the route table at all. Queries
-	// wait only briefly for such a group, and the routes do not become outdated because of it. The group may never
-	// register here: it may use other name servers, or may no longer exist.
+	// absent counts the broker groups that the controllers know, but that are not in the route table at all. Such a
+	// group may never register here: it may use other name servers, or may no longer exist. So the name server delays
+	// route queries only briefly for such a group, and does not send clients to another name server because of it.
 	absent int
 }
 
@@ -188,12 +189,13 @@ func (t *routeTable) compare(masters map[string]string) (c comparison) {
 	return c
 }
 
-// query returns the router.Route for a request that reads the route table, such as a client's route query. The
-// router.Route calls the given handler through a wrapper, which adds these steps:
-//   - It records the connection as a client's connection, for closeClients.
-//   - It delays the request for at most queryWait if a missing broker is expected to register soon.
-//   - It adds protocol.OutdatedField to the response if the routes are outdated. The field tells the client that
-//     another name server may have newer routes.
+// query wraps the handler of a request that reads the route table, such as a client's query for a topic. The result is
+// ready to be registered with package router. The wrapper adds these steps to the handler:
+//   - It records that the connection belongs to a client, for closeClients.
+//   - It delays the request for at most queryWait if a broker is likely to register soon, for example just after the
+//     controllers have elected a new master.
+//   - It adds protocol.OutdatedField to the response if this name server's routes may be outdated. The field tells the
+//     client that another name server may have newer routes.
 //
 // The wrapped handler can delay a request too, by returning router.ErrWouldBlock. The wrapper then calls it again at
 // intervals of pollEvery, until it returns a response or another error.

@@ -234,9 +234,9 @@ func (r *redirect) ask(req *remoting.Command) *remoting.Command {
 		return router.RefusalOf(fmt.Errorf("pass the query on to %s: %w", r.To, err))
 	}
 	body := resp.Body
-	// Convert the route to RocketMQ's old JSON dialect if the client is older than 4.9.4. This name server has
-	// forwarded the client's query to another cluster, but with its own version number. So that cluster has answered in
-	// standard JSON, which such a client cannot read.
+	// A client older than 4.9.4 cannot read a route in standard JSON, so convert the route to RocketMQ's old JSON
+	// dialect. The other cluster has answered in standard JSON because it did not see the client's version: the
+	// forwarded query carries the version of this name server.
 	if req.Code == protocol.GetRouteInfoByTopic && req.Version < protocol.V4_9_4 &&
 		req.Fields.Text("acceptStandardJsonOnly") != "true" {
 		var data protocol.TopicRouteData

@@ -57,9 +57,10 @@
 //   - A planned stop begins with a drain: the server keeps serving while clients move to other servers (drain.go).
 //     Reason: a load balancer needs time to notice the stop, and remoting clients find a new master only at their next
 //     route refresh.
-//   - By default, a server drains if it usually runs behind a load balancer (Config.UsuallyBalanced). That is a server
-//     with extra ports for clients (Config.Listeners), or a gRPC endpoint without a broker. A master also drains if it
-//     hands over its role while RocketMQ's remoting clients are connected directly to it. Other servers do not drain.
+//   - By default, only two kinds of servers always drain: a server with extra ports for clients (Config.Listeners), and
+//     a gRPC endpoint without a broker. These are the kinds that operators put behind a load balancer
+//     (Config.UsuallyBalanced). Any other server drains only if it runs a master that another broker will replace, and
+//     RocketMQ's remoting clients are connected directly to that master.
 //     Reason: a drain helps only if clients can move, and the clients of a single server cannot.
 //   - With or without a drain, requests in progress get up to 700 ms to finish. Reason: a single server should end
 //     within a second, and acknowledged messages are on disk anyway.

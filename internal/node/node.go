@@ -156,12 +156,12 @@ type node struct {
 	// ownID identifies this server to the other servers. It is the id of the server's controller. If the server runs no
 	// controller, it is a random number.
 	ownID         int64
-	memberAtStart bool // the server already belonged to a cluster when it started
+	memberAtStart bool // the server belonged to a cluster when it started, and did not have to join
 	// joinedEarlier is true if the controller's files show that the server has been in a cluster before. The server can
 	// then start even if its metadata files are damaged, because the cluster has a copy of the metadata.
 	//
-	// Usually memberAtStart has the same value. But if the controller has to join its cluster again, for example
-	// because its state file is damaged, only joinedEarlier is true.
+	// joinedEarlier is true even if the server has lost its membership and must join the cluster again, for example
+	// because the controller's state file is damaged.
 	joinedEarlier bool
 	// joinFailures limits the rate of the log lines about servers that could not join this one.
 	joinFailures faultlog.Fault

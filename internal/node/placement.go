@@ -35,8 +35,9 @@ const (
 // MostPlacedGroups returns how many broker groups a cluster can have if each group has the given number of replicas.
 func MostPlacedGroups(replicas int) int { return controller.MostPlacedGroups(replicas) }
 
-// removalPoll is the time between two checks whether this server's removal from the cluster is complete. The checks
-// begin when all brokers have moved away. The server stops when the removal is complete.
+// removalPoll is how often a server that is being removed from the cluster checks whether the removal is complete. The
+// checks begin once the server's own brokers have all moved to other servers. When the removal is complete, the server
+// stops.
 const removalPoll = 500 * time.Millisecond
 
 // storedBrokers finds the message stores on this server's disk, and returns a list of instance ids for each store. An
@@ -66,11 +67,12 @@ func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 	return stores
 }
 
-// serverReport returns what this server's controller reports about the server to the other controllers: its broker
-// group, its rack, and one instance id for each of its stores (see storedBrokers).
-//
-// group is the setting brokerName. If brokerName is not set, pass protocol.AnyGroup, which lets the controllers choose
-// the names of this server's brokers.
+// serverReport returns the description of this server that its controller sends to the other controllers:
+//   - Group is the argument group. Pass the setting brokerName. If that is not set, pass protocol.AnyGroup, which lets
+//     the controllers choose the names of this server's brokers.
+//   - Rack is the name of the server's rack.
+//   - Stores lists the message stores on the server's disk, one for each broker. A store is identified by the random id
+//     with which its broker last registered at the controllers (see storedBrokers).
 func (n *node) serverReport(group string) protocol.ServerReport {
 	var admitted []string
 	for _, instances := range storedBrokers(n.cfg.Env.FS(), n.cfg.Broker) {
@@ -82,8 +84,9 @@ func (n *node) serverReport(group string) protocol.ServerReport {
 // assigned reports whether the controllers choose the brokers that this server runs. That is the normal case for a
 // server with a controller and a broker.
 //
-// A server can also run one fixed broker group of its own. It does so if its brokerName is not the name of the
-// cluster's first broker group. assigned then returns false.
+// The exception is a server whose setting brokerName differs from that of the cluster. For example, the cluster was
+// created with brokerName=broker-a, and this server has brokerName=payments. The server then runs only a broker of the
+// group "payments", and assigned returns false.
 func (n *node) assigned() bool {
 	return n.controller != nil && n.cfg.Broker != nil && n.inServerGroup()
 }
@@ -99,8 +102,8 @@ func (n *node) waitForAssignment(ctx context.Context) (a controller.Assignment, 
 		case <-n.failed:
 			return a, false
 		case <-n.clusterChanges:
-			// This loop has taken a signal that the node's main loop, followChanges, needs too. So send the signal
-			// again when this function returns.
+			// The cluster's servers or broker groups have changed. The node's main loop, followChanges, waits on the
+			// same channel and must learn of the change too. So send on the channel again when this function returns.
 			defer n.clusterChanged()
 		}
 	}
@@ -258,8 +261,8 @@ func (n *node) copying(group string) func() (moving bool, rate int64) {
 
 // wasRemoved reports whether 'goddard cluster remove' has finished removing this server from the cluster.
 //
-// A removal first moves all brokers away from the server, and is complete some time later. During that time, wasRemoved
-// returns false and sets a timer, so that it is called again after removalPoll.
+// A removal first moves this server's brokers to other servers, and is complete some time later. During that time,
+// wasRemoved returns false and sets a timer, so that it is called again after removalPoll.
 func (n *node) wasRemoved(ctx context.Context) bool {
 	if !n.assigned() || len(n.brokers) > 0 {
 		return false

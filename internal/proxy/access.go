@@ -75,6 +75,9 @@ var ofMember = callRights{"Sub on the group; a producer needs no right", func(k 
 
 // rightsOfCalls maps the name of a gRPC method to the rights that a caller needs. A method that is not listed is
 // refused for clients. Only the servers of the cluster may call it.
+//
+// Some descriptions mention "the topic of the stored message". Such a method needs the right on two topics: the one
+// that the request names, and the one to which the stored message really belongs.
 var rightsOfCalls = map[string]callRights{
 	"QueryRoute":                      onTopic(auth.Pub|auth.Sub, "Pub or Sub on the topic"),
 	"RecallMessage":                   onTopic(auth.Pub, "Pub on the topic"),

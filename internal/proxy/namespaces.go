@@ -48,8 +48,7 @@ func withNamespace(ctx context.Context, headers metadata.MD) context.Context {
 //   - The call's header. The Node client sometimes sets only this header.
 //   - The field ResourceNamespace of each topic and group in the request. The Rust client sets only this field.
 //
-// If the request names two different namespaces, the result name holds the first, and the result conflicting holds the
-// other. Otherwise conflicting is "".
+// The second return value is normally "". If the request names two different namespaces, namespaceOf returns both.
 func namespaceOf(ctx context.Context, req any) (name, conflicting string) {
 	name, _ = ctx.Value(namespaceKey{}).(string)
 	eachResource(req, func(r **pb.Resource, _ resourceKind) {

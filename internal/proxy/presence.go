@@ -101,8 +101,11 @@ func (p *presence) run(ctx context.Context, interval time.Duration) {
 	}
 }
 
-// wanted computes which topics and clients the proxy must currently report to each broker. The key of the result is the
-// broker's address.
+// wanted returns what each broker should know about this proxy's gRPC clients now. The map key is the broker's address.
+// A broker needs to know two things:
+//   - Which of its topics the clients send to, so that it can send the transaction checks for these topics to the
+//     proxy.
+//   - Which clients use its topics, so that it can show them as members of their producer or consumer groups.
 func (p *presence) wanted(ctx context.Context) map[string]*announcement {
 	wanted := map[string]*announcement{}
 	at := func(b *remote) *announcement {

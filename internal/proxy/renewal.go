@@ -56,8 +56,10 @@ func (h *handles) add(clientHandle string, d delivery) {
 // resume makes the proxy extend a message's invisible time regularly. It stores r under the receipt handle that the
 // client has.
 //
-// Call resume for a newly delivered message, or to undo handles.take. For example, the proxy takes a message out before
-// it acknowledges the message. If the broker cannot be reached, resume puts the message back.
+// Call resume for a newly delivered message, or to undo h.take. For example:
+//  1. A client acknowledges a message, so the proxy calls h.take to stop extending the invisible time.
+//  2. The proxy cannot reach the broker to pass the acknowledgement on.
+//  3. The proxy calls resume, so that the message stays invisible while the client tries again.
 func (h *handles) resume(clientHandle string, r *renewal) {
 	r.mu.Lock()
 	r.stopped = false
@@ -71,10 +73,10 @@ func (h *handles) resume(clientHandle string, r *renewal) {
 }
 
 // take makes the proxy stop extending a message's invisible time. clientHandle is the receipt handle that the client
-// has for the message. There are two results:
-//   - The delivery identifies the message in further requests to the broker. It has the newest receipt handle, which
-//     may differ from clientHandle.
-//   - The *renewal is needed only to undo the call, by passing it to h.resume.
+// has for the message.
+//
+// Use the first return value to identify the message in further requests to the broker. It holds the newest receipt
+// handle, which may differ from clientHandle. To undo take, pass the second return value to h.resume.
 //
 // If h does not have the message, take returns fallback and nil.
 func (h *handles) take(clientHandle string, fallback delivery) (delivery, *renewal) {

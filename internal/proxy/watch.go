@@ -81,8 +81,9 @@ type watch struct {
 // notifier is a function that asks a master whether it has messages. It sends a notification request in the background,
 // and calls w.notified when the request has ended. There are two kinds of requests:
 //   - With longPoll, the master holds the request until it has a message or the poll times out.
-//   - Without longPoll, the master responds at once. The proxy sends this kind as its first request to a master, unless
-//     it begins with a pop. It also sends this kind after an error, to test whether the master is alive.
+//   - Without longPoll, the master responds at once. The proxy sends this kind after an error, to test whether the
+//     master is alive. It also sends this kind as a first contact: when the first ReceiveMessage call pops from one
+//     master, each other master of the topic gets such a request.
 //
 // A master does not know a new consumer group before the group's first request. So a request without longPoll also does
 // what a first pop would do: it makes the master set the offsets at which a new group starts to read.
@@ -141,8 +142,8 @@ type watches struct {
 	byKey map[watchKey]*watch
 }
 
-// join returns the watch for the ReceiveMessage call r, and creates the watch if it does not exist yet. A watch lets
-// all calls that wait for the same messages share their long polls at the brokers.
+// join lets the ReceiveMessage call r share its long polls at the brokers with all other calls that wait for the same
+// messages. It returns the *watch that holds these shared long polls, and creates one if none exists yet.
 func (all *watches) join(r *receiving, notify notifier) (*watch, error) {
 	key := watchKey{group: r.pop.ConsumerGroup, topic: r.pop.Topic, ordered: r.pop.Order}
 	if r.lite {
@@ -260,11 +261,14 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 	return claimed, nil
 }
 
-// pause returns the backoff for a master whose recent requests have failed or found no messages. When the proxy next
-// asks this master whether it has messages, it lets at least this time pass before it acts on the result. That prevents
-// a busy loop, for example if the master keeps reporting messages that a pop does not find.
+// pause returns the backoff for a master whose recent requests have failed or found no messages. The backoff prevents a
+// busy loop, for example if the master keeps reporting messages that a pop does not find.
 //
-// The first 4 such requests in a row cause no backoff. The fifth causes 2 ms, the sixth 4 ms, and so on up to 256 ms.
+// The proxy still asks the master at once whether it has messages, and the backoff counts from that moment. For
+// example, with a backoff of 8 ms and a response after 1 ms, the proxy waits 7 ms more before it pops.
+//
+// The first 4 failed or empty requests in a row cause no backoff. The fifth causes 2 ms, the sixth 4 ms, and so on up
+// to 256 ms.
 func (w *watch) pause(s *source) time.Duration {
 	const usualMisses = 4
 	switch {
@@ -350,8 +354,9 @@ func (w *watch) stalled(s *source) {
 // notified is called when the proxy has asked a master whether it has messages, and that request has ended. err is nil
 // if any response has arrived, even an error response. It is non-nil after a timeout, for example.
 //
-// Every response allows a pop at the master. The content of the response is not needed, because the pop returns the
-// messages, or the master's reason for refusing.
+// To avoid useless pops, ReceiveMessage calls normally wait for this response before they pop from the master. After
+// any response, notified lets one waiting call pop. The content of the response does not matter, because the pop itself
+// returns the messages, or the master's reason for refusing.
 func (w *watch) notified(s *source, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -129,8 +129,8 @@ func (c *Copier) appendAgain(from, end int64, damagedOffsets []int64) error {
 //
 // If an error occurs, the returned size is the number of bytes that were appended before the error.
 //
-// A follower may receive messages before the settings of their topic. AppendReplicated creates a queue only if
-// Topics.TopicExists returns true. So on a follower, that method must return true for a topic that is not known yet.
+// On a follower, Topics.TopicExists must return true even for a topic that is not known yet, because messages may
+// arrive before the settings of their topic. Otherwise AppendReplicated would create no queue for these messages.
 func (c *Copier) AppendReplicated(offset int64, data []byte) (size int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -182,8 +182,11 @@ func (c *Copier) beginAt(offset int64) error {
 // parseCopies validates the complete records in a piece of the master's log. It describes each record in
 // Copier.entries, and returns the total size of these records.
 //
-// parseCopies stops early before an invalid record, and before a record that may belong to a re-created queue (see
-// mayRecreateQueue). The caller appends the records parsed so far, and then calls parseCopies again for the rest.
+// parseCopies may stop early. The caller then appends the records parsed so far, and calls parseCopies again for the
+// rest. There are two kinds of records before which parseCopies stops:
+//   - An invalid record.
+//   - A record with queue offset 0 whose queue already exists here. The master may have deleted that queue and created
+//     it again. The follower can detect this only after it has appended all earlier records (see mayRecreateQueue).
 func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 	c.entries = c.entries[:0]
 	fileSize := c.cfg.Load().LogFileBytes

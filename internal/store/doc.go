@@ -78,9 +78,9 @@
 // checksums are verified when a consumer's read loads a record from the log files. Large records that go directly from
 // the file to the socket (ReadRequest.InPlace) skip this check.
 //
-// With SYNC_FLUSH or replication, the store writes a field checksum to its file as soon as the record is stored. So
-// after the process is killed, recovery can verify even the newest records. A store with ASYNC_FLUSH and no replication
-// writes the checksums later, in the background.
+// With SYNC_FLUSH or replication, the store writes a record's field checksum to the checksum file as soon as the record
+// is stored. So after the process is killed, recovery can verify even the newest records. A store with ASYNC_FLUSH and
+// no replication writes the checksums later, in the background.
 //
 // Recovery normally takes the first invalid record as the end of the log, because a crash can leave the last write
 // incomplete. But if the record is known to have been written completely, it was damaged later. Recovery then skips the

@@ -290,7 +290,9 @@ func (q *queue) acceptsLMQOffset(physicalOffset, offset int64) bool {
 	// example, the first pass reads the newest part of the log, and starts the queue at offset 100. The second pass
 	// reads the older part, and must still be able to add offset 3.
 	//
-	// Accept an offset beyond the end of the queue only if lost messages can explain the gap.
+	// An offset beyond the end of the queue means that messages are missing. For example, 10 are missing if the queue
+	// expects offset 20 and gets 30. Accept that offset only if 10 records would fit into the log between the queue's
+	// last record and this one.
 	return q.Layout() == consumequeue.Simple && (offset < q.Start() || q.isPlausibleGap(physicalOffset, offset))
 }
 

@@ -213,7 +213,7 @@ type search struct {
 	ctx        context.Context
 	key        string
 	tags       bool
-	maxCount   int // is the maximum number of messages of one topic
+	maxCount   int // limits the matches returned for each topic; one query can search several topics
 	begin, end int64
 	before     int64 // is a physical offset; only messages below it are searched
 

@@ -161,7 +161,7 @@ func (x *reading) run() {
 		end = x.q.EndNumber()
 	}
 	files := int32(0)
-	// fileEnd is the index of the first unit (entry) of the next queue file.
+	// A consume queue is stored in several files. fileEnd is the index of the first entry after the file being read.
 	fileEnd := int64(0)
 	for n := first; n < end; {
 		if n >= fileEnd {
@@ -220,8 +220,9 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 		}
 		offset, next := u.Offsets(n + int64(done))
 		if next <= x.r.Offset {
-			// Skip an entry that lies before the requested offset. This happens only in a batch queue, after a read
-			// error in UnitNumber's search for the first entry. UnitNumber then falls back to the start of the queue.
+			// Skip an entry that lies before the requested offset. This happens only in a batch queue, where a read
+			// must first search for the entry that holds the requested offset. If that search fails with a read error,
+			// the read begins at the start of the queue instead.
 			done++
 			continue
 		}

@@ -153,13 +153,14 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 			rank[a.Server == self]-rank[b.Server == self],
 		)
 	})
-	// Prefer this server as the master, because the clients are already connected to it. While a cluster is a mirror,
-	// its routes send clients to the leader of its controllers, which is this server.
+	// Prefer this server as the master, because the clients are already connected to it. A mirror's routes send clients
+	// to the leader of the mirror's controllers, which is this server.
 	//
-	// Without --force, this choice loses no data, even if another server has a longer log. A log holds both messages
-	// and records of state changes, such as a committed offset. If the request FinishMirror succeeds, this server has
-	// all messages of the cluster that it copies, and also that cluster's current state. So the longer log has no
-	// additional messages, only state changes whose result this server already has.
+	// Choosing this server loses no data, even if another server of the mirror has a longer log. When FinishMirror
+	// succeeds, this server has all messages and the current state of the source cluster. The longer log can only have
+	// extra records of state changes, such as offset commits, whose result this server already has.
+	//
+	// With --force, FinishMirror can succeed although data is missing. So in that case, keep the choice made above.
 	if first.Server != self && !p.request.Force {
 		again, cancel := context.WithTimeout(ctx, lastServerWait)
 		defer cancel()

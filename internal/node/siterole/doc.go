@@ -17,8 +17,9 @@
 //
 // # When a site ignores the flag
 //
-// Normally, a site is demoted if it starts with a --mirror flag that names its own mirror, and that mirror has been
-// promoted. But a leftover flag can cause the same situation by accident:
+// The flag --mirror names the site to copy from. An operator also uses it to demote a site: after the mirror has been
+// promoted, the operator restarts the old source with a --mirror flag that names the promoted site. But a leftover flag
+// can look the same by accident:
 //
 //  1. Site A starts as a mirror, with a --mirror flag that names site B.
 //  2. Site A is promoted, and serves the clients. Nobody removes the flag, so it is now a leftover flag.

@@ -27,11 +27,11 @@ const (
 	// protobuf's generated decoder. For a large request, the two decoders are almost equally fast, because both spend
 	// most of their time on the message body.
 	maxUsualBytes = 32 << 10
-	// maxUsualEntries is the maximum number of keys that decodeUsualSend accepts in a message, and also the maximum
-	// number of user properties.
+	// maxUsualEntries limits which messages the fast decoder, decodeUsualSend, handles. A message with more keys than
+	// this, or with more user properties than this, goes to protobuf's slower generated decoder instead.
 	//
-	// With so few entries, decoding fits into the 4 KiB that the proxy reserves for every request on top of the
-	// request's size. So decodeUsualSend needs no extra pass to estimate its memory.
+	// With so few keys and properties, decoding fits into the 4 KiB that the proxy reserves for every request on top of
+	// the request's size. So the fast decoder does not have to estimate first how much memory it will need.
 	maxUsualEntries = 24
 )
 

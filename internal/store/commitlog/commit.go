@@ -37,8 +37,8 @@ func (l *Log) Commit() {
 			return
 		}
 		if !l.writing.TryLock() {
-			// Usually another Commit holds the lock, and writes these records in its next round. Other holders of the
-			// lock, such as Drain, do not. So tickLoop must try again.
+			// If another Commit holds the lock, it will write the waiting records. But the lock may be held by a method
+			// such as Drain, which would leave them unwritten. So schedule a new call of Commit in the background.
 			l.scheduleCommit()
 			return
 		}
@@ -156,10 +156,9 @@ func (l *Log) writeFailed(g *group, err error) {
 	l.mu.Unlock()
 	// Erase the bytes that the failed write may have left in the file.
 	//
-	// Do not erase a batch that ends at or below l.reappendEnd, because that would lose messages. Its records were
-	// stored before a restart, and the failed write was only writing the same bytes again. The store repeats such
-	// writes so that the log treats the records as new. The log hides new records from consumers until the followers
-	// confirm them.
+	// There is one exception. After a restart, a replicated store writes its newest records a second time, to the same
+	// offsets (the documentation of package store explains why). These records end at l.reappendEnd. If such a write
+	// fails, the file still holds the records from before the restart. Erasing them would lose messages.
 	nothingWritten := errors.As(err, new(prepareError))
 	if !nothingWritten && g.end > l.reappendEnd {
 		l.leftoverEnd = g.end

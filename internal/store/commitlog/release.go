@@ -48,10 +48,11 @@ type Release struct {
 // The records wait in batches (type group), as they were written. Log.finishBatch adds one batch at a time, and the
 // batches leave in the same order. The Release policy says how long they wait.
 type releaser struct {
-	// direct is true if a written batch becomes readable at once, and skips the list of batches that wait for followers
-	// (groups). This needs two conditions:
+	// direct is true if a written batch becomes readable at once, without waiting for followers. This needs two
+	// conditions:
 	//   - The Release policy is the zero value, under which nothing waits for followers.
-	//   - No batch is left in the list from an earlier policy. A new batch must not become readable before older ones.
+	//   - No batch is still waiting because of an earlier policy. A new batch must not become readable before older
+	//     ones.
 	direct   atomic.Bool
 	bytes    atomic.Int64 // is the total size in bytes of the waiting batches
 	requests atomic.Int32 // is the number of requests whose records are in the waiting batches
@@ -303,7 +304,8 @@ func (r *releaser) setAlarmLocked() {
 // calls it. The effect depends on the Release policy:
 //   - Normally, senders that have waited for Release.Timeout get FlushSlaveTimeout, and their records become readable.
 //   - With Release.Keep, these senders get the same status, but their records stay unreadable.
-//   - With Release.Failed, all waiting senders get that error, however short their wait was.
+//   - If the field Release.Failed holds an error, all waiting senders get ServiceNotAvailable with that error, however
+//     short their wait was.
 func (l *Log) onTimeout() {
 	r := &l.releaser
 	r.mu.Lock()

@@ -49,9 +49,9 @@ func (l *Log) writeLoop() {
 			} else {
 				l.writePending()
 			}
-			// With followers, each write costs a round trip to them. So pause before the next write, to collect more
-			// records for it. The call of Done only computes the length of the pause. The pause itself happens in the
-			// call of Wait at the top of this loop.
+			// With followers, each write costs a round trip to them. So it is better to pause before the next write,
+			// and collect more records for it. Compute the length of that pause here. The pause itself happens at the
+			// top of this loop.
 			if l.releaser.waits() {
 				groups.Done(began, took, max(waiting, l.waitingRequests()))
 			}
@@ -131,8 +131,9 @@ const largeGroup = 256
 //
 // The caller holds Log.writing, which keeps the batches in log order.
 func (l *Log) finishSyncedBatch(g *group) {
-	// Batches must become readable in log order. So if the goroutine deliverLoop has not finished an earlier batch yet,
-	// send this batch to deliverLoop too, even if it is small.
+	// Pass the batch to the goroutine deliverLoop in two cases, and otherwise finish it here:
+	//   - The batch is large, and other records are waiting for the next sync.
+	//   - deliverLoop has not finished an earlier batch yet. Batches must become readable in log order.
 	if l.undelivered.Load() == 0 && (l.waiting.Load() == 0 || len(g.entries) < largeGroup) {
 		l.finishBatch(g)
 		return

@@ -54,8 +54,9 @@ type Options struct {
 	// Undelivered returns the physical offset of the first message that the broker itself still has to deliver, such as
 	// a delayed message. The function may be nil if there are no such messages.
 	//
-	// Expiry alone does not remove the log file with that message, or any later file. Lack of space can, unless
-	// Options.Free tells the cleaner to keep the file.
+	// The cleaner keeps the log file with that message, and all later files, even after they have expired. It removes
+	// such a file only if space is short. Even then the broker can make the cleaner keep the file, to copy the
+	// undelivered messages out of it first (see Options.Free).
 	Undelivered func() int64
 	// Free is a callback that asks the broker to copy undelivered messages, such as delayed ones, to the end of the
 	// log. The cleaner calls it before removing a log file that holds such messages. The argument is the physical
@@ -157,9 +158,9 @@ type round struct {
 	// earlyEnd is the physical offset up to which log files may be removed before they expire. It caches the result of
 	// Options.MayRemoveEarly, and is nil until this round has called that function.
 	earlyEnd *int64
-	// earlyCause is the reason for which this round last wanted to remove a log file before it expired: the store was
-	// too large (CauseSize), or the disk was too full (CauseDisk). How many files may be removed depends on that
-	// reason. So if the reason changes, the round calls Options.MayRemoveEarly again.
+	// earlyCause says why space was short when earlyEnd was computed: the store was too large (CauseSize), or the disk
+	// was too full (CauseDisk). earlyEnd is the limit for removing unexpired log files, and can differ between the two
+	// causes. So the cleaner computes earlyEnd again if the cause changes.
 	earlyCause Cause
 }
 

@@ -93,8 +93,8 @@ const roomMargin = 2
 //   - diskSpaceCleanForciblyRatio, above which the store removes unexpired messages. This setting counts only if
 //     Config.CleanForcibly is true.
 //
-// Several brokers may share one disk, and the check protects them too. If this log filled the disk, they would also
-// refuse new messages or remove unexpired ones.
+// The check also protects other brokers that share the disk. If this log filled the disk, those brokers would refuse
+// new messages or remove unexpired ones too.
 func (c *Cleaner) RoomFor(bytes int64) error {
 	u := c.disks.log.Load()
 	cfg := c.o.Config()

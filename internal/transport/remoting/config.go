@@ -115,9 +115,10 @@ type Config struct {
 	// calls. On that path, each caller reads its own response from the socket (see readTurn). If responses are further
 	// apart, the connection's reader goroutine reads them.
 	callGap time.Duration
-	// holdLimit is set only by tests. It is how long a stopping server may delay its responses to make a client stop
-	// sending. Zero means the default of 200 ms. If Config.FullHold is set, the server uses that duration instead for
-	// clients that have sent a request in the last 5 s.
+	// holdLimit is how long a stopping server may hold back its responses to a client. The client's threads then wait
+	// for these responses, and so send no new requests. Only tests set holdLimit. Zero means 200 ms.
+	//
+	// Config.FullHold, if set, replaces holdLimit for clients that have sent a request in the last 5 s.
 	holdLimit time.Duration
 }
 

@@ -66,9 +66,12 @@
 // client is too old for GO_AWAY, the server delays the responses instead. Each thread of the client then waits for the
 // response to its last request, and sends no new request.
 //
-// A client may still send a request just as the server closes the connection, and would then wait for its timeout. So
-// the server deliberately sends an invalid frame to each Java client that was active in the last 5 s (see
-// outgoing.failPending). The client reacts by repeating its unanswered requests at another broker at once.
+// A client may still send a request just as the server closes the connection, and would then wait for its timeout. The
+// server prevents this wait for each Java client that was active in the last 5 s:
+//  1. The server deliberately sends an invalid frame (outgoing.failPending).
+//  2. The client cannot decode the frame, so it closes the connection itself.
+//  3. When a Java client closes a connection in this way, it stops waiting for the responses. It repeats the unanswered
+//     requests at another broker at once.
 //
 // # Decisions
 //

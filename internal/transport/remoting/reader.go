@@ -147,9 +147,9 @@ func (c *Conn) handle(frame []byte) error {
 		return err
 	}
 	if cmd.IsResponse() {
-		// A client takes the server's language, version and header format from responses too. A server takes them only
-		// from requests. A client's response just copies the format of the server's request, so it does not show which
-		// format the client prefers.
+		// Remember the peer's language, version and header format, but only if the peer is a server. If the peer is a
+		// client, these values are taken only from its requests. A client's response just copies the format of the
+		// server's request, so it does not show which format the client prefers.
 		if !c.accepted {
 			c.notePeer(cmd)
 		}
@@ -217,12 +217,14 @@ const (
 	// lingerTime is how long a stopping server waits, after its last response, for the client to close the connection.
 	// After that time, the server closes the connection itself.
 	lingerTime = 200 * time.Millisecond
-	// activeTime is how long a client counts as active after its last request. An active client is likely to send a
-	// request just as a stopping server closes the connection. So Conn.drain takes two extra steps for such a client:
+	// activeTime is how long a client counts as active after its last request. An active client is likely to send one
+	// more request just as a stopping server closes the connection. So Conn.drain takes two extra steps for such a
+	// client:
 	//   - If the client does not support the response code GO_AWAY, the server keeps the connection open longer, so
-	//     that the request still arrives in time. Config.FullHold sets how long, and zero turns this step off.
-	//   - If it is a Java client, the server sends it an invalid frame. The client reacts by repeating its unanswered
-	//     requests at another broker.
+	//     that it can still receive and answer a late request. Config.FullHold sets how long, and zero turns this step
+	//     off.
+	//   - If it is a Java client, the server sends it an invalid frame. The client cannot decode the frame, so it
+	//     closes the connection and repeats its unanswered requests at another broker.
 	activeTime = 5 * time.Second
 )
 
@@ -296,13 +298,16 @@ func (c *Conn) drain() error {
 	}
 }
 
-// readUntilQuiet lets a stopping server handle requests until the client has stopped sending. It returns when all
-// requests are answered and the client has made a pause. The parameter quiet is the required length of that pause.
+// readUntilQuiet lets a stopping server handle requests until the client has stopped sending. It returns when every
+// request has a response and the client has made a pause. The parameter quiet is the required length of that pause.
+//
+// holdsResponses is true if the server keeps its responses in a buffer for now, so that the client waits for them and
+// sends nothing new. A request counts as answered even if its response is still in that buffer.
 //
 // A busy client may never pause, so the parameter limit sets how long to wait for a pause. When that time is over, the
 // next step depends on holdsResponses:
-//   - If it is true, readUntilQuiet returns, even if requests are unanswered or still arriving. The server has been
-//     holding back all responses, and the client needs them now.
+//   - If it is true, readUntilQuiet returns, even if requests are unanswered or still arriving. The client must not
+//     wait any longer for the buffered responses.
 //   - If it is false, readUntilQuiet no longer waits for a pause. It returns once all requests are answered and a read
 //     finds the socket empty. That wait has no time limit, but ends with the connection.
 func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holdsResponses bool) error {
