@@ -58,7 +58,7 @@ func decodeState(b []byte) (state, error) {
 }
 
 // Load reads the state and sets the starts of topics. It is called before recovery creates the queues. If the file
-// cannot be read, messages that were too old for their topics can be read again until the next round.
+// cannot be read, expired messages can be read again until the machine's clock is accepted: see beginClock.
 func (c *Cleaner) Load() {
 	b, err := vfs.ReadFile(c.o.FS, c.o.StatePath)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -69,7 +69,7 @@ func (c *Cleaner) Load() {
 		st, err = decodeState(b)
 	}
 	if err != nil {
-		c.o.Logger.Error("cannot read the retention state: messages that were too old for their topics are visible again until the next cleaning round",
+		c.o.Logger.Error("cannot read the retention state: expired messages can be visible again for up to 12 hours",
 			"file", c.o.StatePath, "err", err)
 		return
 	}
