@@ -63,8 +63,8 @@ func (a *Admin) resetOffsets(
 	case to.kind == startLatest:
 		position.Latest = true
 	case to.kind == startTime && to.at.UnixMilli() > 0:
-		// Only a time after the Unix epoch is sent, because brokers would read the time -1 ms as Latest. For a time at
-		// or before the epoch, no case matches. position then stays empty, which means Beginning.
+		// Send the time only if it is after the Unix epoch, because brokers would read the time -1 ms as Latest. Any
+		// other time leaves the variable position empty, and an empty Position means Beginning.
 		position.At = to.at
 	}
 	full := a.cfg.cluster.fullName

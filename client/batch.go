@@ -91,12 +91,12 @@ func (p *Producer) sendBatch(ctx context.Context, batch []*Message) ([]SendResul
 
 // joinBatchErrors combines the errors of a batch that was sent in several requests.
 //
-// If some request has really failed, the result leaves out the ErrNotDurable errors of the other requests.
-// ErrNotDurable tells the application that all messages are stored, so the application would not resend the failed
-// ones.
+// The result matches ErrNotDurable only if the messages of all requests were stored. An application that sees this
+// error does not resend anything. So if one request returns ErrNotDurable and another request fails, the result
+// contains only the failure.
 //
-// Errors with MaybeStored come first in the result, because errors.As finds only the first *Error. The application then
-// sees that resending may create duplicates.
+// If a failed request may have stored its messages, the application must learn that resending can create duplicates. So
+// errors whose field MaybeStored is true come first in the result, where errors.As finds them.
 func joinBatchErrors(parts []*Error) error {
 	var failed, notDurable []error
 	for _, err := range parts {

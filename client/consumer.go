@@ -227,9 +227,9 @@ func (c *Consumer) Start(ctx context.Context) error {
 
 // findQueues records in c.queuesAtStart which queues the subscribed topics have now.
 //
-// The consumer uses this list to recognize queues that appear later. If it started such a queue at Latest, it would
-// skip the messages that the queue had received before the consumer noticed it. Start.ofLaterQueues chooses a safe
-// position.
+// The consumer needs this list to recognize a queue that is added later. Such a queue may receive messages before the
+// consumer notices it, and the start position Latest would skip them. So the consumer begins to read such a queue at an
+// earlier position, which Start.ofLaterQueues chooses.
 func (c *Consumer) findQueues(ctx context.Context, op string) error {
 	c.queuesAtStart = map[Queue]bool{}
 	for topic := range c.handlers {

@@ -71,9 +71,9 @@ func (p *Producer) dedupTryDeadline(deadline time.Time, retries int) time.Time {
 // because only the brokers that have stored a message can recognize a retry as a duplicate.
 func (p *Producer) homeQueue(r *route.Route, home string) Queue {
 	q := p.rotation.next(r.Topic, r.Write, func(broker string) bool { return broker == home })
-	// During a failover, for example, the route may show no writable queue in the broker group home. The call above
-	// then returns a queue of another group. Send to home anyway, and let its master choose the queue. If home has no
-	// master, the attempt fails and can be retried.
+	// The chosen queue belongs to the wrong broker group if the requested group has no writable queue in the route, for
+	// example during a failover. Send to the requested group anyway, and let its master choose a queue. If that group
+	// has no master, the attempt fails and can be retried.
 	if q.BrokerName != home {
 		q.BrokerName, q.QueueID = home, protocol.AnyQueue
 	}

@@ -120,11 +120,13 @@ func newGroupQueue(c *Consumer, q Queue, subscription *protocol.SubscriptionData
 	return g
 }
 
-// drop begins to give up the queue: it stops pulling, and discards the messages that wait for a handler.
+// drop stops consuming the queue: it stops pulling, and discards the messages that wait for a handler.
 //
-// The result reports whether the caller must take the second step too, normally by calling Consumer.handOver. If it is
-// false, another goroutine takes that step. For example, in an orderly consumer, the worker whose handler is still
-// running does so when the handler returns.
+// If drop returns true, the caller must finish giving up the queue. It normally calls Consumer.handOver, which stores
+// the consumer offset for the queue's next owner.
+//
+// If drop returns false, another goroutine does that work. For example, if a handler of an orderly consumer is still
+// running, the handler's goroutine calls handOver after the handler has returned.
 func (q *groupQueue) drop() bool {
 	q.stop()
 	q.c.pool.closeTaskQueue(q.tasks)
@@ -160,9 +162,11 @@ func (q *groupQueue) dropAfterLockLoss() bool {
 func (q *groupQueue) dropAt(offset int64) bool {
 	q.committing.Lock()
 	q.awaitsPreviousOwner = false
-	// Make the next commit store the new offset, even if it seems unchanged. q.storedOffset may be out of date, because
-	// pull requests store offsets too. For example, q.storedOffset is 10, a pull has stored 20, and the reset goes back
-	// to 10.
+	// Forget which offset was last committed, so that q.commit cannot skip the new offset as unchanged. The broker may
+	// have another value than q.storedOffset, because pull requests store offsets too. For example:
+	//  1. The consumer commits offset 10, so q.storedOffset is 10.
+	//  2. A pull request stores offset 20 at the broker.
+	//  3. An operator resets the offset to 10. The consumer must now commit 10 again.
 	q.storedOffset = -1
 	q.mu.Lock()
 	q.freezeOffsetLocked()
@@ -354,11 +358,10 @@ func (q *groupQueue) pullFailed(err *Error) {
 	case protocol.SubscriptionNotExist, protocol.SubscriptionNotLatest:
 		// The broker has restarted and lost the subscription. A heartbeat registers the subscription again.
 		q.c.s.requestHeartbeat()
-		// Also refresh this topic's route, because the heartbeat does not help if it goes to another address than the
-		// pulls. For example:
-		//  1. The address of the broker changes from A to B.
-		//  2. The client fetches the route of another topic, which lists B. Heartbeats now go to B.
-		//  3. The cached route of this topic still lists A. Pulls go to A, and keep failing.
+		// Refresh this topic's route too, because pulls may be failing at an outdated address. For example:
+		//  1. A broker's address changes from A to B.
+		//  2. The client learns B from the route of another topic. Its heartbeats now register the subscription at B.
+		//  3. This topic's cached route still lists A. Pulls go to A, and keep failing until the route is refreshed.
 		q.c.s.refreshSoon(q.queue.Topic)
 	}
 	if err.Code == Code(protocol.FlowControl) {

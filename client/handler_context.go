@@ -17,7 +17,7 @@ type handlerContext struct {
 
 	// mu guards the fields below.
 	mu     sync.Mutex
-	timed  context.Context // the parent with the deadline added; nil until the first call of Done
+	timed  context.Context // nil until Done is first called; then context.WithDeadline(c.parent, c.deadline)
 	cancel context.CancelFunc
 	ended  bool
 }

@@ -47,8 +47,11 @@ type merger struct {
 // A message that cannot be merged passes through the outbox too. If it were written directly to the connection, it
 // could overtake an earlier message that is still waiting in the outbox.
 type outbox struct {
-	// These fields are guarded by merger.mu.
-	offers  map[string]uint64 // maps a broker group to the id of the connection on which it accepts merged requests
+	// offers and waiting are guarded by merger.mu.
+	//
+	// offers records which broker groups have announced that they accept merged requests. The key is the group's name.
+	// The value is the id of the connection on which the announcement arrived.
+	offers  map[string]uint64
 	waiting []*asyncSend
 
 	// These fields are used only by the merger's goroutine.
@@ -178,12 +181,13 @@ func (m *merger) run() {
 	}
 }
 
-// takeReady prepares the next round of merger.run. In each outbox that has waiting messages, it moves them to
-// outbox.writing. It returns boxes with these outboxes appended. If there are none, it sets m.running to false, and
-// merger.run must return.
+// takeReady collects the messages that merger.run writes next. It moves each outbox's messages from outbox.waiting to
+// outbox.writing. It appends the outboxes that had messages to the slice boxes, and returns the extended slice.
 //
-// If written is not nil, the caller must close it after writing the messages. That wakes the goroutines in
-// awaitWritten.
+// If no message is waiting, takeReady sets m.running to false, and merger.run must return.
+//
+// If the returned channel is not nil, the caller must close it after writing the messages. Closing it wakes the
+// goroutines that are blocked in awaitWritten.
 func (m *merger) takeReady(boxes []*outbox) (ready []*outbox, written chan struct{}) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -30,10 +30,11 @@ type outgoing struct {
 	// to a pool, so that later batches can reuse them.
 	memory *batchMemory
 	async  bool // whether SendAsync sends the message
-	// first is set only if SendAsync's first attempt to send the message has not succeeded. The next call of
-	// Producer.sendOnce clears the field and continues that attempt:
-	//   - If the request was sent, sendOnce handles the response or error that is saved here.
-	//   - If the request was not sent, sendOnce sends it.
+	// first passes an unfinished send from SendAsync to Producer.sendOnce, which then clears the field. It is nil
+	// unless one of these things has happened:
+	//   - SendAsync could not send the request. Then sendOnce sends it.
+	//   - SendAsync sent the request, but got an error or an unsuccessful response. Then sendOnce handles that result,
+	//     which is saved here.
 	first *firstAttempt
 	half  bool // whether this is a half message: the uncommitted message of a transaction
 	// events holds one trace event for each message. The events are completed and recorded after the send.

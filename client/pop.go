@@ -43,9 +43,10 @@ func (c *SimpleConsumer) call(
 	return resp, err
 }
 
-// member returns the header fields that identify this consumer in a request for messages: its client id, and the time
-// of its first call of Receive. With them, a Goddard broker can serve the consumer as a member of its group even before
-// the consumer's first heartbeat.
+// member returns the header fields that identify this consumer in a request for messages:
+//   - The client id tells a Goddard broker which consumer is asking, even before the consumer's first heartbeat.
+//   - The time of the first call of Receive matters in a broadcasting group (deliver.to=all). There, a new consumer
+//     gets the messages that were stored since that time.
 func (c *SimpleConsumer) member() protocol.MemberFields {
 	return protocol.NewMemberFields(c.s.id, c.firstReceive(), time.Now())
 }
@@ -53,9 +54,10 @@ func (c *SimpleConsumer) member() protocol.MemberFields {
 // awaitMessages sends a NOTIFICATION request, which waits for messages at a broker without fetching them. The broker
 // answers when it has messages, or at the latest after the time set by the option PullHold.
 //
-// The result reports whether the consumer should send a POP request now. It is false only if the broker has not
-// responded. An error response gives true, because that is how a permanent error, such as a missing topic, reaches the
-// application: the POP request fails too, and Receive returns its error.
+// It returns true if the broker has responded. The consumer should then send a POP request.
+//
+// An error response counts too, so that the application learns of permanent errors. For example, if the topic does not
+// exist, the POP request fails as well, and Receive returns that error.
 func (c *SimpleConsumer) awaitMessages(ctx context.Context, broker, attempt string) bool {
 	resp, err := c.call(ctx, "wait for messages of topic "+c.topic, broker, protocol.Notification, header.Of(&protocol.NotificationHeader{
 		ConsumerGroup: c.group, Topic: c.topic, QueueID: protocol.AnyQueue, PollTime: c.cfg.pull.hold.Milliseconds(),

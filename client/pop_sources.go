@@ -121,10 +121,10 @@ func (s *popSources) watch(ctx context.Context, broker string, misses int, attem
 	s.signalLocked()
 }
 
-// maxFilteredMisses limits the pause between POP requests to 8 ms for a consumer with a filter.
+// maxFilteredMisses is the highest number of empty POP responses in a row that a consumer with a filter counts.
 //
-// The pause grows with the number of empty responses in a row (popSource.misses). With a filter, empty responses are
-// normal, so the consumer counts at most 6 of them. popSources.watch pauses for 8 ms at that count.
+// The higher the count, the longer the consumer pauses before its next POP request (see popSources.watch). With a
+// filter, empty responses are normal, so the pause should stay short. A count of 6 means a pause of 8 ms.
 const maxFilteredMisses = 6
 
 // popped records the result of a POP request to the given broker.
@@ -167,8 +167,8 @@ func (s *popSources) signalLocked() {
 // close blocks until the goroutines that wait for messages at the brokers have returned. The caller must first cancel
 // the context that it has passed to popSources.next.
 func (s *popSources) close() {
-	// Call routeChanged only because it locks s.mu. That waits for a running call of popSources.next, which holds s.mu
-	// and may be about to start one more goroutine in s.watchers.
+	// Wait for a running call of popSources.next, which may be about to start one more goroutine in s.watchers. That
+	// call holds s.mu, so any method that locks s.mu waits for it. Here routeChanged serves as that method.
 	s.routeChanged(nil)
 	s.watchers.Wait()
 }

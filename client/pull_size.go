@@ -3,8 +3,8 @@
 
 package client
 
-// A pull usually asks for 32 messages. At that rate, a consumer with a backlog could not keep up with producers, so it
-// asks for more. This is called a large pull.
+// A pull usually asks for 32 messages. That is too few for a consumer with a backlog to catch up with the producers. So
+// such a consumer asks for more messages in one request, which is called a large pull.
 //
 // A large pull puts the higher number into an additional header field. A broker that does not support the field returns
 // the usual number of messages. The size limit maxPullBytes applies to large pulls too.

@@ -8,7 +8,8 @@ import "github.com/goddard-mq/goddard/internal/wire/multisend"
 // queueShares chooses one common queue for each burst. A burst is a set of messages of one topic that are waiting to be
 // sent at the same time. Messages in one queue can be sent, stored and pulled together, which takes fewer operations.
 //
-// Later bursts go to other queues, so that all queues get an equal share over time. The zero value is ready to use.
+// Later bursts go to other queues, so that over time all queues get about the same number of messages. The zero value
+// is ready to use.
 type queueShares struct {
 	// behind is used to spread the messages evenly. For each queue, it counts how many fewer messages the queue has
 	// received than round robin would have given it.
@@ -54,7 +55,8 @@ func (s *queueShares) gather(sends []*asyncSend) {
 // Round robin has already assigned a queue to each of these messages. assignBurst chooses one of those queues, because
 // their brokers are known to be connected and usable.
 //
-// To keep the load even, it chooses the queue that is furthest below its equal share of the messages so far (s.behind).
+// To keep the load even, assignBurst prefers the queue that has lost the most messages to other queues in earlier
+// calls. The map s.behind holds these counts.
 func (s *queueShares) assignBurst() {
 	defer func() { s.burst = emptied(s.burst) }()
 	if len(s.burst) < 2 {

@@ -264,13 +264,14 @@ func (r *Reader) addLocked(placed []*readQueue) {
 // followRoute starts to read each queue that appears in the topic's route after reading has begun. It runs until the
 // reader is closed.
 //
-// Such a queue may already have messages that the reader must not skip. For example, with the start position Latest:
-//  1. Reading begins at 10:00.
-//  2. A queue appears in the route at 10:30. The reader must return all its messages since 10:00.
-//  3. The reader reads that queue from 9:00, because the broker's clock may be up to an hour behind (maxClockSkew).
+// A queue may receive messages before the reader sees it in the route, and the start position Latest would skip them.
+// So the reader reads such a queue from an earlier time: the time when reading began, minus one hour (maxClockSkew).
+// The extra hour is needed if the broker's clock is behind.
 //
-// The reader may therefore return messages that were stored between 9:00 and 10:00. This happens if the queue is not
-// new, but was missing from the route at 10:00 because its broker was down.
+// As a side effect, the reader may return messages from before reading began:
+//  1. At 9:30, a broker stores a message and then goes down. Its queues leave the route.
+//  2. At 10:00, reading begins at Latest.
+//  3. At 10:30, the broker is back. The reader reads its queues from 9:00, and returns the message of 9:30.
 func (r *Reader) followRoute() {
 	start := r.cfg.pull.start.ofLaterQueues(time.Now())
 	for {

@@ -183,16 +183,19 @@ func (q *readQueue) waitWhileRemoved(ctx context.Context, epoch int) (waited boo
 // cannot be decompressed, Poll gets an error in place of that message.
 //
 // deliverAll may spread the messages over several calls of Poll. It leaves a message for the next call in two cases:
-//   - The current call already has 32 messages, the default batch size. This limit does not apply with PullBatch.
+//   - The current call already has 32 messages. If the application has set the option PullBatch, there is no such
+//     limit: one call may get all messages of a pull.
 //   - The message is compressed, and its decompressed body would bring the total size of the current call's bodies
 //     above MaxMessageBytes.
 func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	limit, bytes := q.r.cfg.pull.maxBody, 0
 	pulled, most := d.msgs, q.r.cfg.pull.batchSize
 	if q.r.cfg.pull.fixedBatch {
-		// With the option PullBatch(n), the pull has asked for only n messages, so there is no need to limit their
-		// number again. The broker may still return more if it has stored a producer's batch as one record. Poll may
-		// then return more than n messages too.
+		// Do not split the pulled messages by count if the application has set the option PullBatch(n). The pull has
+		// asked for n messages, so Poll normally returns at most n.
+		//
+		// One exception is accepted: a broker can exceed n if it has stored a producer's batch as one record. Poll may
+		// then return more than n messages.
 		most = len(pulled)
 	}
 	part := delivery{q: d.q, epoch: d.epoch}

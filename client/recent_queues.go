@@ -54,9 +54,12 @@ func (c *recentQueues) add(r *route.Route, queues []protocol.MessageQueue, now t
 	}
 	t := &topicQueues{route: r, all: queues, lost: map[string]time.Time{}}
 	c.topics[r.Topic] = t
-	// If the previous route was that of the template topic (TBW102 by default), forget its queues. A producer uses the
-	// template's route only until its own topic is auto-created. For example, the template is on brokers A and B, but
-	// the topic is created only on A. B has not disappeared: it never had the topic, and must get no messages for it.
+	// The code below keeps the queues of brokers that were in the previous route but are missing from the new one. Skip
+	// it if the previous route belonged to the template topic (TBW102 by default), which a producer uses until its own
+	// topic is auto-created.
+	//
+	// For example, the template is on brokers A and B, but the topic is created only on A. Keeping B's queues would
+	// send messages to a broker that never had the topic.
 	if old == nil || old.route.Template {
 		return t.all
 	}

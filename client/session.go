@@ -93,8 +93,8 @@ func newSession(cfg clusterConfig, r roles) (*session, error) {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	rc.Silent = s.checkSilentConn
 	if r.producer == "" {
-		// Wait longer before suspecting a silent connection in a consumer or reader. Even a healthy broker sends
-		// nothing while pulls wait for new messages.
+		// A consumer or reader waits longer than a producer before it checks whether a broker hangs. Even a healthy
+		// broker sends nothing while pulls wait for new messages.
 		rc.SilentAfter = consumerSilentAfter
 	}
 	s.conns = remoting.NewClient(r.handler, cfg.dialer(), rc)
@@ -220,9 +220,9 @@ func (s *session) routeError(op string, err error) *Error {
 	return s.failure(op, "", err)
 }
 
-// suspectAfter is how long a request must have waited in vain before the client suspects its connection. If a request
-// times out and no data at all has arrived for this long, the client stops using the connection. A timeout after a
-// shorter wait proves nothing, because it can happen on a healthy connection too.
+// suspectAfter is how long a request must wait without a response before its connection may be treated as broken. If a
+// request times out and no data at all has arrived for this long, the client stops using the connection. A timeout
+// after a shorter wait proves nothing, because it can happen on a healthy connection too.
 const suspectAfter = 100 * time.Millisecond
 
 // roundTrip sends a request and returns the response, whatever its code. It blocks until the response arrives, ctx ends
@@ -480,9 +480,8 @@ func (s *session) closeUnlessMaster(addr string, conn *remoting.Conn, receivedBe
 	if hasMaster(s.routes.Brokers(), addr) {
 		return
 	}
-	// The broker is not a master now, but it may be healthy. Its connection may have received nothing only because it
-	// was idle until a moment ago. So give the broker a little time to respond. Closing at once could duplicate a
-	// message:
+	// Give the broker a little more time to respond. It is no longer a master, but it may be healthy: the client may
+	// have sent its request just a moment ago. Closing the connection at once could duplicate a message:
 	//  1. The broker forwards the message to the new master, which stores it.
 	//  2. The producer closes the connection and misses the response.
 	//  3. The producer sends the message again.

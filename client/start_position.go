@@ -50,8 +50,8 @@ func AtTime(t time.Time) Start { return Start{kind: startTime, at: t} }
 func Committed() Start { return Start{kind: startCommitted} }
 
 // maxClockSkew is how far a broker's clock may be behind the client's clock without the client missing messages. It
-// applies if the start position is Latest, and a queue appears while the client is running. The client reads that queue
-// from its own start time minus maxClockSkew. For example:
+// applies if the start position is Latest, and a queue appears while the client is running. The client then asks for
+// all messages that the queue has stored since one hour before the client started. For example:
 //  1. A client starts at 10:00.
 //  2. A new queue gets a message at 10:05. The broker's clock is 20 minutes behind, so it records the time 9:45.
 //  3. The client reads the queue from 9:00, one hour before its start, and so receives the message.
