@@ -231,8 +231,8 @@ func (a *Conn) Confirm(
 			// This broker group has no master now. That is no error, because the controllers have recorded the admin
 			// request, and the next master will apply it.
 			//
-			// But Confirm must return only the masters that have already applied it. So clear b.Name: changeMasters
-			// drops brokers that have no name.
+			// Leave this broker out of the list that Confirm returns, because it has not applied the request yet. The
+			// call of changeMasters above builds that list, and skips each broker whose name is empty.
 			b.Name = ""
 			return nil
 		}

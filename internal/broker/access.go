@@ -121,8 +121,8 @@ func requestRights() map[int32]router.Rights {
 	return all
 }
 
-// consumerLaneNote documents an extra right that is needed to change a consumer lane. The generated table of rights
-// shows it next to the requests that can make such a change, and laneChanges.checkRights enforces it.
+// consumerLaneNote is a note for the generated table of rights. It says that a user who creates, changes or deletes a
+// consumer lane must also have the right Create on the lane's base group. laneChanges.checkRights enforces this rule.
 //
 // A consumer lane is a group that takes messages away from another group, its base. For example, "billing-canary" takes
 // 5 percent of the messages of "billing". So whoever changes "billing-canary" also changes what "billing" receives.

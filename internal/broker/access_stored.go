@@ -149,9 +149,9 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	if inline && !c.store.RecordInMemory(offset) {
 		return router.ErrWouldBlock
 	}
-	// For a message in the local log, IsQueued below verifies that the offset is the start of a real record, and not a
-	// place inside a message body. An offset below logBegin needs no such check. It is read from the tiered store,
-	// which returns data only if a real record starts there.
+	// The offset must be the start of a real record, and not a place inside a message body. For a message in the local
+	// log, IsQueued below verifies that. Messages before logBegin come from the tiered store and need no such check,
+	// because the tiered store returns data only if a real record starts at the offset.
 	logBegin, _ := c.store.LogRange()
 	encoded, err := c.store.View(offset)
 	var record message.Record

@@ -271,8 +271,8 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	// Config.Validate cannot check that the controllers' addresses are set. In a server that runs its own controller,
-	// they are filled in only after Validate has run.
+	// Check the controllers' addresses here and not in Config.Validate. A server that runs its own controller validates
+	// its settings earlier, before it knows these addresses.
 	if cfg.Replication.Controller && len(cfg.Replication.Controllers) == 0 {
 		return nil, errors.New("enableControllerMode=true needs controllerAddr, the addresses of the controllers")
 	}
@@ -366,13 +366,11 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := remoting.DefaultConfig()
 	rc.Logger = b.log
 	rc.Sign = router.Signer(b.gate.Guard.Credentials())
-	// Identify this broker as Goddard in its requests. Other servers recognize Goddard by LanguageGo together with the
-	// default rc.Version.
+	// Mark this broker's requests as coming from Goddard. The mark is LanguageGo together with the default rc.Version.
 	//
-	// A Goddard server that is stopping treats other Goddard servers specially (see remoting.Server.Shutdown). It asks
-	// them to send no new requests, and answers the requests that are already on their way. Without this, it could
-	// close the connection while a request of this broker is on its way. This broker would then get no response, and
-	// would not know whether the request was executed.
+	// The mark matters when another Goddard server shuts down (see remoting.Server.Shutdown). That server asks marked
+	// peers to send no new requests, and still answers the requests that are on their way. An unmarked peer can lose
+	// its connection before it gets a response, and then does not know whether its request was executed.
 	rc.Language = remoting.LanguageGo
 	b.client = remoting.NewClient(nil, d.Key.Dial, rc)
 	b.registrations = remoting.NewClient(nil, d.Key.Dial, rc)

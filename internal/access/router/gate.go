@@ -173,19 +173,19 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	// namespace. Skip this work for an unknown caller, whose request is refused below anyway.
 	if !k.Anonymous() {
 		if err := g.translate(x, r); err != nil {
-			// End the access check k only to return it to its pool. Ignore its result, because it has not looked at the
-			// caller's permissions yet.
+			// Call k.End so that k can be reused for another request. Its result does not matter, because the request
+			// is refused already and the caller's rights have not been checked.
 			_ = k.End()
 			return err
 		}
 	}
-	// fromReplica is true if a replica has forwarded the request. Such a request skips a protection below: its
-	// connection is not closed when the user loses a right.
+	// fromReplica is true if a replica has forwarded the request. Normally, a user who loses a right is disconnected
+	// (see k.Lasts below). A forwarded request is exempt from that rule.
 	//
-	// A replica marks the request by setting req.Remark to ForwardedMark, but a client could do the same:
-	//   - On a request that replicas never forward, such as a heartbeat, the mark is ignored here.
-	//   - On a pull or POP request, the mark also limits long polling to one second. So a user who has lost a right can
-	//     wait for messages for at most one more second.
+	// A client could pretend to be a replica by setting req.Remark to ForwardedMark. Two rules limit what it gains:
+	//   - The remark is ignored here if replicas never forward this kind of request, such as a heartbeat.
+	//   - A pull or POP request with this remark waits for messages for at most one second. So it ends soon after the
+	//     user has lost a right.
 	fromReplica := identityInHeader || (forwarded && r.Access.ServedBy != AnyServer)
 	// Some requests run for a long time, such as a long-polling pull. Tell the Guard to watch their connection. If the
 	// user loses a needed right, the Guard ends the request by closing the connection.

@@ -43,8 +43,9 @@ type CutoverOptions struct {
 	Mirror *MirrorSite
 	// Source is the connection to the source cluster, which is the cluster that the mirror copies.
 	Source *admin.Conn
-	// ClientNameServers lists the name servers that clients use. If it is empty, the cut-over uses the name servers
-	// that Source is connected to, and all others with which the source's masters register.
+	// ClientNameServers lists the name servers that clients use. If it is empty, the cut-over uses all name servers of
+	// the source cluster that it can find: those that this command connects to, and those that the cluster's masters
+	// register with.
 	ClientNameServers []string
 	// Settle is how long the command waits after it has changed the routes at the name servers. It must be long enough
 	// for all clients to refresh their routes.
@@ -76,11 +77,12 @@ type CutoverOptions struct {
 type Cutover struct {
 	CutoverOptions
 	reporting sync.Mutex
-	// undoID stops a running cut-over command once an operator has undone the cut-over. It is the id of the latest undo
-	// that this command has seen, or "" if there was none. For example:
-	//  1. A cut-over command starts. The mirror's latest undo has the id "a", so undoID is "a".
-	//  2. An operator runs an undo, which stores a new random id "b" at the mirror.
-	//  3. The cut-over command sends "a" with its next request (protocol.LeadMirrorHeader). The mirror refuses it.
+	// undoID lets the mirror refuse the requests of a cut-over that an operator has undone in the meantime. Each undo
+	// stores a new random id at the mirror. undoID is the latest such id that this command has seen, or "" if there was
+	// none. For example:
+	//  1. A cut-over command starts. There has never been an undo, so undoID is "".
+	//  2. While that command still runs, an operator undoes the cut-over. The mirror stores the id "a".
+	//  3. The command sends undoID with its next request. The mirror refuses the request, because "" is not "a".
 	undoID string
 	// token is this command's fencing token. It ensures that an outdated command cannot change the source cluster. The
 	// first cut-over has the token 1, its undo has 2, the next cut-over has 3, and so on.

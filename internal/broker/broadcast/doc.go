@@ -35,13 +35,14 @@
 // At an adoption, the broker moves the member's offsets back to the time of the new client's first request. So the new
 // client may get some messages twice, but it misses none.
 //
-// No message is missed even if two consumers run on one host at the same time, and the broker takes them for a restart.
-// The broker can make this mistake if the old client sends no further request after the new client's first one:
-//  1. At 9:59:59, the old client sends its last request. The request waits at the broker for a message.
-//  2. At 10:00:00, the new client sends its first request.
-//  3. At 10:00:05, a message is stored. The old client receives it through the waiting request, and then stops.
-//  4. The new client adopts the member. The broker moves the member's offsets back to 10:00:00.
-//  5. The new client gets the message. This is a duplicate if it also received the message before the adoption.
+// The broker can mistake a second consumer on the same host for a restart of the first. This happens if the first
+// consumer sends no more requests after the second has sent its first request. The second consumer still misses no
+// message. For example, with the consumers A and B:
+//  1. At 9:59:59, A sends its last request. The request waits at the broker for a message.
+//  2. At 10:00:00, B sends its first request. A's member is present, so the broker creates another member for B.
+//  3. At 10:00:05, a message is stored. A receives it through the waiting request, and then stops.
+//  4. B adopts A's member, whose offsets are already past the message. The broker moves them back to 10:00:00.
+//  5. B receives the message. If B has already received it through the member from step 2, B gets it twice.
 //
 // The offsets move back by at most the group's MemberExpiry, the time for which a departed member is kept.
 //
