@@ -125,12 +125,15 @@
 //  2. The topic is created again, the offsets are reset, or the group is deleted. The generation rises, say to 250.
 //  3. The slave passes the offset on to the master, with generation 100. The master ignores it, as 100 is below 250.
 //
-// Generations are taken from the end offset of the commit log, which grows over time. The current generation is the
-// larger of two numbers:
-//   - The end offset at the time when the topic was created again. This number is stored in the topic's settings.
-//   - The end offset plus 1 at the time when the consumer offsets were last reset, or the group was deleted. This
-//     number is stored in offset.Table. If that table already has an equal or higher number, the new one is the table's
-//     highest number plus 1. So the generation rises even if the log has not grown.
+// A generation is taken from the position at which the commit log ends, because that position grows over time:
+//   - When a topic is created again, the broker saves the position in the topic's settings.
+//   - When offsets are reset or a group is deleted, the broker saves the position plus 1 in offset.Table.
+//
+// The larger of these two saved values is the current generation.
+//
+// A reset or the deletion of a group must raise the generation even if the log has not grown. So offset.Table never
+// gives out the same generation twice, or a lower one. For example, two resets while the log ends at 500 get the
+// generations 501 and 502.
 //
 // The broker registers with each name server on a separate goroutine (package registration), so that a slow name server
 // does not delay the others. Changes that happen during a registration are sent together in the next one. After a

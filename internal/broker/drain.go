@@ -57,8 +57,9 @@ func (s *Server) Drain() {
 //     server forwards their requests, and finds the new master at once.
 //   - Tools, which send no heartbeats.
 //
-// The result is false if shutdownWaitTimeSeconds is 0, or if this broker is a slave. The result can still be true after
-// Drain has handed the master role to another broker, because Role.IsMaster continues to return true here.
+// The result is false if shutdownWaitTimeSeconds is 0, or if this broker is a slave. A master does not become a slave
+// when Drain hands its role over. Role.IsMaster returns true for such a former master too, so HasSlowClients still
+// checks its clients.
 func (s *Server) HasSlowClients() (found bool) {
 	b := s.Broker()
 	if b.cfg.Load().Stop.Wait == 0 || !b.role.IsMaster() {

@@ -144,8 +144,9 @@ func (h *offsetHandler) update(x *remoting.Exchange) (*remoting.Command, error) 
 	case req.Kept && protocol.IsMemberGroup(string(req.ConsumerGroup)):
 		return nil, protocol.CheckGroup(string(req.ConsumerGroup))
 	case req.Kept && h.role.FollowsElectedMaster():
-		// The offset comes from a slave, which has mistaken this broker for the master. Refuse it. The slave keeps the
-		// offset until it can send it to the real master.
+		// Consumers can commit offsets at a slave, which passes them on to the master with req.Kept set. A slave has
+		// sent such an offset, but this broker is not the master, so refuse it. The slave keeps the offset until it can
+		// send it to the real master.
 		return nil, role.ErrFollower
 	case req.Kept && req.HasQueueID && req.HasOffset:
 		h.state.CommitKept(&offset.Kept{

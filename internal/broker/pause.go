@@ -50,10 +50,12 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 			return nil, err
 		}
 	}
+	// pause takes the consumer group's old settings, and returns them with the member paused or resumed.
+	//
+	// The old settings can differ between brokers, so pause may be called once for broker-a and again for broker-b. If
+	// broker-b does not have the consumer group yet, its old settings are nil, and pause uses the local ones from
+	// h.groups instead.
 	pause := func(before *group.Config) (*group.Config, error) {
-		// Compute the consumer group's new settings for one broker group, such as broker-a. The parameter "before"
-		// holds the old settings there. It is nil if the consumer group does not exist on that broker group yet. In
-		// that case, use the consumer group's settings on this broker as the old settings.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,

@@ -35,8 +35,8 @@ import (
 const pushReplyTimeout = 10 * time.Second
 
 const (
-	// requesterWait is the longest time that the broker delays a reply while the requester, the client that waits for
-	// it, is reconnecting. It must be shorter than 3 s, after which the sender of the reply gives up.
+	// requesterWait is the longest time that the broker delays a reply message because the client that must receive it
+	// is reconnecting. The time must be shorter than 3 s, after which the sender of the reply gives up.
 	requesterWait = 2 * time.Second
 	// requesterInterval is how often the broker checks whether a client that waits for a reply has reconnected.
 	requesterInterval = 50 * time.Millisecond
@@ -97,11 +97,12 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	return nil, nil
 }
 
-// serveAfterReconnect postpones a reply while the requester, the client that waits for it, is reconnecting. It does not
-// block: a goroutine serves the reply when the client is back, or at the latest after requesterWait.
+// serveAfterReconnect delays a reply message because the client that must receive it is reconnecting. The argument
+// "requester" is that client's id. The method does not block. It starts a goroutine that calls h.serve again when the
+// client is back, or at the latest after requesterWait.
 //
-// A requester has to reconnect if it reaches this broker through another Goddard server (see package listener), and
-// that server stops.
+// A client has to reconnect if it reaches this broker through another Goddard server (see package listener), and that
+// server stops.
 func (h *replyHandler) serveAfterReconnect(x *remoting.Exchange, requester []byte) error {
 	memory, ok := x.ReserveCopy()
 	if !ok {
@@ -190,11 +191,13 @@ func (h *replyHandler) push(r *reply, m *store.Message, req *protocol.SendReques
 // reply tracks the reply message of a request-reply call, while the broker pushes it to the waiting client and stores
 // it.
 type reply struct {
-	handler    *replyHandler
-	to         remoting.ReplyTo
-	sender     uint64 // the id of the connection that sent the reply
-	result     *produce.Result
-	unfinished atomic.Int32 // counts down from 2 as the reply is pushed to the waiting client and stored in the log
+	handler *replyHandler
+	to      remoting.ReplyTo
+	sender  uint64 // the id of the connection that sent the reply
+	result  *produce.Result
+	// unfinished is the number of steps that have not ended yet. There are two steps: pushing the reply to the waiting
+	// client, and storing the reply. At 0, the sender of the reply gets its response.
+	unfinished atomic.Int32
 }
 
 // pushed records the outcome of pushing the reply to the client that waits for it. A nil error means success. It does

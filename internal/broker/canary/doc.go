@@ -32,19 +32,20 @@
 //     the user deletes the lane, or when the lane has had no consumers for too long.
 //  3. Returning: new messages go to the base. The master copies the lane's unfinished messages to the base too.
 //
-// The state after Returning depends on why the lane stopped:
+// When all unfinished messages are returned, the lane enters one of two states, depending on why it stopped:
 //   - Fallen back: the lane had no consumers. It becomes active again when a consumer joins it.
-//   - Retired: the user deleted the lane. The master has now deleted the lane's offsets and retry topics too.
+//   - Retired: the user deleted the lane. The master now deletes the lane's offsets and retry topics too.
 //
-// A deleted lane becomes active again if the user creates it again.
+// So deleting a lane takes time: the lane goes from Active through Returning to Retired. The user can create the lane
+// again, during or after these steps, and it then becomes active again.
 //
 // Each master stores the actual state of its consumer lanes in a subgroup.Table. The code in reconcile.go compares that
 // state with what the user has configured, and moves each lane to its next state. All progress is stored in that table
 // and in the consumer offsets, so a new master continues where the previous master has stopped.
 //
-// After a lane is deleted, its rules stay stored, because the base must keep skipping the messages that the lane took.
-// When the user deletes the base group together with its offsets, Service.RemoveGroup drops the rules of the deleted
-// lanes. Deleting the base does not delete its other lanes, so those keep their rules.
+// The rules of a deleted lane stay stored, because the base must keep skipping the messages that the lane took. If the
+// user later deletes the base together with its offsets, Service.RemoveGroup drops these rules. A lane that the user
+// has not deleted keeps its rules, and continues to exist even after its base is deleted.
 //
 // A single background goroutine changes the state of the lanes. The only exception is RemoveGroup, which runs on the
 // goroutine of the request.

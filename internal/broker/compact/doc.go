@@ -32,9 +32,8 @@
 // so a new master has nothing to take over. For the same reason, compaction works even if the other brokers of the
 // group are Java brokers or run an earlier release.
 //
-// Compaction considers only messages that consumers may read too: the copy step reads no others, and a merge reads only
-// copied messages. If compaction considered a message that still waits for replication, a key could be left without any
-// message:
+// Compaction ignores a message until it is visible to consumers. So a message that still waits for replication is
+// neither copied to a segment nor merged. Otherwise a key could be left without any message:
 //  1. A newer message arrives, and compaction removes the older one.
 //  2. The master fails before the newer message is replicated.
 //  3. The failover truncates the log, which removes the newer message too.

@@ -112,8 +112,9 @@ func (h *Reader) hold(p *attempt, wantsWait bool) (ok bool, err error) {
 			held.DeadlineOnly = true
 		}
 	case wantsWait && p.pause > 0 && longpoll.Now() < held.timeoutAt:
-		// The pull was held before, and is still not allowed to get messages. For example, its group has reached its
-		// rate limit, or an operator has paused the consumer. Hold the pull again.
+		// p.pause > 0 means that the pull must not get messages yet. For example, its group has reached its rate limit,
+		// or an operator has paused the consumer. The body of this case is empty on purpose: the code after the switch
+		// makes the pull wait again.
 	case held == nil || !p.wasRead || !p.filtersRecords() || longpoll.Now() >= held.Deadline:
 		// Answer the pull now. This is the usual case: either the pull is new and need not wait, or it was held and its
 		// wait is over.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package converge keeps the topics, consumer groups and settings of a broker equal to their cluster-wide definitions.
+// Package converge keeps a broker's topics, consumer groups and configuration equal to their cluster-wide definitions.
 // The controllers store these definitions, which are part of the cluster's metadata.
 //
 // Topics and consumer groups are recorded both in a broker's own tables and in the cluster's metadata. Either copy can
@@ -16,7 +16,8 @@
 //     table as usual.
 //   - If only the table has changed, the master reports the change to the controllers, which update the definition.
 //   - If both have changed, the master's table wins, because the master has already told a client that its change
-//     succeeded. The master reports its settings to the controllers, which replace the definition with them.
+//     succeeded. The master reports its version of the topic or consumer group, and the controllers make that version
+//     the definition.
 //
 // # Terms
 //
@@ -45,11 +46,11 @@
 //
 // The master repeats steps 1 and 2 regularly.
 //
-// When the metadata records the deletion of a topic, the master must decide whether to delete its own topic of that
-// name. Its own topic may be a different one. To decide, the master saves three values in each agreement, next to the
-// settings:
-//   - The cluster's id ("source" in the code). If the metadata now comes from an unrelated cluster, the deletion is
-//     about another topic. The master keeps its topic.
+// When the metadata records that the topic "orders" was deleted, the master's own "orders" may be a different topic
+// with the same name. To find out, the master checks three values that it saves in each agreement:
+//   - The cluster's id ("source" in the code). The broker may have joined an unrelated cluster since it saved the id,
+//     for example because the cluster was rebuilt. A deletion in that cluster is about another topic. The master keeps
+//     its topic.
 //   - The time of the last deletion that the master has applied. If the metadata shows no later time, the deletion is
 //     not new. The master keeps its topic.
 //   - The log position at which the topic began. If the topic in the master's table begins at a higher position, the

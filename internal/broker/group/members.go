@@ -114,11 +114,10 @@ func (m *Members) Join(c Client, ms Membership, now time.Time) (known bool) {
 		if !ok {
 			continue // the group lost its last member meanwhile, and was removed from the table
 		}
-		// Remove closed connections from the group. There are two ways in which one can be left there:
-		//   - This connection has closed just before the join, so Disconnect ran too early to remove it.
-		//   - The client used to reach this broker through another Goddard server, which has stopped. DisconnectAfter
-		//     has left the closed connection from that server in the group, so that the client stays a member until it
-		//     joins again.
+		// The group may still contain a closed connection of this client. Remove it. There are two cases:
+		//   - c.Conn itself closed just before the join, so Disconnect ran too early to remove it.
+		//   - The client has reconnected, because the Goddard server that forwarded its requests has stopped.
+		//     DisconnectAfter kept the old connection, so that the client stayed a member while it was reconnecting.
 		if c.Conn.Closed() {
 			m.Disconnect(c.Conn)
 		} else {

@@ -47,8 +47,9 @@
 // # Storage limits
 //
 // A low storage limit (config.StorageLimits) on the master must not make the replicas delete their messages early too.
-// For example, the default of fileReservedTime is 72 hours, and an operator sets 24 hours on the master only:
-//   - A replica that had 100 hours lowers its value, but stops at the default of 72 hours.
-//   - A replica that had 48 hours, which is already less than the default, keeps 48 hours.
-//   - A mirror gets no such protection, and uses 24 hours.
+// For example, the default of fileReservedTime is 72 hours. An operator sets 24 hours on the master, and sets nothing
+// on the other brokers:
+//   - A replica that inherited 100 hours earlier lowers its value, but only to the default of 72 hours.
+//   - A replica that inherited 48 hours earlier is already below the default, and keeps 48 hours.
+//   - A mirror gets no such protection, and inherits 24 hours.
 package inherit

@@ -53,10 +53,9 @@ type Options struct {
 	// ReadsLite reports whether a consumer group reads lite topics, which are small streams inside a parent topic. It
 	// is called with locks held, and must not block. A nil function means false.
 	//
-	// The table uses it when a topic is deleted. An ordinary consumer keeps its offset in memory, say 500. If the topic
-	// is created again, that consumer would skip the first 500 new messages. So the table remembers the consumer's
-	// group, and later resets it to offset 0. Consumers of lite topics keep no offsets in memory, so the table need not
-	// remember their groups when a lite topic is deleted.
+	// Such a group needs no offset reset when a lite topic is deleted and created again, because its consumers keep no
+	// offsets in memory. Other consumers do: one that has read the old topic up to offset 500 would skip the first 500
+	// messages of the new topic. So the table resets their groups to offset 0 when the topic is created again.
 	ReadsLite func(group string) bool
 
 	// AllowJournal decides how the table saves its changes. If it returns nil, or is nil, the table may append them to
@@ -112,10 +111,10 @@ type Table struct {
 
 	generations generations
 
-	// Each of these lists holds the entries that have changed since one task last ran:
-	//   - unrecorded: TakeChanges passes the changes on to the commit log.
-	//   - unsaved: Flush writes them to the offset file.
-	//   - uncounted: TakeAdvances passes them on to the statistics.
+	// These three lists hold changed entries that still have to be processed. A different method empties each list:
+	//   - unrecorded is emptied by TakeChanges, which passes the changes on to the commit log.
+	//   - unsaved is emptied by Flush, which writes the changes to the offset file.
+	//   - uncounted is emptied by TakeAdvances, which passes the changes on to the statistics.
 	unrecorded, unsaved, uncounted feed
 	changed                        chan struct{}
 	liteChanged                    atomic.Pointer[func(queue, group string)]
@@ -362,12 +361,13 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 // RemoveGroup removes all offsets of a consumer group, and reports whether there were any. The removal is on disk after
 // the next Flush.
 //
-// Set hasMembers if consumers of the group are still connected. They have offsets in memory, so the table must still
-// reset them to 0 if a deleted topic is created again. For example:
+// Set hasMembers if consumers of the group are still connected. The table then keeps one piece of information: which
+// deleted topics the group has read. It is needed in a case like this:
 //  1. A consumer reads the topic "orders" up to offset 500, and keeps that offset in memory.
 //  2. An operator deletes the topic and the group. The consumer keeps running, and so auto-creates the group again.
 //  3. The operator creates "orders" again.
-//  4. The table makes the consumer start at offset 0. Otherwise it would skip the first 500 new messages.
+//  4. The table knows that the group has read the old "orders", and makes the consumer start at offset 0. Otherwise the
+//     consumer would skip the first 500 new messages.
 func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 	t.mu.Lock()
 	// When a topic is deleted and created again, the table resets the group's offsets in it to 0. Connected consumers

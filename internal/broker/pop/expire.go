@@ -82,8 +82,10 @@ type expirer struct {
 	// wasReset holds the queues of the topic %RETRY%GROUP in which an operator has reset the group's offset.
 	//
 	// POP consumers do not read %RETRY%GROUP, so the broker copies its messages to the group's POP retry topics (see
-	// forward.go). To avoid duplicates, the broker normally skips a message that was already copied before a restart or
-	// failover. But a reset asks for a second delivery, so the broker skips nothing in a queue that was reset.
+	// forward.go). It then moves the group's offset past them. After a crash between these two steps, the next master
+	// reads the same messages again, so it skips those that already have a copy.
+	//
+	// An operator who resets the offset wants the messages delivered again. So in these queues, no message is skipped.
 	wasReset map[key]bool
 	// unconfirmed prevents duplicates when messages are copied from %RETRY%GROUP to the group's POP retry topics (see
 	// forward.go). For example:
@@ -99,11 +101,10 @@ type expirer struct {
 // are copied to it.
 type copyQueue struct {
 	store.QueueName
-	// group says for whom an unacknowledged message is copied to the retry or dead-letter queue. Usually it is the name
-	// of the consumer group.
+	// group is the name of the consumer group that has failed to acknowledge the messages.
 	//
-	// In a broadcasting group (attribute deliver.to=all), it is the internal name of one member. Every member of such a
-	// group gets every message. If two members fail to process the same message, each needs its own retry.
+	// In a broadcasting group (attribute deliver.to=all), every member gets every message, and needs its own retries.
+	// The field then identifies a single member, by the internal name that the broker has given to that member.
 	group string
 }
 
@@ -178,10 +179,11 @@ func (s *Service) retries(group string) int32 {
 	return protocol.DefaultRetryMaxTimes
 }
 
-// round handles up to expiryBatch messages that were not acknowledged within their invisible time. It copies them to
-// retry or dead-letter topics, and removes their leases.
+// round copies messages to retry or dead-letter topics if they were not acknowledged within their invisible time. It
+// then removes them from the broker's list of unacknowledged messages, and returns how many it has removed.
 //
-// full is true if round has reached that limit, so more messages may be waiting.
+// One call handles at most expiryBatch messages. The result "full" is true if that limit was reached, so more messages
+// may be waiting.
 func (e *expirer) round() (removed int, full bool, err error) {
 	e.mu.Lock()
 	used := len(e.table.subscriptions) > 0
@@ -287,7 +289,7 @@ func (e *expirer) copyAll(list []expiry) []copying {
 
 // prepare builds a copy of a stored message for the retry or dead-letter topic, and puts the copy into c.message. It
 // returns false in these cases, in which the copy must not be appended:
-//   - The message's lease is gone, for example because a late acknowledgement has arrived.
+//   - The message no longer needs a retry, for example because a late acknowledgement has arrived.
 //   - The message has been purged.
 //   - An earlier master has already stored the copy.
 func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
@@ -310,7 +312,7 @@ func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
 
 // isDue reports whether an unacknowledged message still has to be copied to the retry or dead-letter topic. It returns
 // false in two cases:
-//   - The message's lease has been removed or changed in the meantime, for example by a late acknowledgement.
+//   - The broker's record of the delivery (the lease) has changed or is gone, for example after a late acknowledgement.
 //   - The topic or the consumer group has been deleted.
 func (s *Service) isDue(x *expiry) bool {
 	s.mu.Lock()
@@ -365,9 +367,9 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	if len(m.Properties) > limit {
 		// The properties are too large, so drop the two that were just added: PropFirstPopTime and PropOriginGroup.
 		//
-		// Also drop PropRetryTopic, which names the message's original topic. If it remained without PropOriginGroup,
-		// retry.Filter would mistake the message for a retry of a pull consumer. In a retry topic that POP and pull
-		// consumers share, the POP consumers would then never get the message.
+		// PropRetryTopic must be dropped too. A message that has PropRetryTopic but no PropOriginGroup looks to
+		// retry.Filter like a pull consumer's retry. If POP and pull consumers share the retry topic, the POP consumers
+		// would never get such a message.
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	deadLetter := x.deadLetter
@@ -418,7 +420,7 @@ func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
 }
 
 // copiedBefore reports whether an earlier master has already copied this unacknowledged message to the retry or
-// dead-letter topic. That master may have stopped before it could remove the message's lease.
+// dead-letter topic. That master may have stopped before it could record that the message was copied.
 //
 // copiedBefore searches the last expiryBatch messages of the target queue for one that meets three conditions:
 //   - Its field PreparedOffset identifies the original message.
@@ -460,7 +462,8 @@ func (e *expirer) copiedBefore(c *copying) bool {
 	return ok && stored >= c.visibleAt
 }
 
-// finish updates the leases of the messages that copyAll has handled, and returns how many it has removed.
+// finish records the results of copyAll in the leases, the broker's records of unacknowledged messages. It returns how
+// many leases it has removed.
 //   - If a message was copied or needs no copy, finish removes its lease.
 //   - If copying has failed, finish extends the lease by retryPause. The expirer then tries again.
 func (e *expirer) finish(copies []copying) (removed int, err error) {

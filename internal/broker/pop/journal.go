@@ -52,8 +52,9 @@ type journal struct {
 	// forceWrite makes the journal write a state record even if nothing has changed, to test whether this broker can
 	// still commit to the log. Two examples:
 	//   - After a failed write, the test shows when writing works again.
-	//   - A consumer acknowledges a message that has no lease here. A new master may have delivered that message, so
-	//     this broker reports success only if the test shows that it is still the master.
+	//   - A consumer acknowledges a message for which this broker expects no acknowledgement. This broker may have lost
+	//     the master role without knowing it, and the consumer may have got the message from the new master. So this
+	//     broker reports success only if the test succeeds.
 	forceWrite bool
 }
 
@@ -87,8 +88,8 @@ func (s *Service) changeableLocked() error {
 	return nil
 }
 
-// unlock unlocks s.mu. Call it instead of s.mu.Unlock if cursors or leases may have changed. It also starts the
-// goroutine that writes the changes to the log, and wakes the background tasks that have new work.
+// unlock unlocks s.mu. Call it instead of s.mu.Unlock if the POP state may have changed. It also starts the goroutine
+// that writes the changes to the log, and wakes the background tasks that have new work.
 func (s *Service) unlock() {
 	j := &s.journal
 	if !j.writing && !j.closed && s.started.Load() && (len(s.table.out.buffer) > 0 || len(j.waiters) > 0) {
@@ -105,8 +106,8 @@ func (s *Service) unlock() {
 	s.mu.Unlock()
 }
 
-// commitAndUnlock unlocks s.mu and starts writing the pending changes of cursors and leases to the log. It does not
-// block. The waiter w is notified when these changes are committed.
+// commitAndUnlock unlocks s.mu and starts writing the pending changes of the POP state to the log. It does not block.
+// The waiter w is notified when these changes are committed.
 func (s *Service) commitAndUnlock(w Waiter) {
 	if s.journal.closed {
 		s.mu.Unlock()
@@ -197,8 +198,8 @@ func answer(waiters []Waiter, err error) {
 
 // Close makes the service refuse further changes of the POP state.
 //
-// A goroutine may still be writing earlier changes to the log. The returned function blocks until it has ended, which
-// is at the latest shortly after the store is closed.
+// Earlier changes may still be on their way to the log. Call the returned function to wait for the goroutine that
+// writes them. That goroutine ends at the latest shortly after the store is closed.
 func (s *Service) Close() (wait func()) {
 	s.polls.close()
 	s.mu.Lock()

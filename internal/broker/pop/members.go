@@ -6,9 +6,10 @@ package pop
 // This file handles the two cases in which it matters which member of a consumer group has sent a request: an operator
 // has paused the member, or the group has the attribute deliver.to=all, with which every member gets every message.
 //
-// With deliver.to=all, each member needs its own cursors, leases and offsets. These are stored by group name, so each
-// member gets an internal group name of its own (see package broadcast). The members still share the settings, quotas,
-// statistics, traces, and retry and dead-letter topics. For these, the code uses the real group name.
+// With deliver.to=all, the broker must track for each member what it has popped and acknowledged. That state is stored
+// by group name, so each member gets an internal group name of its own (see package broadcast). The members still share
+// the settings, quotas, statistics, traces, and retry and dead-letter topics. For these, the code uses the real group
+// name.
 
 import (
 	"context"
@@ -116,15 +117,15 @@ func (s *Service) admitMember(p *poll, c settings) error {
 	return s.startMember(p.name, a.Since)
 }
 
-// startMember sets the offsets at which a new member starts to read a topic and its retry topics. It blocks until they
-// are committed. It is used in broadcasting groups (deliver.to=all), in which each member has its own offsets.
+// startMember sets the offsets at which a new member of a broadcasting group (deliver.to=all) starts to read a topic
+// and its retry topics. The call blocks until the offsets are committed.
 //
-// The member starts at the first message that was stored at or after the Unix time sinceMillis. The exception is the
-// first member to read the topic: it continues at the group's own offsets, if there are any.
+// Normally the member starts at the first message that was stored at or after the Unix time sinceMillis.
+//
+// A group that an operator has switched to broadcasting may still have the offsets that its members shared before the
+// switch. The first member to read the topic starts at these offsets, so that the group's unread messages are not
+// skipped.
 func (s *Service) startMember(n name, sinceMillis int64) error {
-	// An operator may have switched an existing group to broadcasting (deliver.to=all). Before that, all members shared
-	// one offset in each queue, and now each member gets its own. The first member to read the topic starts at the old
-	// shared offsets, so that the group's unread messages are not skipped. Later members start at the time sinceMillis.
 	continues := !s.d.Broadcast.HasReader(n.base(), n.topic)
 	starts := map[key]int64{}
 	for _, stored := range n.storedTopics() {
@@ -208,11 +209,12 @@ func (r *request) reviveQueue() int32 {
 	return 0
 }
 
-// groupOfHandle returns the group name under which the broker keeps the lease for a receipt handle. The arguments are
+// groupOfHandle returns the group name under which the broker tracks the message of a receipt handle. The arguments are
 // the consumer group in the request, and the handle's field ReviveQueue.
 //
-// Usually the result is group itself. In a broadcasting group (deliver.to=all), each member has its own leases under an
-// internal group name. reviveQueue then identifies the member, and the result is that member's internal name.
+// Usually the result is group itself. In a broadcasting group (deliver.to=all), the broker tracks each member's
+// messages under an internal group name. reviveQueue then identifies the member, and the result is that member's
+// internal name.
 //
 // A client must not send an internal name as its group, and gets an error if it does. Rights are checked on the name in
 // the request, so the client would bypass the ACL of the real group.

@@ -70,13 +70,14 @@ func (q *queue) floor() int64 {
 	return min(q.cursor, q.leases.blocks[0].list[0].offset)
 }
 
-// demand holds the parameters of a pop request that determine which messages it may take, and what leases they get.
+// demand holds the parameters of a pop request that determine which messages it may take, and how long they stay
+// invisible.
 type demand struct {
 	ordered   bool
 	attempt   string
 	retries   int32 // the maximum number of deliveries of a message after the first one
 	popTime   int64 // the time of the pop, in Unix milliseconds
-	visibleAt int64 // the time at which the new leases end, in Unix milliseconds
+	visibleAt int64 // the time at which the popped messages become visible again, in Unix milliseconds
 }
 
 // exhausted reports whether a message of an ordered queue has no deliveries left. maxRetries is the consumer group's
@@ -88,7 +89,7 @@ func (l *lease) exhausted(maxRetries int32) bool { return !l.uncounted && l.rede
 
 // nextRedeliveries returns the redelivery count that the message would have if it were delivered again now. Normally
 // that is the current count plus 1. The count stays the same in two cases:
-//   - The lease has not ended yet. This happens when a client repeats an ordered pop because it got no response.
+//   - The message is still invisible. This happens when a client repeats an ordered pop because it got no response.
 //   - The delivery must not count as a retry (l.uncounted), for example because the previous one never reached a
 //     consumer.
 func (l *lease) nextRedeliveries(now int64) int32 {
@@ -144,7 +145,7 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 	}
 	for l := range q.leases.from(0) {
 		if len(again) > 0 && l.visibleAt <= now && l.nextRedeliveries(now) >= d.retries {
-			// This message has one delivery left. Save that delivery for a response in which the message comes first,
+			// This message has one delivery left. Do not deliver it until it can be the first message of a response,
 			// because an ordered consumer stops at the first message that fails. Otherwise this could happen:
 			//  1. A pop returns the messages A and B. That is the last delivery of B.
 			//  2. The consumer fails on A, and does not try B.
@@ -199,7 +200,7 @@ func (t *table) setOrder(q *queue, d *demand) {
 	}
 }
 
-// has reports whether the lease l is still in the queue and has not changed.
+// has reports whether l, the record of an unacknowledged message, is still in the queue and has not changed.
 func (q *queue) has(l lease) bool {
 	current, ok := q.leases.get(l.offset)
 	return ok && current == l
@@ -217,7 +218,7 @@ const (
 )
 
 // find looks up a receipt handle, which consists of a message's queue offset and the time of the pop. It returns the
-// lease of that message and the state of the handle. q may be nil.
+// broker's record of the message's latest delivery, and whether the handle is still valid. q may be nil.
 func (q *queue) find(offset, popTime int64) (lease, handleState) {
 	if q == nil || offset < 0 || offset >= q.cursor {
 		return lease{}, unknown
@@ -234,10 +235,10 @@ func (q *queue) find(offset, popTime int64) (lease, handleState) {
 	}
 }
 
-// ack acknowledges a message by removing its lease. The offset and popTime come from the consumer's receipt handle.
+// ack acknowledges a message. The offset and popTime come from the consumer's receipt handle.
 //
-// A late acknowledgement, which arrives after the lease has ended, is accepted too. It is too late only when the
-// message has been delivered again, or copied to the retry or dead-letter topic.
+// A late acknowledgement, which arrives after the invisible time has ended, is accepted too. It is too late only when
+// the message has been delivered again, or copied to the retry or dead-letter topic.
 func (t *table) ack(q *queue, offset, popTime int64) handleState {
 	_, state := q.find(offset, popTime)
 	if state == current {
@@ -289,8 +290,8 @@ type expiry struct {
 	queue *queue
 	lease
 	// deadLetter sends the message to the dead-letter topic, whatever its ReconsumeTimes. For example, it is set when a
-	// message of an ordered queue has used up its retries. Such a queue counts retries in the lease, so the message's
-	// ReconsumeTimes never rises.
+	// message of an ordered queue has used up its retries. Such a message is retried from its original queue, so its
+	// stored ReconsumeTimes never rises.
 	deadLetter bool
 }
 
@@ -298,8 +299,9 @@ type expiry struct {
 // results:
 //   - "list" holds up to limit messages to copy to a retry or dead-letter topic. The caller must pass each one to
 //     table.finish or table.postpone.
-//   - "ordered" holds the checked queues that are consumed in order. Such a queue delivers nothing while one of its
-//     messages is invisible. It may be able to deliver now, so the caller must wake the pops that wait for it.
+//   - "ordered" holds queues that are consumed in order, and in which an invisible time may have ended. Such a queue
+//     delivers nothing while one of its messages is invisible. It may be able to deliver now, so the caller must wake
+//     the pops that wait for it.
 func (t *table) ended(now int64, limit int, maxRetries func(group string) int32) (list []expiry, ordered []*queue) {
 	for len(t.active) > 0 && t.active[0].checkAt <= now && len(list) < limit {
 		q := t.active[0]
@@ -322,19 +324,19 @@ func (t *table) ended(now int64, limit int, maxRetries func(group string) int32)
 	return list, ordered
 }
 
-// finish removes the lease l, because its message was copied to another topic or is no longer in the store. It does
-// nothing if the lease has changed since the caller got l.
+// finish removes l, the record of an unacknowledged message, because the message was copied to another topic or is no
+// longer in the store. It does nothing if the record has changed since the caller got l.
 func (t *table) finish(q *queue, l lease) {
 	if q.has(l) {
 		t.do(q, atOffset(opRemove, l.offset))
 	}
 }
 
-// postpone extends the lease of a message that could not be copied to the retry or dead-letter topic. The copy is tried
-// again when the lease ends, at the given time.
+// postpone extends the invisible time of a message that could not be copied to the retry or dead-letter topic. The copy
+// is tried again at the given time.
 //
-// Ended leases are handled in batches of limited size. Without the extension, the same failing messages could fill
-// every batch, and other messages would not be retried.
+// Messages are copied in batches of limited size. Without the extension, the same failing messages could fill every
+// batch, and other messages would not be retried.
 func (t *table) postpone(q *queue, l lease, until int64) {
 	if q.has(l) {
 		l.visibleAt = until
@@ -344,8 +346,8 @@ func (t *table) postpone(q *queue, l lease, until int64) {
 	}
 }
 
-// confine limits the POP state of q to the offsets [low, end). It removes the leases of all other messages, and moves
-// the cursor so that low <= cursor <= end.
+// confine limits the POP state of q to the offsets [low, end). It forgets the unacknowledged messages outside that
+// range, and moves the cursor so that low <= cursor <= end.
 func (t *table) confine(q *queue, low, end int64) {
 	var outside []int64
 	for l := range q.leases.from(0) {

@@ -24,8 +24,8 @@ type Request struct {
 	// MayWait is used to slow down a client that sends large messages faster than the log can write them. It makes
 	// Start wait until the log's write buffer has room for the message.
 	//
-	// The field matters only together with Origin.Inline, which otherwise forbids Start to block. MayWait allows only
-	// this one wait. For example, Start still returns ErrWouldBlock if it would have to wait for a new topic.
+	// The field matters only if Origin.Inline is set. Inline forbids Start to block, and MayWait makes one exception:
+	// the wait for the write buffer. Start still returns ErrWouldBlock for any other wait, for example for a new topic.
 	//
 	// Set MayWait only if the calling goroutine serves a single connection, so that the wait delays no other clients.
 	MayWait bool

@@ -20,15 +20,16 @@ import (
 
 var errNoHalf = &protocol.Error{Code: protocol.SystemError, Remark: string(protocol.ErrNoHalf)}
 
-// End commits or rolls back a transaction, or records that its producer does not know the outcome yet.
+// End handles a producer's decision on a transaction: commit, rollback or "not known yet". In the last case, the
+// transaction stays pending.
 //
 // The result "taken" says who responds to the client:
 //   - If it is true, End takes care of the response, which it sends through the given Reply.
 //   - If it is false, the caller must respond: with the returned error, or with success if the error is nil.
 //
-// To end the transaction, End appends an op (operation) message to the log, which marks the transaction as ended. For a
-// commit, End also appends the message that consumers receive, in the same call. Once a commit or rollback has
-// succeeded, it cannot be changed.
+// For a rollback, End appends one message to the log: an op (operation) message, which marks the transaction as ended.
+// For a commit, it appends two messages together: the message that consumers receive, and the op message. Once a commit
+// or rollback has succeeded, it cannot be changed.
 func (h *Sender) End(req *protocol.EndTransactionRequest, from Origin, reply redelivery.Reply) (taken bool, err error) {
 	if !h.d.Role.IsMaster() {
 		return false, &protocol.Error{
@@ -149,13 +150,12 @@ func (s *sending) writeHalf() (drop func(name []byte) bool) {
 // A Java broker may later start on this store, and would never deliver a half message that has a delay level. So the
 // delay level is removed.
 //
-// PropCheckTimes and PropPreparedQueueOff are removed so that a client cannot overwrite another client's half message.
-// When Goddard starts, it assumes that a half message with PropCheckTimes comes from this sequence:
-//  1. A Java broker ran on this store before Goddard.
-//  2. It checked a transaction, and stored a copy of the half message with these two properties.
-//
-// Goddard therefore uses such a message in place of the half message with the same id. A client that could store the
-// properties could forge a copy.
+// PropCheckTimes and PropPreparedQueueOff are removed because only a broker may set them. A Java broker sets them when
+// it checks a transaction and stores a new copy of the half message. If they were not removed, one client could
+// overwrite another client's half message:
+//  1. Client A sends a half message.
+//  2. Client B sends a half message with the same id, and sets PropCheckTimes.
+//  3. At its next start, Goddard mistakes B's message for a Java broker's copy, and uses it in place of A's message.
 func notStoredHalf(name []byte) bool {
 	switch string(name) {
 	case message.PropDelay, message.PropCheckTimes, message.PropPreparedQueueOff:

@@ -76,13 +76,14 @@
 //     store runs the recovery code, which does that. A follower that becomes the master removes no records, so its
 //     store stays open.
 //
-//   - When a broker reads a damaged record, it replaces only that record, with a copy from another broker. Reason:
-//     truncating the log there would also remove intact records, and the other broker's copies of those may be damaged.
+//   - When a running broker reads a damaged record, it copies only that record from another broker. It does not
+//     truncate its log and copy all later records too. Reason: a later record may be intact on this broker, but damaged
+//     on the other one.
 //
-//   - Recovery at startup does not replace single records. It replays the newest part of the log. If it finds a damaged
-//     record there, the broker truncates the log at that record, and copies the rest from the master again
-//     (failover.repair, failover.unusable). Reason: recovery has built the queues and tables without the damaged
-//     message, and replacing the record would not add the message to its queue.
+//   - At startup, in contrast, the broker does truncate its log at a damaged record, and copies the rest from the
+//     master again (failover.repair, failover.unusable). This applies to the newest part of the log, which recovery
+//     replays to build the queues and tables. Reason: recovery has built them without the damaged message, and
+//     replacing only the record would not add the message to its queue.
 //
 //   - The replacement for a damaged record must come from a log that has the same epoch at that offset (Role.LogPart).
 //     An epoch is the term of one master. Reason: two logs that were written by different masters may hold different
@@ -115,6 +116,7 @@
 //   - A slave keeps track of the pending transactions (transaction/follow.go). Reason: as a new master, it must accept
 //     commits and rollbacks at once.
 //
-//   - A slave keeps no index of timed messages. Reason: the missing index does not delay a failover. A new master
-//     already delivers timed messages while it builds the index (timer/progress.go).
+//   - A slave keeps no index of timed messages, and builds one only when it becomes the master (timer/progress.go).
+//     Reason: a failover does not have to wait for the index. The new master can deliver timed messages while it is
+//     still building the index.
 package role

@@ -45,12 +45,13 @@ type failover struct {
 	// instance is a random id that tells the current run of the broker from its earlier runs. The broker chooses it
 	// when it starts, and saves it on its disk.
 	instance string
-	// previous lets the controllers detect that this broker runs on an old copy of its data. It lists the values that
-	// failover.instance had at earlier starts, separated by commas, and is stored on disk (see replication.Saved).
-	//
-	// For example, the broker starts with the instance A, and later with B. Its disk is then restored from a backup
-	// that was made before B. The broker now reports only A. The controllers remember B, so they see that the data is
-	// old.
+	// previous lets the controllers detect that this broker runs on an old copy of its data. At each start, the broker
+	// chooses a new random id (failover.instance). previous lists the ids of earlier starts, separated by commas, and
+	// is stored on disk (see replication.Saved). For example:
+	//  1. The broker starts with the id A, and its disk is backed up.
+	//  2. The broker restarts with the id B. The controllers remember B.
+	//  3. The disk is restored from the backup, so previous lists only A.
+	//  4. The controllers see that B is missing from the list, so they know that the data is old.
 	previous string
 	// suspect is the reason why this broker may have lost messages that it had confirmed, or "" if there is none. A
 	// broker with such a reason is called suspect.
@@ -70,12 +71,12 @@ type failover struct {
 	// master. The method roomFor sets the field.
 	noRoom atomic.Bool
 
-	// Each field below limits how often one kind of fault is logged.
-	unreachable faultlog.Fault // logs that the controllers cannot be reached
-	foreign     faultlog.Fault // logs that a contacted controller belongs to another cluster
-	disk        faultlog.Fault // logs that this master's disk does not work
-	kept        faultlog.Fault // logs that sends wait for slow followers that the controllers keep in the in-sync set
-	unelected   faultlog.Fault // logs that this master has resigned, but no other master was elected
+	// Each field below limits how often one kind of fault is logged. The comment beside it names the fault.
+	unreachable faultlog.Fault // the controllers cannot be reached
+	foreign     faultlog.Fault // a contacted controller belongs to another cluster
+	disk        faultlog.Fault // this master's disk does not work
+	kept        faultlog.Fault // producers must wait, because the controllers keep slow followers in the in-sync set
+	unelected   faultlog.Fault // this master has resigned, but no other master was elected
 
 	// ready is closed when the controllers have admitted the broker to its broker group.
 	ready chan struct{}
@@ -113,8 +114,8 @@ type failover struct {
 	master string
 	// changed is true if the controllers have given this broker a new role, and the broker has not switched to it yet.
 	changed bool
-	// wasMaster is true if the broker has been the master at any time since it was opened. It stays true when the
-	// broker is replaced.
+	// wasMaster is true if the broker has been the master at any time since it was opened. It stays true after the
+	// broker has lost the master role.
 	wasMaster bool
 	// leaving is true if the broker is about to stop. The broker then does not switch to a new role, even if the
 	// controllers decide one.
@@ -176,9 +177,9 @@ func (f *failover) open(
 		return err
 	}
 	f.savedLog.Store(new(f.identity.Log))
-	// A broker can close and open again while its process keeps running, for example to truncate its log. d.Reopened
-	// then says why, but only in memory. If it asks for a truncation or reports a possible loss of messages, save it to
-	// disk before changing the log. Otherwise a crash would make the broker forget it.
+	// d.Reopened is set if the broker has closed and is now opening again in the same process. The value may say that
+	// the log must be truncated, or that messages may have been lost. Save these two facts to disk before changing the
+	// log, so that they survive a crash.
 	if e := d.Reopened; e != nil && (e.truncate || e.suspect != "") {
 		if err := f.saveReopening(e); err != nil {
 			return err
@@ -387,8 +388,9 @@ func (f *failover) masterAddr() string {
 	return f.master
 }
 
-// delaysMaster reports whether sends at the new master have to wait for this broker. That is the case if this broker is
-// the replaced master and is still in the in-sync set. The result is false if the broker is about to stop.
+// delaysMaster reports whether the new master has to wait for this broker before it can acknowledge a message. That is
+// the case if this broker is the former master and is still in the in-sync set. The result is false if the broker is
+// about to stop.
 //
 // While the result is true, this broker should not forward a client's send to the new master, because the client would
 // never get the response:
@@ -536,14 +538,15 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	if err := f.state.CatchUp(); err != nil {
 		return nil, err
 	}
-	// Do not become the master if a change is missing from this broker's tables (topics, offsets and so on). The other
-	// brokers copy the master's tables, so the whole group would lose that change.
+	// Do not become the master if this broker's tables (topics, offsets and so on) are incomplete. Unapplied returns an
+	// error in that case, for example if the broker has failed to apply a topic change from its log. The other brokers
+	// copy the master's tables, so the whole group would lose that change.
 	//
 	// There is one exception. A broker can warn the controllers of missing data when it registers (f.suspect). If they
 	// elect it anyway, for example because an operator forces them to, it accepts the role.
 	//
-	// The exception ends once the broker has copied all tables from a master (WasComplete). A change that is missing
-	// after that copy is a new loss, of which the controllers were not warned.
+	// The exception ends once the broker has copied all tables from a master (WasComplete). If the tables become
+	// incomplete after that, it is a new loss, of which the controllers were not warned.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}
