@@ -288,9 +288,8 @@ func (c *TopicConfig) traceTopic() string {
 	return ""
 }
 
-// addLocalTables registers with b.state the data that is not replicated to the other brokers of the group, such as the
-// statistics. b.state then passes on the events that concern this data. For example, it reports a deleted topic, so
-// that the topic's statistics are removed.
+// addLocalTables registers callbacks with b.state for data that is not replicated to other brokers, such as the
+// statistics. For example, when a topic is deleted, b.state calls a callback that removes the topic's statistics.
 func (b *Broker) addLocalTables(context.Context, *Deps) error {
 	lost := &unconsumed{
 		logger: b.log,
@@ -365,13 +364,15 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 // startRole brings the broker's tables (topics, offsets and so on) up to date, by replaying the changes that are
 // recorded in the log. It then starts the broker in its initial replication role, such as master or slave.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// Set a temporary hook that resets consumer groups to the first message when a deleted topic is created again. That
-	// can happen while b.state.Open replays the log, and the broker's normal hooks are not set yet.
+	// b.state.Open replays the log, and may create a deleted topic again. The offset table must learn of this at once.
+	// The broker's normal hooks are not set yet, so set a temporary hook. It resets the topic's consumer groups to the
+	// first message, and removes the topic from the offset table's list of deleted topics.
 	//
-	// Without the temporary hook, the groups would get messages twice:
+	// Without the hook, the reset would come too late, and the groups would get messages twice:
 	//  1. The replay creates the topic again, but the offset table still lists the topic as deleted.
 	//  2. The groups consume the new topic.
-	//  3. At the next start, openTables notices that the deleted topic exists, and resets the groups to its beginning.
+	//  3. At the next start, openTables sees that a topic on that list exists. Only now does it reset the groups, so
+	//     they consume the same messages again.
 	b.topics.SetHooks(topic.Hooks{
 		Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) },
 	})

@@ -17,8 +17,8 @@
 // single connection without a user. An owner that holds half of the capacity gets no more.
 //
 // When memory is short, owners wait for it in a queue, and each gets an equal share of the bytes that become free (fair
-// queuing). An owner that asks later cannot take these bytes directly, but must also wait in the queue. A small request
-// for memory may be served before another owner's large one, but the large one still gets its turn.
+// queuing). For example, if owner A waits for 10 MiB and only 2 MiB are free, a new request of owner B must join the
+// queue too. The queue may serve B first if B's request is small, but A still gets its turn.
 //
 // When the capacity is used up, a small amount of emergency memory (Budget.reserve) keeps essential traffic working:
 //   - Heartbeats, acknowledgements and similar requests may use all of the emergency memory, through
@@ -30,11 +30,11 @@
 // most. A connection is stalled if it holds memory, but its peer has sent or received almost nothing for StallTime.
 //
 // A caller should hold no memory while it waits for more. Otherwise several callers could each hold a part of what they
-// need, and wait for each other forever. Two types help callers that cannot follow this rule:
+// need, and wait for each other forever. Two types help callers that must hold memory while they wait:
 //   - An [Overdraft] lets one caller at a time exceed the budget, so that this caller can finish.
-//   - [Turns] lets such callers together hold at most half of the capacity, and makes further callers wait. For
-//     example, an export in the console holds memory while it waits for messages from a broker. That broker may use the
-//     same Budget, so exports must leave it enough memory to respond.
+//   - [Turns] is for jobs that hold memory while they wait for a broker, such as exports in the console. The broker may
+//     use the same Budget, and needs memory to respond. So Turns gives all these jobs together at most half of the
+//     capacity, and makes further jobs wait.
 //
 // A nil *Budget, *Account or *Reservation has no limit and counts nothing. One mutex guards a budget and its accounts.
 // No callback runs while that mutex is locked, so all methods may be called with other locks held.

@@ -57,12 +57,12 @@ type Setting struct {
 type Layer struct {
 	Source   Source
 	Settings []Setting
-	// Only restricts the layer to one Config struct, to which it points. If Only is nil, the layer applies to all
-	// Config structs.
+	// Only, if not nil, points to the one Config struct that gets the values in the field Settings. If the field is
+	// nil, all Config structs get them.
 	//
-	// A struct can be set up to ignore certain keys (Target.Except), but that does not apply to a layer with Only. For
-	// example, a name server in a broker's process ignores listenPort, because that is the broker's port. The name
-	// server gets its own listenPort from a layer with Only.
+	// The chosen struct gets even the keys that it normally ignores (Target.Except). For example, a name server in a
+	// broker's process normally ignores listenPort, because that is the broker's port. To set the name server's own
+	// listenPort, let the field Only point to the name server's Config struct.
 	Only any
 	// Warnings describe problems in the file or other source from which the settings were read, such as a key that
 	// occurs twice.
@@ -176,10 +176,11 @@ func (l *Loaded) Lay(layers ...Layer) error {
 	return errors.Join(faults...)
 }
 
-// trackUnsupported reports whether s is a setting for a safety or security feature of RocketMQ that Goddard lacks, such
-// as DLedger. The result does not depend on the value of s.
+// trackUnsupported remembers the settings that turn on a safety or security feature that Goddard lacks, such as
+// RocketMQ's DLedger. It keeps them in l.unsupported, so that the server can refuse to start without the feature. If a
+// later setting turns the feature off again, the entry is removed.
 //
-// It also updates Loaded.unsupported: it adds s if s turns the feature on, and removes the key if s turns it off.
+// The result is true if the key of the setting belongs to one of these features, whether the value is on or off.
 func (l *Loaded) trackUnsupported(source Source, s Setting) bool {
 	k := knownKeys()[s.Key]
 	if k == nil && source == FromJavaOptions {

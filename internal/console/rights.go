@@ -29,19 +29,22 @@ type names struct {
 	Name  string `json:"name"`
 	Key   string `json:"key"`
 
-	// DeadLetter is true if the operation skips a message of the named topic, and stores a copy as a dead letter. The
-	// user then needs the right to read that topic (auth.Sub).
+	// DeadLetter is a parameter of the request "POST /groups/{group}/skip", which makes a consumer group skip a
+	// message. If it is true, the message is also stored as a dead letter. The user then needs the right to read the
+	// message's topic (auth.Sub).
 	DeadLetter bool `json:"deadLetter"`
 	// ToTopic is true if the operation resends dead letters to their original topics.
 	ToTopic bool `json:"toTopic"`
 
-	// everyTopic is the topic name to use in the access check if an operation can reach any topic. The method
-	// call.everyTopic chooses one of two values:
-	//   - Normally it chooses "", which stands for all topics of the cluster.
-	//   - It chooses "test%" if both the user and the operation are confined to the namespace "test".
+	// everyTopic is the topic name to use in the access check if an operation can reach any topic. Normally it is "",
+	// which requires the right to all topics of the cluster.
 	//
-	// If a "deny" entry of the user might match a topic in the namespace, such as "test%secret", the value is always
-	// "". The access check treats "test%" as the name of a single topic, so it would overlook that entry.
+	// A user who is confined to the namespace "test" lacks that right, but has an ACL entry for all names that begin
+	// with "test%". For this user, everyTopic is "test%", because that name matches the entry. In two cases it stays ""
+	// even for this user:
+	//   - The operation can reach topics outside the namespace.
+	//   - A "deny" entry might forbid the user a topic in the namespace, such as "test%secret". A check of the name
+	//     "test%" would overlook that "deny" entry.
 	everyTopic string
 	confinedTo string // the namespace to which the user is confined, or ""
 }

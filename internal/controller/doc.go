@@ -77,9 +77,10 @@
 //
 // These decisions concern changes of the in-sync set:
 //
-//   - A delayed duplicate of a request must not change the set without the master's knowledge. So each request carries
-//     counters that only grow, such as the version of the set. State.alter refuses a request whose counters are out of
-//     date, and will therefore refuse its duplicates too.
+//   - Each request carries counters that only grow, such as the version of the set. State.alter refuses a request whose
+//     counters are out of date. Reason: a delayed duplicate of a request must not change the set. If the original was
+//     accepted, the version has increased, so the duplicate is out of date. If the original was out of date, the
+//     duplicate is too.
 //   - If a master asks to remove all its followers, the controllers remove only those that have failed
 //     (registry.proposeSet). The response tells the master which brokers are in the set. Reason: new messages should
 //     get a second copy.

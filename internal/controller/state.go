@@ -61,8 +61,9 @@ type State struct {
 	// key "groupCount". It expects an int, finds a string, and fails.
 	RefuseOlder string `json:"GroupCount,omitempty"`
 
-	// Format is the number of the newest data format that the servers of the cluster may write. It is set when an empty
-	// cluster is created, and when an upgrade is finished, by an operator or automatically after a delay.
+	// Format is the number of the newest data format that the servers of the cluster may write. A cluster that is
+	// created without data gets the newest format at once. Any other cluster gets it when its upgrade is finished. An
+	// operator can finish an upgrade, or the upgrade finishes automatically after a delay.
 	//
 	// The formats up to 4 (dataformat.LastAutomatic) are allowed even while Format is 0. A server begins to write one
 	// of these formats as soon as a feature needs it.
@@ -95,16 +96,17 @@ type Group struct {
 	NextID int64 `json:"nextId"`
 	// Replicas lists the brokers of the group, sorted by id.
 	Replicas []*Replica `json:"replicas"`
-	// Origin protects the messages of a server that ran alone, and then created this cluster. If that server already
-	// had messages of this group, Origin holds its id, as in Replica.Server. The group's first election then waits for
-	// the broker on that server, so that these messages are not lost. Origin is "" if the server had no messages, or
-	// was removed.
+	// Origin is the id of the server that created the cluster, if that server already had messages of this group from
+	// running alone. The group's first election waits for the broker on that server, so that these messages are not
+	// lost. The id has the same format as Replica.Server.
+	//
+	// Origin is "" if the server had no messages. It also becomes "" when the server is removed from the cluster.
 	//
 	// The field Holders does the same for several servers, but earlier releases read only Origin.
 	Origin string `json:"origin,omitempty"`
-	// Holders lists the ids of the servers that brought messages of this group into the new cluster. For example, a
-	// server may have run alone before the cluster was created. The first election waits until the brokers of these
-	// servers have registered, so that their messages are not overlooked.
+	// Holders lists the ids of the servers that already had messages of this group when the cluster was created, for
+	// example because they ran alone before. The group's first election waits until the brokers of these servers have
+	// registered, so that their messages are not overlooked.
 	Holders []string `json:"holders,omitempty"`
 }
 
@@ -194,9 +196,11 @@ func (s *State) removeNode(id uint64) {
 	s.Removed = s.Removed[max(len(s.Removed)-maxRemoved, 0):]
 }
 
-// ServerOf returns the server on which the broker r runs, or nil if that is unclear. It first looks for the server id
-// that the broker has reported. That id may match no server, for example if the broker runs in a process without a
-// controller. ServerOf then returns the server on the broker's host, if there is exactly one.
+// ServerOf returns the entry of s.Nodes for the server on which the broker r runs, or nil if that is unclear.
+//
+// It first searches by the server id that the broker has reported. But s.Nodes lists only processes that run a
+// controller, so this search fails for a broker in a separate process. ServerOf then searches by the broker's host, and
+// returns the entry with that host if there is exactly one.
 func (s *State) ServerOf(r *Replica) *Node {
 	var onHost []*Node
 	for i := range s.Nodes {
@@ -439,13 +443,15 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	case r.Instance == e.Instance: // This process is already registered, and has only repeated its request.
 		return g, r, nil
 	case r.Registration > 0 && !slices.Contains(e.Previous, r.Instance):
-		// Each process of a broker has a random id. r.Instance is the id of the last process that has registered.
-		// e.Previous, the request's list of earlier ids, should contain it but does not. Refuse the request and change
-		// nothing. There are two possible causes:
-		//   - The broker runs on a copy or an old backup of its store. The response contains r.Instance. The broker
-		//     adds that id to its list, registers again, and reports that it may have lost messages.
-		//   - An earlier process of the broker sent the request, and the network delayed it. Accepting the request
-		//     would overwrite the registration of the process that runs now.
+		// The sender does not know about this broker's latest registration. Refuse the request and change nothing.
+		//
+		// At each start, a broker saves a new random id in its store. Suppose that it has registered with the id "A",
+		// and after a restart with "B" (r.Instance). The next start must list "B" among its earlier ids (e.Previous).
+		// If "B" is missing, there are two possible causes:
+		//   - The broker runs on a copy or an old backup of its store. It finds "B" in the response, and adds "B" to
+		//     its list. It then registers again, and reports that it may have lost messages.
+		//   - The request comes from an earlier start, such as "A", and the network delayed it. Accepting it would
+		//     overwrite the registration of "B", which runs now.
 		return g, r, protocol.Errorf(protocol.ControllerBrokerIDInvalid, "broker %d has an old copy of its data", r.ID)
 	}
 	r.Registration++
@@ -563,9 +569,9 @@ type Alter struct {
 // alter replaces the in-sync set of a broker group. The request must come from the present master, and must name the
 // present version of the set.
 //
-// The network can deliver a duplicate of a request late. If alter refused the original as outdated, it must refuse the
-// duplicate too, or the set would change without the master's knowledge. This is guaranteed because alter compares
-// e.Epoch, e.SetEpoch and e.Registrations with counters that only grow: an outdated value stays outdated.
+// A request that alter has refused as outdated can never succeed later, because alter compares e.Epoch, e.SetEpoch and
+// e.Registrations with counters that only grow. So if the network delivers a late duplicate of that request, the
+// duplicate cannot change the set without the master's knowledge.
 func (s *State) alter(e *Alter) (*Group, error) {
 	g := s.Group(e.Group)
 	if g == nil {

@@ -58,16 +58,17 @@ type loneMaster struct {
 	// copyingUntil is the time from which the followers count as no longer copying the master's log. If they copy
 	// nothing for 4 s after this time (strandedAfter), the controller tries to replace the master.
 	//
-	// Whenever a follower's log has grown, the controller moves copyingUntil forward. It adds the duration of two disk
-	// syncs, so that a slow disk can finish its next write. For example, if the follower needs 300 ms for a sync,
-	// copyingUntil becomes now + 600 ms.
+	// Whenever a follower's log has grown, the controller moves copyingUntil forward to the present time plus the
+	// duration of two disk syncs. The extra time lets a slow disk finish its next write. For example, if the follower
+	// needs 300 ms for a sync, copyingUntil becomes now + 600 ms.
 	//
-	// The controller also moves the time forward while an in-sync follower reports a hung disk. That is not the
-	// master's fault.
+	// The controller does the same while an in-sync follower reports a hung disk. That is not the master's fault.
 	copyingUntil time.Time
-	// replacedEpoch keeps the controller from replacing more than one master in the same outage. If the followers
-	// cannot copy from the second master either, another change would not help. The value is the epoch of the first
-	// master that the controller has decided to replace, or 0 before that decision.
+	// replacedEpoch is the epoch of the master that the controller has decided to replace because no follower can copy
+	// from it. It is 0 before that decision.
+	//
+	// The field keeps the controller from replacing the next master too. If the followers still copy nothing after one
+	// replacement, a second one would not help.
 	replacedEpoch int32
 }
 
@@ -180,14 +181,15 @@ func (reg *registry) proposeSet(e *Alter, arrived time.Time, done func(Result)) 
 		time.AfterFunc(pause, func() { reg.consensus.call(func() { reg.proposeSet(e, arrived, done) }) })
 		return
 	}
-	// The list "kept" holds the followers that the master wants to remove, but that still run. Leave them in the
-	// in-sync set, so that new messages still get a second copy. The response tells the master which brokers are in the
-	// set.
+	// Accept the request, but leave the followers that still run ("kept") in the in-sync set, so that new messages
+	// still get a second copy. The response tells the master which brokers are in the set.
 	//
-	// Do not refuse the request instead. Only a successful request increases the version of the set (SetEpoch), which
-	// makes its duplicates invalid. After a refusal, this could happen:
-	//  1. A delayed duplicate of the request arrives when the followers seem to have failed.
-	//  2. The controllers accept it, and remove the followers without the master's knowledge.
+	// Accepting increases the version of the set (SetEpoch), which makes duplicates of the request invalid. A refusal
+	// would leave them valid, and this could happen:
+	//  1. The master gets the refusal, and continues with its followers.
+	//  2. Later, while the followers seem to have failed, the network delivers a delayed duplicate of the request.
+	//  3. The controllers accept the duplicate and remove the followers. The master still believes that they are in the
+	//     set.
 	e.InSync = append(e.InSync, kept...)
 	reg.proposer.propose(Event{Alter: e}, func(r Result) {
 		if r.Err == nil {

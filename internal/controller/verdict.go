@@ -228,7 +228,7 @@ func (l *Liveness) checkDesignated(now time.Time, g *Group, r *Replica) error {
 }
 
 // compareCandidates compares two members of the in-sync set by their health and by the length of their logs. The result
-// is negative if a is the better master.
+// is negative if the first replica would be the better master, and positive if the second would.
 func (l *Liveness) compareCandidates(now time.Time, g *Group, a, b *Replica) int {
 	x, y := l.contactOf(now, g, a), l.contactOf(now, g, b)
 	byLog := cmp.Or(cmp.Compare(y.Epoch, x.Epoch), cmp.Compare(y.LogEnd, x.LogEnd))

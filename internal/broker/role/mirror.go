@@ -100,11 +100,11 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// The sender of this request has the cluster key, so it is one of the mirror's own servers, such as the gRPC
-		// endpoint. That server has already checked the rights of its client. Only for such a sender is it safe to sign
-		// the forwarded request with the mirror's credentials for the source cluster.
+		// Let remote.Client sign the request with the mirror's credentials for the source cluster. The code above has
+		// set req.Remark to ForwardedMark, which prevents signing (see router.Signer). So clear the remark.
 		//
-		// Clear the remark, because router.Signer does not sign a request whose remark is ForwardedMark.
+		// Signing is safe only because the sender has the cluster key. The sender is therefore one of the mirror's own
+		// servers, such as the gRPC endpoint, and has already checked the rights of its client.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

@@ -62,9 +62,9 @@ type Deps struct {
 	// A cluster can instead assign each group to certain servers (controller.State.Placement). Then that assignment
 	// decides which groups a server runs.
 	Groups int
-	// Copying describes the move of a replica from another server to this one. The function may be nil. Its results:
-	//   - moving is true if this broker is such a replica, and so must first copy the master's log.
-	//   - rate limits the speed of that copy, in bytes per second. 0 means no limit.
+	// Copying reports whether the cluster is moving a replica from another server to this server. During the move, this
+	// broker is the new replica, and must first copy the master's log. The result "rate" limits the speed of that copy,
+	// in bytes per second. A rate of 0 means no limit. The function may be nil.
 	Copying func() (moving bool, rate int64)
 	// ClockOffset returns how far the clock of this machine is ahead of the clocks of most other servers. The function
 	// may be nil.
@@ -443,8 +443,11 @@ type ReopenError struct {
 	truncate bool
 	// end is the physical offset at which the log must be truncated. The value -1 means that the whole log is unusable.
 	end int64
-	// tooFarBehind is true if the log must be replaced because the master has already removed the messages that this
-	// broker would have to copy next. The two logs do not conflict.
+	// tooFarBehind decides what happens to this broker's old log files when the broker must copy the master's whole log
+	// again:
+	//   - If true, the files are deleted. The broker has only fallen behind: the master had the same messages, but has
+	//     already removed them and the ones that follow.
+	//   - If false, the files are renamed and kept, because their messages may exist nowhere else.
 	tooFarBehind bool
 	// suspect is set if the broker may have lost messages that it has acknowledged to its master or to producers. It
 	// holds a text that explains the loss, such as "the commit log is damaged". The broker sends this text to the

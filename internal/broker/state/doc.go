@@ -43,12 +43,12 @@
 // Deletions:
 //   - What must be removed with a topic or a consumer group (Dependents, RemoveTopic, RemoveGroup)? See
 //     State.RemoveTopics and State.RemoveGroup.
-//   - How does the table drop only a topic's messages below a given log offset (RemoveBefore)? This is needed when a
-//     master learns late that a topic was deleted and created again. Its newer messages may belong to the new topic, so
-//     they must stay. See State.RemoveBefore.
+//   - How does the table drop only a topic's messages below a given log offset (RemoveBefore)? A master may learn late
+//     that the topic "orders" was deleted and created again. Messages from that offset on may belong to the new
+//     "orders", so they must stay. See State.RemoveBefore.
 //
-// Add a table after the tables that it depends on. State handles the tables in the order of the calls of State.Add when
-// it copies them, when the broker becomes the master, and when it closes them.
+// The order of the calls of State.Add matters. If table B depends on table A, add A first. A is then copied before B,
+// and closed before B. When the broker becomes the master, A is also prepared before B.
 //
 // Each table that is registered with State.Add needs a test case in test/contract.
 //

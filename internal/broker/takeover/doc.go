@@ -5,9 +5,9 @@
 // planned switch makes the replica or mirror the new master. A mirror is a broker that copies a master in another
 // cluster.
 //
-// Other checks run before a switch too, such as a comparison of the two brokers' settings. The method
-// state.State.Compare runs them all, and each check must be registered with it as a state.Table. For this purpose,
-// Queues.Table returns a state.Table that holds no data, only this package's check.
+// The caller of the check is state.State.Compare. That method goes through all registered values of the type
+// state.Table, and calls the function in their field Compare. So this package wraps its check in a state.Table,
+// although it has no data to store. Queues.Table returns that wrapper.
 //
 // The master may be a Java broker or run an earlier release of Goddard. The check sends only requests that these
 // brokers also serve.

@@ -9,9 +9,9 @@
 //
 // When an upgrade counts as finished depends on how the broker group was created:
 //
-//   - A broker group or cluster that has run the previous version finishes its upgrade when an operator sends the
-//     request FINISH_UPGRADE. It also does so automatically when all servers have run the new version for Config.Delay.
-//     A delay of 0 turns the automatic finish off.
+//   - If a broker group or cluster has run the previous version, an operator can finish the upgrade with the request
+//     FINISH_UPGRADE. Without that request, the upgrade finishes automatically when all servers have run the new
+//     version for Config.Delay. A delay of 0 turns the automatic finish off.
 //
 //   - A new cluster has no previous version to return to, so its upgrade is finished from the beginning. See package
 //     controller.
@@ -24,12 +24,12 @@
 //     gets it from the source cluster. A restored store gets it from the backup.
 //
 //   - A cluster that is made by adding controllers to an existing broker group, say broker-a, takes the upgrade status
-//     of broker-a. If the upgrade of broker-a was finished, the cluster finishes its upgrade without waiting for
-//     Config.Delay. If not, the cluster waits for FINISH_UPGRADE or Config.Delay. The status of a group that joins the
-//     cluster later has no such effect.
+//     of broker-a. If the upgrade of broker-a was finished, the cluster does not wait for Config.Delay. If it was
+//     unfinished, the cluster waits for FINISH_UPGRADE or Config.Delay, even if a group with a finished upgrade joins
+//     later.
 //
-// In a cluster with controllers, the controllers finish the upgrade for all broker groups at once. Each master then
-// allows its group to write the data format of the new version.
+// In a cluster with controllers, the controllers finish the upgrade for all broker groups at once, including groups
+// that join later. Each master then allows its group to write the data format of the new version.
 //
 // Each broker counts how much of Config.Delay has passed. It counts only while it runs. It uses the monotonic clock, so
 // a wrong time of day cannot shorten the delay. The count restarts from zero in three cases:

@@ -436,12 +436,12 @@ func (f *serverFlags) layersAbove(
 
 // setHTTP sets the address of the HTTP port, which serves the console, the health checks and the metrics.
 //
-// If the user has asked for the port, with --http-listen or by explicitly asking for the console, the start fails when
-// the port is in use.
-//
-// If the user has not asked for it, the port is optional. When it is in use, the server starts without HTTP, because
-// other programs often use 8080. A server that runs in place of a RocketMQ script, such as mqbroker, opens the port
-// only if the user has asked for it.
+// The user can request the port with --http-listen, or by explicitly asking for the console. There are three cases:
+//   - The user has requested the port. The server opens it, and fails to start if the port is in use.
+//   - The user has not requested it, and the server runs in place of a RocketMQ script, such as mqbroker. The server
+//     opens no HTTP port.
+//   - Otherwise the server tries port 8080. Other programs often use that port, so if it is in use, the server starts
+//     without HTTP.
 func (f *serverFlags) setHTTP(s *settings, flags *pflag.FlagSet) error {
 	askedForConsole := s.node.Console != nil && (s.node.Broker == nil || flags.Changed("console"))
 	asked := flags.Changed("http-listen") || askedForConsole

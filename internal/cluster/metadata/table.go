@@ -119,11 +119,9 @@ func (t *Table) accepts(e *Entry) bool {
 //
 // If keep is true, entries that already have an Origin stay unchanged.
 //
-// An Origin makes the table larger, so SetOrigin works in two steps:
-//  1. It handles all entries except topics and consumer groups, for example users and settings, whatever the size.
-//  2. It handles topics and consumer groups, but stops when the table is larger than MaxTable.
-//
-// An import never replaces an entry that was left without an Origin.
+// Each Origin makes the table larger. Once the table is larger than MaxTable, the remaining topics and consumer groups
+// get no Origin, so an import never replaces them. All other entries, such as users and settings, are handled first,
+// and always get an Origin.
 func (t *Table) SetOrigin(source string, keep bool) {
 	for _, definitions := range []bool{false, true} {
 		for _, e := range t.entries {
