@@ -41,8 +41,9 @@ const (
 	// treats its routes as outdated, and sends its clients to another name server. The delay keeps an ordinary election
 	// from sending the clients away, because the new master registers sooner than that.
 	outdatedTime = time.Second
-	// clientTime is how long a name server with outdated routes waits before it closes a client's connection. Closing
-	// makes the client ask another name server.
+	// clientTime is how long a name server keeps a client's connection open after it has found its own routes outdated.
+	// It still answers the client's queries during that time. It then closes the connection, so that the client asks
+	// another name server.
 	clientTime = 500 * time.Millisecond
 	// checkEvery is how often watchRoutes compares the route table with the masters that the controllers have elected.
 	checkEvery = 250 * time.Millisecond

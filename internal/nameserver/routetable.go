@@ -286,10 +286,12 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 //  2. The topic is created again.
 //  3. This process continues, and would now delete the route of the new topic.
 //
-// So an abandoned request removes a broker group's queues only if nothing else would remove them:
-//   - For some groups, each full registration replaces the group's list of topics (brokerGroup.complete). deleteTopic
-//     skips these groups. If the topic is really gone, the next full registration removes its queues.
-//   - For the other groups, a registration only adds and updates topics. So deleteTopic must remove the queues.
+// So deleteTopic ignores an abandoned request where it can. That depends on the broker group:
+//   - It keeps the queues of a group whose registrations replace its whole list of topics (brokerGroup.complete). If
+//     the topic is really gone, the next such registration removes them. This applies to groups with an elected Goddard
+//     master, and to any group if deleteTopicWithBrokerRegistration is set.
+//   - It removes the queues of other groups, such as Java brokers by default. Their registrations never remove a topic,
+//     so a deleted topic would otherwise stay in the routes.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()

@@ -54,13 +54,14 @@
 //   - If the server is stopped while broker.New recovers a message store, the recovery is canceled. Nothing is lost,
 //     because the next start repeats it. Reason: recovery can take minutes, and an orchestrator would kill the process
 //     before the recovery ends.
-//   - A planned stop begins with a drain: the server keeps serving while clients move to other servers (drain.go).
+//   - A planned stop can begin with a drain: the server keeps serving while clients move to other servers (drain.go).
 //     Reason: a load balancer needs time to notice the stop, and remoting clients find a new master only at their next
 //     route refresh.
-//   - By default, only two kinds of servers always drain: a server with extra ports for clients (Config.Listeners), and
-//     a gRPC endpoint without a broker. These are the kinds that operators put behind a load balancer
-//     (Config.UsuallyBalanced). Any other server drains only if it runs a master that another broker will replace, and
-//     RocketMQ's remoting clients are connected directly to that master.
+//   - By default, two kinds of servers drain at every planned stop: a server with extra ports for clients
+//     (Config.Listeners), and a gRPC endpoint without a broker.
+//     Reason: operators usually put these servers behind a load balancer (Config.UsuallyBalanced).
+//   - By default, any other server drains only if both of these conditions hold: (1) it runs a master that another
+//     broker will replace, and (2) RocketMQ's remoting clients are connected directly to that master.
 //     Reason: a drain helps only if clients can move, and the clients of a single server cannot.
 //   - With or without a drain, requests in progress get up to 700 ms to finish. Reason: a single server should end
 //     within a second, and acknowledged messages are on disk anyway.

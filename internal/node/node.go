@@ -108,7 +108,8 @@ type role interface {
 	// Leave is called before Shutdown. It passes the role's work to other servers. For example, a broker hands over its
 	// master role and, if enableShutdownGracefully is set, waits for its clients to move away.
 	Leave()
-	// Shutdown answers the requests in progress until the context ends, and saves the state of the role.
+	// Shutdown stops the role, for example a broker, and saves its state. It first lets the requests in progress
+	// finish. The context sets the deadline for these requests.
 	Shutdown(context.Context) error
 }
 
@@ -180,9 +181,9 @@ type node struct {
 	// entrances holds the parts that pass the requests of clients on to the brokers: the gRPC endpoint, and the
 	// listeners of package listener. These parts are stopped together.
 	entrances []*part
-	// restored is the name of the broker group whose backup was restored into the directory storePathRootDir. That
-	// group keeps using the directory. Normally restored is "", and the directory belongs to the cluster's first broker
-	// group.
+	// restored is the name of the broker group whose backup was restored into the directory "store" (storePathRootDir),
+	// or "" if there is none. The node needs it to give each broker the right directory. For example, broker-a normally
+	// uses "store", and broker-b uses "store-broker-b". But if restored is "broker-b", then broker-b uses "store".
 	restored       string
 	brokerPort     int32          // the configured main port of the first broker
 	slavesPort     int32          // the configured replication port of the first broker
@@ -508,7 +509,8 @@ func (n *node) startNameServer(context.Context) (err error) {
 	return nil
 }
 
-// start runs a role on its ports, and registers it to be stopped when the node stops.
+// start runs r, which is a server within this process, such as the name server. r accepts connections on the given
+// listeners. The node stops r when the node itself stops.
 func (n *node) start(name string, r role, listeners ...net.Listener) {
 	p := n.run(name, r, listeners...)
 	n.stops = append(n.stops, func() error { return n.stopParts(p) })

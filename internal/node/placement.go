@@ -68,8 +68,8 @@ func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 }
 
 // serverReport returns the description of this server that its controller sends to the other controllers:
-//   - Group is the argument group. Pass the setting brokerName. If that is not set, pass protocol.AnyGroup, which lets
-//     the controllers choose the names of this server's brokers.
+//   - Group is copied from the parameter. Pass the value of the setting brokerName. If that is not set, pass
+//     protocol.AnyGroup, which lets the controllers choose the names of this server's brokers.
 //   - Rack is the name of the server's rack.
 //   - Stores lists the message stores on the server's disk, one for each broker. A store is identified by the random id
 //     with which its broker last registered at the controllers (see storedBrokers).
@@ -180,13 +180,16 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 	}
 	undeleted := map[string]error{}
-	// Check a second time which stores may be deleted, now that their brokers are stopped. A broker may have rejoined
-	// its group since the first check, and its store must then be kept. For example:
-	//  1. A broker restarts, and saves its new instance id Y in its store. Its previous id X stays there too, until the
-	//     broker has registered with the controllers.
-	//  2. The controllers allow the deletion of the store that has the id X (a.Released). The first check finds X.
-	//  3. The broker registers with Y, and so becomes a member of its group again. It removes X from its store.
-	//  4. The loop above stops the broker. The second check finds only Y, so the store is kept.
+	// Check again which stores may be deleted, now that their brokers are stopped. A broker may have rejoined its group
+	// since the first check, and must then keep its store.
+	//
+	// The controllers identify a store by a random id, which its broker generates anew at each start. For example:
+	//  1. A broker restarts. Its store keeps the old id until the broker has registered with the controllers.
+	//  2. The controllers remove the broker from its group, and list the old id in a.Released. So the first check,
+	//     above, selects the store for deletion.
+	//  3. Before the loop above stops the broker, the broker registers and joins its group again. Its store now has
+	//     only the new id.
+	//  4. This second check does not find the old id in the store, so the store is kept.
 	for _, group := range deletableGroups() {
 		// Load the broker's settings to find its store. The first argument of ownSettings only selects the broker's
 		// ports, which do not matter here, so pass 0.

@@ -46,12 +46,16 @@ type masterCalls struct {
 	// was replaced. If the count changes during a request and the request fails, the caller gets errFormerMaster
 	// instead of a plain connection error.
 	closeCount atomic.Uint32
-	// wake is signaled when this master gets a request after being idle. The goroutine in followMasters then starts to
-	// check whether the master hangs. All masters share this channel.
+	// wake is signaled when the proxy sends a request to this master and has no other request in progress there. It
+	// wakes the goroutine in followMasters, which keeps requests from hanging at a failed master. All masters share
+	// this channel.
 	wake chan<- struct{}
 }
 
-// begin counts a request to this master as in progress. After the request, pass the result to m.end. m may be nil.
+// begin counts a request to this master as in progress. m may be nil.
+//
+// It returns how often the proxy has closed its connections to this master because the master hung. Pass this number to
+// m.end after the request, so that end can detect whether that has happened again during the request.
 func (m *masterCalls) begin(r *remote) (closesBefore uint32) {
 	if m == nil {
 		return 0
@@ -66,8 +70,8 @@ func (m *masterCalls) begin(r *remote) (closesBefore uint32) {
 	return m.closeCount.Load()
 }
 
-// end records that a request to this master has finished. Pass it the result of m.begin. It returns true if checkMaster
-// has given up on the master during the request, and closed the connections to it. m may be nil.
+// end records that a request to this master has finished. Pass it the number that m.begin returned. It returns true if
+// checkMaster has given up on the master during the request, and closed the connections to it. m may be nil.
 func (m *masterCalls) end(closesBefore uint32) bool {
 	if m == nil {
 		return false
@@ -78,8 +82,9 @@ func (m *masterCalls) end(closesBefore uint32) bool {
 
 // masters counts the requests in progress at each master that the proxy has found in a route.
 type masters struct {
-	// wake is signaled when an idle master gets a request. The goroutine in followMasters then starts to check whether
-	// that master hangs.
+	// wake wakes the goroutine in followMasters, which keeps the proxy's requests from hanging at a failed master. That
+	// goroutine sleeps while the proxy has no request in progress. The proxy signals wake when it sends a request to a
+	// master and has no other request in progress there.
 	wake chan struct{}
 
 	mu     sync.Mutex

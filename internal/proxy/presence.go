@@ -51,8 +51,9 @@ type announcement struct {
 	// producers holds the clients that send to a topic of this broker. The key is the client id.
 	producers map[string]producer
 
-	// conn is the connection on which this announcement was sent, or nil if it was not sent. The broker forgets the
-	// announcement when the connection closes, so on a new connection the proxy sends everything again.
+	// conn is the connection on which the proxy has sent this list of its clients and their topics to the broker. It is
+	// nil if the list was not sent. The broker forgets the list when the connection closes. So on a new connection, the
+	// proxy sends the whole list, and not only the changes.
 	conn *remoting.Conn
 	sent time.Time // when the broker last got the complete announcement, and not only the changes
 }

@@ -111,10 +111,10 @@ func (s *service) serveUnary(ctx context.Context, method string, handle grpc.Met
 		// Authenticate the caller before decoding the request, so that an unknown caller cannot make the server spend
 		// memory.
 		//
-		// A small ChangeInvisibleDuration request (uncompressed, up to 2 KiB) is decoded first, and guardUnary
-		// authenticates its caller later. The reason is that even a refusal must contain the request's receipt handle.
-		// A client replaces its handle with the one in the response, and cannot acknowledge the message with an empty
-		// handle.
+		// The one exception is a small ChangeInvisibleDuration request (uncompressed, up to 2 KiB). It is decoded
+		// first, and guardUnary authenticates its caller later, so that even a refusal can return the request's receipt
+		// handle. A client replaces its handle with the one in the response. With an empty handle, it could no longer
+		// acknowledge the message.
 		if _, isChange := req.(*pb.ChangeInvisibleDurationRequest); !isChange || !reader.Small() {
 			if err := s.authenticate(ctx, method); err != nil {
 				return err

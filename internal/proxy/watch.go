@@ -81,12 +81,13 @@ type watch struct {
 // notifier is a function that asks a master whether it has messages. It sends a notification request in the background,
 // and calls w.notified when the request has ended. There are two kinds of requests:
 //   - With longPoll, the master holds the request until it has a message or the poll times out.
-//   - Without longPoll, the master responds at once. The proxy sends this kind after an error, to test whether the
-//     master is alive. It also sends this kind as a first contact: when the first ReceiveMessage call pops from one
-//     master, each other master of the topic gets such a request.
+//   - Without longPoll, the master responds at once.
 //
-// A master does not know a new consumer group before the group's first request. So a request without longPoll also does
-// what a first pop would do: it makes the master set the offsets at which a new group starts to read.
+// The proxy sends a request without longPoll for two purposes:
+//   - After an error, it tests whether the master is alive.
+//   - It introduces a new consumer group to a master, which then sets the offsets at which the group starts to read. A
+//     pop does that too. For example, if a group's first ReceiveMessage call for a topic pops from broker-a, the proxy
+//     sends this request to the topic's other masters.
 //
 // The notifier lets at least minDuration pass before it calls w.notified, even if the master responds sooner. This
 // slows down retries.
@@ -211,7 +212,7 @@ func (w *watch) followLocked(route *topicRoute) {
 }
 
 // claim chooses the master from which a ReceiveMessage call should pop next. It goes round-robin through the masters
-// that may have messages. The caller must send a pop to the chosen master, and pass the result to w.popped.
+// that may have messages. The caller must send a pop to the chosen master, and report the pop's outcome to w.popped.
 //
 // claim returns nil if no master seems to have messages. It returns an error if the topic has no readable queue, or if
 // all masters have rejected the call.
@@ -261,11 +262,11 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 	return claimed, nil
 }
 
-// pause returns the backoff for a master whose recent requests have failed or found no messages. The backoff prevents a
-// busy loop, for example if the master keeps reporting messages that a pop does not find.
+// pause returns the backoff before the next pop from a master whose recent requests have failed or found no messages.
+// The backoff prevents a busy loop, for example if the master keeps reporting messages that a pop does not find.
 //
-// The proxy still asks the master at once whether it has messages, and the backoff counts from that moment. For
-// example, with a backoff of 8 ms and a response after 1 ms, the proxy waits 7 ms more before it pops.
+// During the backoff, the proxy already asks the master whether it has messages. For example, if the backoff is 8 ms
+// and the master responds after 1 ms, the proxy waits 7 ms more before it pops.
 //
 // The first 4 failed or empty requests in a row cause no backoff. The fifth causes 2 ms, the sixth 4 ms, and so on up
 // to 256 ms.
@@ -351,12 +352,14 @@ func (w *watch) stalled(s *source) {
 	}
 }
 
-// notified is called when the proxy has asked a master whether it has messages, and that request has ended. err is nil
-// if any response has arrived, even an error response. It is non-nil after a timeout, for example.
+// notified handles the end of a notification request, which asks a master whether it has messages. The request is
+// normally a long poll: the master responds only when it has a message or the poll times out. ReceiveMessage calls wait
+// for the request to end, so that they do not keep popping from a master without messages.
 //
-// To avoid useless pops, ReceiveMessage calls normally wait for this response before they pop from the master. After
-// any response, notified lets one waiting call pop. The content of the response does not matter, because the pop itself
-// returns the messages, or the master's reason for refusing.
+// err is nil if the master has responded, even with an error code. notified then lets one waiting call pop. The pop
+// returns the messages or the master's error, so notified does not need the content of the response.
+//
+// If err is not nil, the master has not responded, and no call may pop from it yet.
 func (w *watch) notified(s *source, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

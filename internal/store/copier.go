@@ -66,12 +66,12 @@ func (c *Copier) Cut(offset int64) error {
 // larger.
 const replayBytes = 1 << 20
 
-// appendAgain appends the log's own records at the physical offsets [from, end) a second time, to hide them from
-// consumers until the followers confirm them. The log can hide only records that are newly appended. A store with
-// replication needs this after a restart, because the followers may lack its newest records.
+// appendAgain hides the records at the physical offsets [from, end) from consumers until the followers confirm them. A
+// store with replication needs this after a restart, because the followers may lack its newest records.
 //
-// The store has already moved the log's write position back to the first of these records. So each record overwrites
-// itself with the same bytes, and a crash during the call does no harm.
+// The log can hide only newly appended records. So the store first moves the log's write position back to the first of
+// these records, and appendAgain then appends them at their old offsets. This creates no duplicates: each record
+// overwrites itself with the same bytes. A crash during the call therefore does no harm.
 //
 // damagedOffsets lists the records that recovery has found damaged, in ascending order. They stay in the log, but are
 // added to no queue.

@@ -131,11 +131,11 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	}
 }
 
-// findSuperseded finds the new messages that need not wake waiting consumers, because a later message wakes the same
-// consumers. Element i of the result is true if entries[i] is such a message.
+// findSuperseded finds the new messages that need not wake waiting consumers. Element i of the result is true if the
+// next message in the queue of entries[i] has the same tag, because that message wakes the same consumers.
 //
-// It compares each message only with the next message of the same queue. For example, if a queue gets the tags A, A, B,
-// A, only the first message is superseded. So findSuperseded can miss a case, which costs only an extra wake-up.
+// For example, if four messages of a queue have the tags A, A, B, A, only the first is superseded. The second also
+// needs no wake-up, but findSuperseded does not look that far ahead. Such a missed case costs only an extra wake-up.
 func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 	d.superseded = slices.Grow(d.superseded[:0], len(entries))[:len(entries)]
 	var following [32]*commitlog.Entry // holds the nearest later entry of each queue, indexed by queue ID % 32
@@ -209,7 +209,8 @@ func (d *dispatched) addUnsaved(q *queue, pending int) {
 	d.addUnsavedLocked(q, pending)
 }
 
-// takeDueForSave returns the queues that buffer enough entries to be written to their files, and empties that list.
+// takeDueForSave returns the queues that should write their new entries to disk now, because they have collected enough
+// of them in memory. It clears d.dueForSave, so the caller must save these queues.
 func (d *dispatched) takeDueForSave() []*queue {
 	d.mu.Lock()
 	defer d.mu.Unlock()

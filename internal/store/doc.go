@@ -148,12 +148,13 @@
 // # Lock order
 //
 // In the list below, "a > b" means that a goroutine may take lock b while it holds lock a, but never the other way
-// round. "a, b > c" is short for "a > c" and "b > c". The types Log, releaser and group are in package commitlog.
+// round. A comma means "each of these": "a, b > c" is short for "a > c" and "b > c". The types Log, releaser and group
+// are in package commitlog.
 //
 //	checkpointer.mu > Log.writing > indexer.adding > Log.syncing > Log.mu
 //	Log.writing > Log.syncing > Log.reserving > Log.mu
 //	Copier.mu > checkpointer.mu
-//	Log.writing > releaser.releasing
+//	Log.writing > releaser.releasing > indexer.adding, dispatched.mu, checksums.Table.saving
 //	Log.writing, Log.syncing > group.notifying
 //	indexer.syncing > indexer.adding > keyindex.Index.mu
 //	checkpointer.mu, Log.writing > dispatched.mu > queueTable.mu > consumequeue.Queue.mu > bufferPool.mu
@@ -162,9 +163,6 @@
 //	Repairer.restoring > segment.Handles.mu
 //	checkpointer.mu, Log.writing, Repairer.restoring > checksums.frame.mu > checksums.Table.mu > segment.Handles.mu
 //	checkpointer.mu, Log.writing > checksums.Table.saving > checksums.frame.mu
-//
-// releaser.releasing comes directly after Log.writing, before all the other locks that follow Log.writing in this list.
-// For example, the order is Log.writing > releaser.releasing > dispatched.mu.
 //
 // # Decisions
 //

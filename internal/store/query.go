@@ -218,8 +218,9 @@ type search struct {
 	before     int64 // is a physical offset; only messages below it are searched
 
 	found []int64 // holds the physical offsets of the matching records
-	// matchedBytes is the total size of all matching records, including one that did not fit into the result. If it
-	// exceeds the result's size limit of 15 MiB (queryBytes), the query searches no further topics.
+	// matchedBytes is the total size of all matching records, including one that did not fit into the result. The
+	// search stops when this size exceeds 15 MiB (queryBytes). A search of several topics (QueryTopics) then skips the
+	// topics that it has not reached yet.
 	matchedBytes int
 	readBytes    int // counts the bytes that were read from the log
 	foundBytes   int // is the total size of the records in found
@@ -240,7 +241,9 @@ func (q *search) searchTopic(topic string) (all bool, err error) {
 	// or purged too. So it can stop there without missing a match.
 	reachedExpired := false
 	unreadable := false // becomes true if a message that may have the key cannot be read
-	var failure error   // is a temporary error of reading the log
+	// If the callback below cannot read a record because of a temporary error, it saves the error in failure and stops
+	// the search. searchTopic then returns that error.
+	var failure error
 	inTime := func() bool { return q.ctx.Err() == nil }
 	all, err = k.index.x.Query([]byte(topic), []byte(q.key), q.tags, q.begin, q.end, inTime, func(physical int64) bool {
 		if physical >= q.before || physical == lastRead || slices.Contains(q.found[before:], physical) {

@@ -95,15 +95,15 @@ type reading struct {
 	limit     int64 // is a queue offset; the read returns only messages below it
 	// lastRecordMissing is true if the last record that this read tried to load was missing or damaged.
 	lastRecordMissing bool
-	fault             error          // is a temporary error in reading the queue entry or record at res.Next
+	fault             error          // a temporary error that kept the message at res.Next from being read
 	filtering         time.Duration  // is the time spent in the filter; it is measured only if r.FilterTime is set
 	record            message.Record // is the record that the filter examines; as a field, it needs no allocation
 	ahead             readAhead
-	fromFile          bool   // is true if a record had to be read from a file instead of from memory
-	extBlock          []byte // is the block that was read last from the queue's filter data (ConsumeQueueExt)
-	// extStart is the position of extBlock in the queue's extension files (ConsumeQueueExt), which hold extra data for
-	// filtering messages.
-	extStart int64
+	fromFile          bool // is true if a record had to be read from a file instead of from memory
+	// extBlock caches 4 KiB of the queue's ConsumeQueueExt files, so that filtering does not need one file read for
+	// each message. These files hold the data that filters check, such as the hash code of each message's tag.
+	extBlock []byte
+	extStart int64 // the position in the ConsumeQueueExt files at which extBlock starts
 	head     [message.PosPhysicalOffset + 8]byte
 	units    [unitBatch * consumequeue.BatchUnitSize]byte
 }

@@ -214,7 +214,8 @@ type fields struct {
 // more returns true if another field can be read.
 func (f *fields) more() bool { return len(f.rest) > 0 && !f.failed }
 
-// require sets f.failed if ok is false. The request is then left to the slower decoder that protobuf generates.
+// require makes this file's fast decoder give up if ok is false. The proxy then decodes the request with the standard
+// protobuf decoder instead.
 func (f *fields) require(ok bool) { f.failed = f.failed || !ok }
 
 // skip advances past the n bytes that a function of package protowire has parsed. A negative n is that package's way to

@@ -132,10 +132,11 @@ func (l *Log) Append(c *Counter, drafts []Draft, w Waiter, noWait bool) (Status,
 }
 
 // checkOffsetsLocked checks that a new record can get an offset in its own queue, and in each of its light message
-// queues (LMQs). It returns:
-//   - ErrQueueRemoved if one of these queues was removed.
-//   - ErrDigits if the record has reserved the wrong number of digits for an offset. Only two kinds of records hold
-//     offsets as text in their properties: a batch that is stored as one record, and a message for LMQs.
+// queues (LMQs). It returns ErrQueueRemoved if one of these queues was removed.
+//
+// Two kinds of records hold offsets as text in their properties: a batch that is stored as one record, and a message
+// for LMQs. The caller leaves space for that text before the offset is known. checkOffsetsLocked returns ErrDigits if
+// the space has the wrong size, for example two digits for the offset 100.
 func checkOffsetsLocked(d *Draft, c *Counter) error {
 	if d.Counter != nil {
 		c = d.Counter

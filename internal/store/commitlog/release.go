@@ -38,7 +38,8 @@ type Release struct {
 	// Failed is normally nil. Set it to an error if the followers will confirm no more messages. All senders that wait
 	// for a confirmation, now or later, then get ServiceNotAvailable with this error at once.
 	//
-	// Set Keep together with Failed. Otherwise consumers could read an unconfirmed message whose sender got an error.
+	// If you set Failed, also set the field Release.Keep to true, which hides unconfirmed messages from consumers.
+	// Otherwise consumers could read a message whose sender got an error.
 	Failed error
 }
 

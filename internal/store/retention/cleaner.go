@@ -54,9 +54,9 @@ type Options struct {
 	// Undelivered returns the physical offset of the first message that the broker itself still has to deliver, such as
 	// a delayed message. The function may be nil if there are no such messages.
 	//
-	// The cleaner keeps the log file with that message, and all later files, even after they have expired. It removes
-	// such a file only if space is short. Even then the broker can make the cleaner keep the file, to copy the
-	// undelivered messages out of it first (see Options.Free).
+	// The cleaner removes the log file with that message, or a later file, only if space is short. Age alone is not
+	// enough. Before the removal, the broker gets a chance to copy the undelivered messages to the end of the log (see
+	// Options.Free).
 	Undelivered func() int64
 	// Free is a callback that asks the broker to copy undelivered messages, such as delayed ones, to the end of the
 	// log. The cleaner calls it before removing a log file that holds such messages. The argument is the physical
@@ -158,9 +158,9 @@ type round struct {
 	// earlyEnd is the physical offset up to which log files may be removed before they expire. It caches the result of
 	// Options.MayRemoveEarly, and is nil until this round has called that function.
 	earlyEnd *int64
-	// earlyCause says why space was short when earlyEnd was computed: the store was too large (CauseSize), or the disk
-	// was too full (CauseDisk). earlyEnd is the limit for removing unexpired log files, and can differ between the two
-	// causes. So the cleaner computes earlyEnd again if the cause changes.
+	// earlyCause says why space was short when this round last called Options.MayRemoveEarly: the store was too large
+	// (CauseSize), or the disk was too full (CauseDisk). That callback decides which unexpired log files may be
+	// removed. Its answer depends on the cause, so the cleaner calls it again if the cause changes.
 	earlyCause Cause
 }
 

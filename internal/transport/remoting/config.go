@@ -115,10 +115,11 @@ type Config struct {
 	// calls. On that path, each caller reads its own response from the socket (see readTurn). If responses are further
 	// apart, the connection's reader goroutine reads them.
 	callGap time.Duration
-	// holdLimit is how long a stopping server may hold back its responses to a client. The client's threads then wait
-	// for these responses, and so send no new requests. Only tests set holdLimit. Zero means 200 ms.
+	// holdLimit lets tests change how long a stopping server may delay its responses. Zero means 200 ms. The delay
+	// makes a client stop sending, because its threads wait for the responses.
 	//
-	// Config.FullHold, if set, replaces holdLimit for clients that have sent a request in the last 5 s.
+	// Config.FullHold is a duration too. If it is not zero, it replaces holdLimit for clients that have sent a request
+	// in the last 5 s.
 	holdLimit time.Duration
 }
 

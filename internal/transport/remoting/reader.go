@@ -209,7 +209,9 @@ const (
 	//  2. The client's threads wait for the responses, and so stop sending.
 	//  3. The server sends the responses and closes the connection, with no request in transit.
 	//
-	// If Config.FullHold is set, it replaces holdLimit for clients that have sent a request within activeTime.
+	// A client thread that sleeps between its sends may not send within this time, and could then send just as the
+	// connection closes. To wait for such threads, set Config.FullHold to a longer duration. It applies only to clients
+	// that have sent in the last 5 s (activeTime), because the others are unlikely to send again.
 	holdLimit = 200 * time.Millisecond
 	// leaveLimit is how long a stopping server waits for a client to stop sending. It applies to clients that support
 	// the response code GO_AWAY, which tells them to use another connection.
@@ -298,18 +300,15 @@ func (c *Conn) drain() error {
 	}
 }
 
-// readUntilQuiet lets a stopping server handle requests until the client has stopped sending. It returns when every
-// request has a response and the client has made a pause. The parameter quiet is the required length of that pause.
+// readUntilQuiet lets a stopping server handle requests until the client has stopped sending. For example, with quiet =
+// 30 ms and limit = 400 ms:
+//   - It returns when all requests are answered and the client has sent nothing for 30 ms.
+//   - A busy client may never pause that long. So after 400 ms, it is enough that all requests are answered and a read
+//     finds the socket empty. This wait has no time limit, but ends with the connection.
 //
-// holdsResponses is true if the server keeps its responses in a buffer for now, so that the client waits for them and
-// sends nothing new. A request counts as answered even if its response is still in that buffer.
-//
-// A busy client may never pause, so the parameter limit sets how long to wait for a pause. When that time is over, the
-// next step depends on holdsResponses:
-//   - If it is true, readUntilQuiet returns, even if requests are unanswered or still arriving. The client must not
-//     wait any longer for the buffered responses.
-//   - If it is false, readUntilQuiet no longer waits for a pause. It returns once all requests are answered and a read
-//     finds the socket empty. That wait has no time limit, but ends with the connection.
+// Pass holdsResponses = true if the server keeps its responses in a buffer, to make the client stop sending. A buffered
+// response then counts as an answer. Also, readUntilQuiet then returns after the 400 ms even if requests are unanswered
+// or still arriving, so that the server can send the buffered responses.
 func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holdsResponses bool) error {
 	began := time.Now()
 	for {

@@ -14,8 +14,9 @@
 //  2. For about a minute, the run injects faults and performs operations.
 //  3. The run repairs all faults.
 //
-// The simulated brokers auto-create topics and consumer groups. They may also remove unexpired messages when a disk is
-// full.
+// If you write a check for the simulation, allow for two things that the brokers do by themselves:
+//   - They create a missing topic or consumer group when a client uses it.
+//   - They may remove unexpired messages when a disk is full.
 //
 // A checker (the model, in model_*_test.go) records the results that the clients and the simulated operator have
 // received. It verifies these guarantees:
@@ -24,7 +25,8 @@
 //     is stored or handled twice.
 //   - The offsets of a queue never go back.
 //   - A pull consumer starts at the offset that its group has committed last. The check is in model_commits_test.go.
-//   - A key stays in one queue of its topic, and ordered groups get the messages of a key in order.
+//   - Messages with the same sharding key go to the same queue of their topic. A consumer group that consumes in order
+//     gets these messages in the order in which they were sent.
 //   - In a canary release, a second consumer group (a lane) takes over some messages of a group. Exactly one of the two
 //     groups handles each message. The check is in operation_lanes_test.go.
 //   - No message arrives before it is due.
