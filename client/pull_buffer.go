@@ -22,8 +22,8 @@ var pullBuffers = sync.Pool{New: func() any { return new(pullBuffer) }}
 // broker. Without a response, the returned buffer is nil.
 //
 // After pullInto has returned, the caller must take these steps:
-//  1. Pass t to finishTrip, which connects and sends the request if pullInto could not send it. pullInto itself never
-//     connects or retries.
+//  1. Pass t to finishTrip, which sends the request if pullInto could not send it, or if it must be repeated.
+//     pullInto itself never connects or retries.
 //  2. Decode the response.
 //  3. Release the buffer.
 func (s *session) pullInto(ctx context.Context, deadline time.Time, addr string, req *remoting.Command) (t trip, buffer *pullBuffer) {

@@ -265,8 +265,8 @@ func (r *Reader) addLocked(placed []*readQueue) {
 // reader is closed.
 //
 // A queue may receive messages before the reader sees it in the route, and the start position Latest would skip them.
-// So the reader reads such a queue from an earlier time: the time when reading began, minus one hour (maxClockSkew).
-// The extra hour is needed if the broker's clock is behind.
+// So with Latest, the reader reads such a queue from the time when reading began, minus one hour (maxClockSkew). The
+// extra hour is needed if the broker's clock is behind. Start.ofLaterQueues describes the other start positions.
 //
 // As a side effect, the reader may return messages from before reading began:
 //  1. At 9:30, a broker stores a message and then goes down. Its queues leave the route.

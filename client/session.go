@@ -221,8 +221,8 @@ func (s *session) routeError(op string, err error) *Error {
 }
 
 // suspectAfter is how long a request must wait without a response before its connection may be treated as broken. If a
-// request times out and no data at all has arrived for this long, the client stops using the connection. A timeout
-// after a shorter wait proves nothing, because it can happen on a healthy connection too.
+// request times out after at least this long, and no data at all has arrived since it was sent, the client stops using
+// the connection. A timeout after a shorter wait proves nothing, because it can happen on a healthy connection too.
 const suspectAfter = 100 * time.Millisecond
 
 // roundTrip sends a request and returns the response, whatever its code. It blocks until the response arrives, ctx ends
@@ -415,7 +415,7 @@ func (s *session) checkSilentConn(silent *remoting.Conn) {
 			if conn != silent {
 				continue
 			}
-			// Requests are waiting on conn, but no data has arrived for a while. Decide whether the broker hangs:
+			// Check only brokers, not name servers. Decide whether the broker hangs:
 			//   - A producer assumes at once that it does.
 			//   - A consumer or reader first sends a heartbeat, and assumes a hang only if that gets no response. A
 			//     healthy broker is silent too while pulls wait for new messages.

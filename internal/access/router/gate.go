@@ -105,7 +105,7 @@ func (g Gate) reportRefusal(c Caller, what string, err error) error {
 }
 
 // CheckSecretKeys returns an error unless the caller c may read or change the secret keys of users:
-//   - If access control is on or log-only, c needs the permission Manage, which administrators have.
+//   - If access control is on or log-only, c needs the role admin, the cluster key or a trusted address.
 //   - If access control is off, c needs the cluster key, unless both g.AllowLocalAdmin and fromServerMachine are true.
 //     fromServerMachine means that the request comes from a machine that runs a server of the cluster.
 //
@@ -179,19 +179,15 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 			return err
 		}
 	}
-	// fromReplica is true if a replica has forwarded the request. Normally, a user who loses a right is disconnected
-	// (see k.Lasts below). A forwarded request is exempt from that rule.
-	//
-	// A client could pretend to be a replica by setting req.Remark to ForwardedMark. Two rules limit what it gains:
-	//   - The remark is ignored here if replicas never forward this kind of request, such as a heartbeat.
-	//   - A pull or POP request with this remark waits for messages for at most one second. So it ends soon after the
-	//     user has lost a right.
+	// fromReplica is true if a replica has forwarded the request. A client could pretend to be a replica by setting
+	// req.Remark to ForwardedMark. So the remark is ignored here if replicas never forward this kind of request, such
+	// as a heartbeat.
 	fromReplica := identityInHeader || (forwarded && r.Access.ServedBy != AnyServer)
 	// Some requests run for a long time, such as a long-polling pull. Tell the Guard to watch their connection. If the
 	// user loses a needed right, the Guard ends the request by closing the connection.
 	//
 	// A request that a replica has forwarded needs no watching, because it does not run long: the master lets it wait
-	// for at most one second.
+	// for at most one second. That limit also applies if a client has set the remark itself.
 	if r.Rights.Lasts && !fromReplica {
 		k.Lasts(x.Conn)
 	}
