@@ -209,8 +209,8 @@ func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 	}
 	if !h.state.Recording() {
 		// Respond at once. This broker has not begun to write offset changes to its commit log, so there is nothing to
-		// replicate. A master begins only when that is needed, for example when a slave connects, or when POP first
-		// saves its state (see State.StartRecording).
+		// replicate. A master begins only when that is needed, for example when a slave asks for its tables, or when
+		// POP first saves its state (see State.StartRecording).
 		return okEmpty
 	}
 	if !x.ReplyTo().Oneway() {

@@ -34,7 +34,7 @@
 //
 // When all unfinished messages are returned, the lane enters one of two states, depending on why it stopped:
 //   - Fallen back: the lane had no consumers. It becomes active again when a consumer joins it.
-//   - Retired: the user deleted the lane. The master now deletes the lane's offsets and retry topics too.
+//   - Retired: the user deleted the lane. The master has deleted the lane's offsets and retry topics too.
 //
 // So deleting a lane takes time: the lane goes from Active through Returning to Retired. The user can create the lane
 // again, during or after these steps, and it then becomes active again.

@@ -102,9 +102,9 @@ func (h *Reader) hold(p *attempt, wantsWait bool) (ok bool, err error) {
 	switch {
 	case held == nil && wantsWait:
 		held = h.newHeld(p)
-		// The client asks for messages that are older than the first one in this broker's queue. Another replica may
-		// still have them, so Reader.keepOffset has chosen the answer "no new message", and the client will ask for the
-		// same offset again.
+		// The client may be asking for messages that are older than the first one in this broker's queue. In that case,
+		// Reader.keepOffset has chosen the answer "no new message", because another replica may still have them. The
+		// client will ask for the same offset again.
 		//
 		// Delay that answer until the timeout, or the client would repeat its pull in a tight loop. Do not wake the
 		// pull for new messages, because they would not change the answer.

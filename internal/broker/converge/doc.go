@@ -49,14 +49,14 @@
 // When the metadata records that the topic "orders" was deleted, the master's own "orders" may be a different topic
 // with the same name. To find out, the master checks three values that it saves in each agreement:
 //   - The cluster's id ("source" in the code). The broker may have joined an unrelated cluster since it saved the id,
-//     for example because the cluster was rebuilt. A deletion in that cluster is about another topic. The master keeps
-//     its topic.
+//     for example one that was set up from scratch. A deletion in that cluster is about another topic. The master keeps
+//     its topic. A cluster that has a new id only because of a recovery counts as the same cluster.
 //   - The time of the last deletion that the master has applied. If the metadata shows no later time, the deletion is
 //     not new. The master keeps its topic.
 //   - The log position at which the topic began. If the topic in the master's table begins at a higher position, the
 //     broker has already created it again. The master keeps this new topic.
 //
-// In all other cases, the master deletes its topic.
+// The master also keeps a topic that has no agreement yet. In all other cases, it deletes its topic.
 //
 // The master deletes a topic only if the metadata explicitly records the deletion. A topic that is merely missing from
 // the metadata stays. A recorded deletion applies only to the old topic, and not to one that was created again under

@@ -361,8 +361,8 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 // RemoveGroup removes all offsets of a consumer group, and reports whether there were any. The removal is on disk after
 // the next Flush.
 //
-// Set hasMembers if consumers of the group are still connected. The table then keeps one piece of information: which
-// deleted topics the group has read. It is needed in a case like this:
+// Set hasMembers if consumers of the group are still connected. The table then still remembers which deleted topics the
+// group has read, even those that exist again. That is needed in a case like this:
 //  1. A consumer reads the topic "orders" up to offset 500, and keeps that offset in memory.
 //  2. An operator deletes the topic and the group. The consumer keeps running, and so auto-creates the group again.
 //  3. The operator creates "orders" again.

@@ -105,8 +105,8 @@ func (h *Sender) repeatWindow(to redelivery.Target) time.Duration {
 	if to.Level == 0 {
 		return deadLetterRepeatWindow
 	}
-	// A consumer may ask twice for a retry of the same message. Suppose that the first request schedules a retry in 10
-	// s:
+	// A consumer may ask twice for a retry of the same message. Suppose that the first request schedules a retry in
+	// 10 s:
 	//   - Within these 10 s, ignore a second request, because the retry is still to come.
 	//   - After these 10 s, accept a second request, because it may report a new failure. For example, a rebalance may
 	//     have delivered the original message again.
