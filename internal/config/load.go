@@ -286,7 +286,8 @@ func (l *Loaded) validate() []error {
 // discard resets the setting that "at" identifies to its default, if one of the validation errors in faults mentions
 // that setting. It then adds a warning. It returns the validation errors that remain, or nil.
 //
-// This lets Goddard start with the same mistakes in a configuration file as RocketMQ, such as an invalid deleteWhen.
+// This lets Goddard start despite certain invalid values in a configuration file that RocketMQ tolerates too, such as
+// a wrong deleteWhen.
 func (l *Loaded) discard(at place, faults error) error {
 	for fault := range strings.Lines(faults.Error()) {
 		if !strings.Contains(fault, at.key) {

@@ -81,12 +81,12 @@
 //     counters are out of date. Reason: a delayed duplicate of a request must not change the set. If the original was
 //     accepted, the version has increased, so the duplicate is out of date. If the original was out of date, the
 //     duplicate is too.
-//   - If a master asks to remove all its followers, the controllers remove only those that have failed
-//     (registry.proposeSet). The response tells the master which brokers are in the set. Reason: new messages should
-//     get a second copy.
-//   - If no follower has failed, the members of the set stay the same, but the controllers still increase its version.
+//   - If a master asks to remove all its followers, the controllers normally remove only those that have failed
+//     (registry.proposeSet, Liveness.Keep). The response tells the master which brokers are in the set. Reason: new
+//     messages should get a second copy.
+//   - Even if all followers stay in the set, the controllers accept that request and increase the set's version.
 //     Reason: the new version makes all duplicates of the request out of date. Otherwise a delayed duplicate could
-//     arrive later and remove the followers.
+//     arrive later and remove the followers without the master's knowledge.
 //
 // These decisions concern the election of masters:
 //

@@ -397,8 +397,8 @@ func (r *Role) ApplyIdentity() bool { return r.mode.applyIdentity() }
 func (r *Role) Unready() string { return r.mode.unready() }
 
 // HandOver prepares the broker for a planned stop, but does not stop it from serving clients. It announces the stop to
-// the controllers, which then prefer other brokers in elections. If the broker is the master, HandOver also tries to
-// pass the master role to another broker.
+// the controllers, which then prefer other, equally suitable brokers in elections. If the broker is the master,
+// HandOver also tries to pass the master role to another broker.
 //
 // HandOver returns true if another broker has taken over. This broker then forwards the requests of its clients,
 // including pulls, to the new master. If HandOver returns false, this broker keeps its role as master or slave. In both
