@@ -289,7 +289,8 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 // So deleteTopic ignores an abandoned request where it can. That depends on the broker group:
 //   - It keeps the queues of a group whose registrations replace its whole list of topics (brokerGroup.complete). If
 //     the topic is really gone, the next such registration removes them. This applies to groups with an elected Goddard
-//     master, and to any group if deleteTopicWithBrokerRegistration is set.
+//     master, and to any group if deleteTopicWithBrokerRegistration is set. A registration with static topics never
+//     counts as such a replacement.
 //   - It removes the queues of other groups, such as Java brokers by default. Their registrations never remove a topic,
 //     so a deleted topic would otherwise stay in the routes.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {

@@ -333,7 +333,7 @@ func (w *watch) popped(s *source, found bool, err error) {
 }
 
 // missed records that a request to this master has failed with err, or that a pop has found nothing (err is nil).
-// Before the proxy pops from this master again, it must ask the master whether it has messages.
+// The proxy then normally asks the master whether it has messages, before it pops from that master again.
 func (s *source) missed(err error) {
 	s.credit = 0
 	s.misses++

@@ -219,9 +219,8 @@ const (
 	// lingerTime is how long a stopping server waits, after its last response, for the client to close the connection.
 	// After that time, the server closes the connection itself.
 	lingerTime = 200 * time.Millisecond
-	// activeTime is how long a client counts as active after its last request. An active client is likely to send one
-	// more request just as a stopping server closes the connection. So Conn.drain takes two extra steps for such a
-	// client:
+	// activeTime is how long a client counts as active after its last request. An active client may send one more
+	// request just as a stopping server closes the connection. So Conn.drain takes two extra steps for such a client:
 	//   - If the client does not support the response code GO_AWAY, the server keeps the connection open longer, so
 	//     that it can still receive and answer a late request. Config.FullHold sets how long, and zero turns this step
 	//     off.

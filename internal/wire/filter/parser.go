@@ -241,8 +241,8 @@ func (p *parser) list(separator tokenKind, o op, part func() (operand, error)) (
 // chainOperand returns the syntax node for x, which is one operand of an AND or an OR. It returns an error if x cannot
 // be true or false, for example if x is a number.
 //
-// In strict mode, it also refuses an operand of AND that is never true, such as the FALSE in "a = 1 AND FALSE". No
-// message could match that AND.
+// In strict mode, it also refuses a constant operand of AND that is not true, such as the FALSE in "a = 1 AND FALSE".
+// No message could match that AND.
 func (p *parser) chainOperand(x operand, o op) (*node, error) {
 	n, err := p.condition(x)
 	if err == nil && o == opAnd {
