@@ -63,8 +63,8 @@ func (a *Admin) resetOffsets(
 	case to.kind == startLatest:
 		position.Latest = true
 	case to.kind == startTime && to.at.UnixMilli() > 0:
-		// Send the time only if it is after the Unix epoch, because brokers would read the time -1 ms as Latest. Any
-		// other time leaves the variable position empty, and an empty Position means Beginning.
+		// A time at or before the Unix epoch is not sent, because brokers would read -1 ms as Latest. For such a time,
+		// no field of position is set, which means Beginning.
 		position.At = to.at
 	}
 	full := a.cfg.cluster.fullName

@@ -191,11 +191,9 @@ func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	limit, bytes := q.r.cfg.pull.maxBody, 0
 	pulled, most := d.msgs, q.r.cfg.pull.batchSize
 	if q.r.cfg.pull.fixedBatch {
-		// Do not split the pulled messages by count if the application has set the option PullBatch(n). The pull has
-		// asked for n messages, so Poll normally returns at most n.
-		//
-		// One exception is accepted: a broker can exceed n if it has stored a producer's batch as one record. Poll may
-		// then return more than n messages.
+		// The application has set the option PullBatch(n), so one call of Poll may return all messages of this pull.
+		// These are normally at most n messages. There can be more if the broker has stored a producer's batch as one
+		// record.
 		most = len(pulled)
 	}
 	part := delivery{q: d.q, epoch: d.epoch}

@@ -415,13 +415,13 @@ func (s *session) checkSilentConn(silent *remoting.Conn) {
 			if conn != silent {
 				continue
 			}
-			// Check only brokers, not name servers. Decide whether the broker hangs:
+			// The silent connection leads to addr. If addr is a broker (not a name server), decide whether it hangs:
 			//   - A producer assumes at once that it does.
-			//   - A consumer or reader first sends a heartbeat, and assumes a hang only if that gets no response. A
-			//     healthy broker is silent too while pulls wait for new messages.
+			//   - A consumer or reader sends a heartbeat, and assumes a hang only if that gets no response. Silence
+			//     alone proves nothing, because a healthy broker also sends nothing while pulls wait for messages.
 			//
-			// If the broker hangs, close conn so that the requests can go to the new master. If the broker is still the
-			// master, the requests have nowhere else to go, so closeUnlessMaster leaves conn open.
+			// A broker that hangs may have been replaced by a new master. closeUnlessMaster checks this, and closes the
+			// connection only in that case. Otherwise the waiting requests would have no other broker to go to.
 			if !s.names.Has(addr) && (s.roles.producer != "" || !s.responds(conn)) {
 				s.closeUnlessMaster(addr, conn, received)
 			}
@@ -480,11 +480,12 @@ func (s *session) closeUnlessMaster(addr string, conn *remoting.Conn, receivedBe
 	if hasMaster(s.routes.Brokers(), addr) {
 		return
 	}
-	// Give the broker a little more time to respond. It is no longer a master, but it may be healthy: the client may
-	// have sent its request just a moment ago. Closing the connection at once could duplicate a message:
-	//  1. The broker forwards the message to the new master, which stores it.
-	//  2. The producer closes the connection and misses the response.
-	//  3. The producer sends the message again.
+	// The broker is no longer a master, but it may still be working on a request that was sent a moment ago. So wait
+	// briefly for a response. Closing the connection at once could duplicate a message:
+	//  1. This client sends a message to the broker.
+	//  2. The broker forwards the message to the new master, which stores it.
+	//  3. This client closes the connection and misses the response.
+	//  4. This client sends the message again.
 	sleep.For(s.ctx, suspectAfter-time.Since(noticed))
 	if conn.Received() != receivedBefore || s.ctx.Err() != nil {
 		return

@@ -57,9 +57,10 @@ func (s *Server) Drain() {
 //     server forwards their requests, and finds the new master at once.
 //   - Tools, which send no heartbeats.
 //
-// The result is false if shutdownWaitTimeSeconds is 0, or if this broker is a slave. A master does not become a slave
-// when Drain hands its role over. Role.IsMaster returns true for such a former master too, so HasSlowClients still
-// checks its clients.
+// The result is false if shutdownWaitTimeSeconds is 0, or if this broker is a slave.
+//
+// HasSlowClients also works after another broker has taken over as the master during Drain. This broker then has the
+// status "resigned". Role.IsMaster means "is or was the master", so it still returns true.
 func (s *Server) HasSlowClients() (found bool) {
 	b := s.Broker()
 	if b.cfg.Load().Stop.Wait == 0 || !b.role.IsMaster() {

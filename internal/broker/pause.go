@@ -52,9 +52,9 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	}
 	// pause takes the consumer group's old settings, and returns them with the member paused or resumed.
 	//
-	// The old settings can differ between brokers, so pause may be called once for broker-a and again for broker-b. If
-	// broker-b does not have the consumer group yet, its old settings are nil, and pause uses the local ones from
-	// h.groups instead.
+	// One request can change the consumer group on several brokers. The broker that serves the request computes the new
+	// settings for all of them, so it may call pause several times. If one of them does not have the consumer group
+	// yet, before is nil. pause then starts from the settings of the broker that serves the request (h.groups).
 	pause := func(before *group.Config) (*group.Config, error) {
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}

@@ -173,21 +173,23 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	// namespace. Skip this work for an unknown caller, whose request is refused below anyway.
 	if !k.Anonymous() {
 		if err := g.translate(x, r); err != nil {
-			// Call k.End so that k can be reused for another request. Its result does not matter, because the request
-			// is refused already and the caller's rights have not been checked.
+			// The request is refused with err, so ignore whether k.End would allow it. The call is needed to release k
+			// for reuse by another request.
 			_ = k.End()
 			return err
 		}
 	}
-	// fromReplica is true if a replica has forwarded the request. A client could pretend to be a replica by setting
-	// req.Remark to ForwardedMark. So the remark is ignored here if replicas never forward this kind of request, such
-	// as a heartbeat.
+	// fromReplica is true if the request counts as forwarded by a replica. Such a request skips k.Lasts below, so its
+	// connection stays open when the user loses a right.
+	//
+	// The variable forwarded is not enough to decide this, because any client can set req.Remark to ForwardedMark:
+	//   - Replicas never forward AnyServer requests, such as heartbeats. So ForwardedMark does not count for them.
+	//   - For a pull, a client gains little by setting ForwardedMark. The pull then waits for at most one second.
 	fromReplica := identityInHeader || (forwarded && r.Access.ServedBy != AnyServer)
 	// Some requests run for a long time, such as a long-polling pull. Tell the Guard to watch their connection. If the
 	// user loses a needed right, the Guard ends the request by closing the connection.
 	//
-	// A request that a replica has forwarded needs no watching, because it does not run long: the master lets it wait
-	// for at most one second. That limit also applies if a client has set the remark itself.
+	// A pull that a replica has forwarded needs no watching, because the master lets it wait for at most one second.
 	if r.Rights.Lasts && !fromReplica {
 		k.Lasts(x.Conn)
 	}

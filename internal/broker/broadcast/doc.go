@@ -32,8 +32,9 @@
 //  3. The broker notices that the old connection is dead. The old member now counts as departed.
 //  4. The client adopts the old member. The broker removes the second member.
 //
-// At an adoption, the broker moves the member's offsets back to the time of the new client's first request. So the new
-// client may get some messages twice, but it misses none.
+// An adopted member may already be past messages that were stored after the new client's first request. Only in that
+// case, the broker moves the member's offsets back to the time of that request. So the new client may get some messages
+// twice, but it misses none.
 //
 // The broker can mistake a second consumer on the same host for a restart of the first. This happens if the first
 // consumer sends no more requests after the second has sent its first request. The second consumer still misses no

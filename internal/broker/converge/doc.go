@@ -47,14 +47,14 @@
 // The master repeats steps 1 and 2 regularly.
 //
 // When the metadata records that the topic "orders" was deleted, the master's own "orders" may be a different topic
-// with the same name. To find out, the master checks three values that it saves in each agreement:
-//   - The cluster's id ("source" in the code). The broker may have joined an unrelated cluster since it saved the id,
-//     for example one that was set up from scratch. A deletion in that cluster is about another topic. The master keeps
-//     its topic. A cluster that has a new id only because of a recovery counts as the same cluster.
-//   - The time of the last deletion that the master has applied. If the metadata shows no later time, the deletion is
-//     not new. The master keeps its topic.
-//   - The log position at which the topic began. If the topic in the master's table begins at a higher position, the
-//     broker has already created it again. The master keeps this new topic.
+// with the same name. So the master looks at its agreement for "orders", and keeps the topic in each of these cases:
+//   - The deletion happened in another cluster. The agreement has the cluster's id ("source" in the code), and the
+//     broker has since joined an unrelated cluster, for example one that was set up from scratch. The command
+//     "goddard cluster recover" also changes the id, but the cluster then still counts as the same one.
+//   - The deletion is not new. The agreement has the time of the last deletion that the master has applied, and the
+//     metadata shows no later time.
+//   - The broker has already created "orders" again. For example, the agreement says that "orders" was created at log
+//     position 200, but the master's current "orders" was created later, at position 700.
 //
 // The master also keeps a topic that has no agreement yet. In all other cases, it deletes its topic.
 //

@@ -46,10 +46,14 @@
 //
 // # Storage limits
 //
-// A low storage limit (config.StorageLimits) on the master must not make the replicas delete their messages early too.
+// A storage limit (config.StorageLimits) is a setting that makes a broker delete old messages, such as
+// fileReservedTime. An operator who sets a low limit on the master may not want to delete messages on the replicas too.
+// So a replica never lowers an inherited limit to a value below the default.
+//
 // For example, the default of fileReservedTime is 72 hours. An operator sets 24 hours on the master, and sets nothing
 // on the other brokers:
 //   - A replica that inherited 100 hours earlier lowers its value, but only to the default of 72 hours.
 //   - A replica that inherited 48 hours earlier is already below the default, and keeps 48 hours.
-//   - A mirror gets no such protection, and inherits 24 hours.
+//
+// The rule applies only within a broker group. A mirror in another cluster inherits the 24 hours.
 package inherit

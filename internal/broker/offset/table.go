@@ -53,9 +53,11 @@ type Options struct {
 	// ReadsLite reports whether a consumer group reads lite topics, which are small streams inside a parent topic. It
 	// is called with locks held, and must not block. A nil function means false.
 	//
-	// Such a group needs no offset reset when a lite topic is deleted and created again, because its consumers keep no
-	// offsets in memory. Other consumers do: one that has read the old topic up to offset 500 would skip the first 500
-	// messages of the new topic. So the table resets their groups to offset 0 when the topic is created again.
+	// When a topic is deleted and created again, the table normally resets the groups that have read it to offset 0.
+	// Otherwise a consumer that still has offset 500 in memory would skip the first 500 messages of the new topic.
+	//
+	// The table skips this reset if the topic is a lite topic and ReadsLite returns true for the group. The consumers
+	// of such a group keep no offsets in memory.
 	ReadsLite func(group string) bool
 
 	// AllowJournal decides how the table saves its changes. If it returns nil, or is nil, the table may append them to

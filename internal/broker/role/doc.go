@@ -8,7 +8,9 @@
 //
 // # Terms
 //
+//   - A replica is any broker of the group, whether it is the master or a slave.
 //   - A slave, also called a follower, is a broker that copies the master's log.
+//   - A record in the log is confirmed when the master knows that enough slaves have copied it.
 //   - The status says whether a broker is the master. It is "following" (not the master), "promoting" (becoming the
 //     master), "leading" (the master) or "resigned" (no longer the master). All other parts of the broker ask Role for
 //     the status.
@@ -34,9 +36,8 @@
 //   - The slave has failed to apply a change from the log, so its tables are out of date. It is not normally elected
 //     until it has copied them again (failover.watchTables).
 //
-// A slave applies a state record only after the master has reported that the replicas have confirmed it. So the newest
-// records in a slave's log may not be applied yet. Before a slave becomes the master, it calls State.CatchUp to apply
-// them.
+// A slave applies a state record only after the master has reported that the record is confirmed. So the newest records
+// in a slave's log may not be applied yet. Before a slave becomes the master, it calls State.CatchUp to apply them.
 //
 // A new master also finds out which delayed and timed messages the old master has already delivered, so that it does
 // not deliver them again. State.Lead and redelivery.FindDelivered implement this step.
@@ -116,7 +117,6 @@
 //   - A slave keeps track of the pending transactions (transaction/follow.go). Reason: as a new master, it must accept
 //     commits and rollbacks at once.
 //
-//   - A slave keeps no index of timed messages, and builds one only when it becomes the master (timer/progress.go).
-//     Reason: a failover does not have to wait for the index. The new master can deliver timed messages while it is
-//     still building the index.
+//   - A slave builds its index of timed messages only when it becomes the master (timer/progress.go). Reason: the index
+//     is not needed earlier, because a new master can deliver timed messages while it is still building the index.
 package role

@@ -177,9 +177,9 @@ func (f *failover) open(
 		return err
 	}
 	f.savedLog.Store(new(f.identity.Log))
-	// d.Reopened is set if the broker has closed and is now opening again in the same process. The value may say that
-	// the log must be truncated, or that messages may have been lost. Save these two facts to disk before changing the
-	// log, so that they survive a crash.
+	// If the broker has closed and is now opening again in the same process, d.Reopened is a *ReopenError that says
+	// why. This error may say that the log must be truncated, or that messages may have been lost. Save these two facts
+	// to disk before changing the log, so that they survive a crash.
 	if e := d.Reopened; e != nil && (e.truncate || e.suspect != "") {
 		if err := f.saveReopening(e); err != nil {
 			return err
