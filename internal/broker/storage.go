@@ -364,15 +364,15 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 // startRole brings the broker's tables (topics, offsets and so on) up to date, by replaying the changes that are
 // recorded in the log. It then starts the broker in its initial replication role, such as master or slave.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// b.state.Open replays the log, and may create a deleted topic again. The offset table must learn of this at once.
-	// The broker's normal hooks are not set yet, so set a temporary hook. It resets the topic's consumer groups to the
-	// first message, and removes the topic from the offset table's list of deleted topics.
+	// A user may have deleted a topic, and then created a new topic with the same name. The consumer groups of the old
+	// topic must start at the first message of the new one. b.state.Open may find such a creation when it replays the
+	// log. The broker's normal hooks are not set yet, so set a temporary hook that resets the groups' offsets.
 	//
-	// Without the hook, the reset would come too late, and the groups would get messages twice:
-	//  1. The replay creates the topic again, but the offset table still lists the topic as deleted.
-	//  2. The groups consume the new topic.
-	//  3. At the next start, openTables sees that a topic on that list exists. Only now does it reset the groups, so
-	//     they consume the same messages again.
+	// Without the hook, the groups would get messages twice:
+	//  1. The replay adds the new topic, but b.offsets still has its name marked as deleted.
+	//  2. The groups consume messages of the new topic.
+	//  3. The broker restarts. openTables finds a topic that exists but is marked as deleted, and resets the offsets.
+	//  4. The groups consume the same messages again.
 	b.topics.SetHooks(topic.Hooks{
 		Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) },
 	})

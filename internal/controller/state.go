@@ -61,12 +61,16 @@ type State struct {
 	// key "groupCount". It expects an int, finds a string, and fails.
 	RefuseOlder string `json:"GroupCount,omitempty"`
 
-	// Format is the number of the newest data format that the servers of the cluster may write. A cluster that is
-	// created without data gets the newest format at once. Any other cluster gets it when its upgrade is finished. An
-	// operator can finish an upgrade, or the upgrade finishes automatically after a delay.
+	// Format limits which data formats the servers of the cluster may write. Formats are numbered:
+	//   - If Format is 0 (not set yet), the servers may write the formats up to 4 (dataformat.LastAutomatic). A server
+	//     begins to write one of these formats as soon as a feature needs it.
+	//   - Otherwise they may write the formats up to Format.
 	//
-	// The formats up to 4 (dataformat.LastAutomatic) are allowed even while Format is 0. A server begins to write one
-	// of these formats as soon as a feature needs it.
+	// Finishing an upgrade sets Format to the newest format. An operator can finish an upgrade, or it finishes
+	// automatically after a delay.
+	//
+	// A new cluster normally has the newest format from the start. But it starts with 0 if it is a mirror of another
+	// cluster, or if one of its first servers already has messages or runs an older version.
 	Format int `json:"dataFormat,omitempty"`
 	// RefuseFormat4 makes old versions of Goddard fail when they load this state. It stops the versions that lack the
 	// field Format, and so know only the data formats up to 4. It is set whenever Format is set.
@@ -96,17 +100,17 @@ type Group struct {
 	NextID int64 `json:"nextId"`
 	// Replicas lists the brokers of the group, sorted by id.
 	Replicas []*Replica `json:"replicas"`
-	// Origin is the id of the server that created the cluster, if that server already had messages of this group from
-	// running alone. The group's first election waits for the broker on that server, so that these messages are not
-	// lost. The id has the same format as Replica.Server.
+	// Origin is the id of the server that created the cluster, if that server already had messages of this broker
+	// group. For example, it may have been a standalone server before. The group's first election waits for the broker
+	// on that server, so that these messages are not lost. The id has the same format as Replica.Server.
 	//
 	// Origin is "" if the server had no messages. It also becomes "" when the server is removed from the cluster.
 	//
 	// The field Holders does the same for several servers, but earlier releases read only Origin.
 	Origin string `json:"origin,omitempty"`
-	// Holders lists the ids of the servers that already had messages of this group when the cluster was created, for
-	// example because they ran alone before. The group's first election waits until the brokers of these servers have
-	// registered, so that their messages are not overlooked.
+	// Holders lists the ids of the servers that already had messages of this broker group when the cluster was created.
+	// For example, they may have been standalone servers before. The group's first election waits until the brokers of
+	// these servers have registered, so that their messages are not overlooked.
 	Holders []string `json:"holders,omitempty"`
 }
 
@@ -181,9 +185,9 @@ func (s *State) setNode(n Node) {
 
 // removeNode removes a server from the cluster, and adds its id to State.Removed.
 //
-// removeNode also deletes the server from Group.Origin and Group.Holders, so that no group waits forever for it. These
-// fields name the servers that already had messages when the cluster was created, for example because they ran alone
-// before. A group's first election waits until the brokers of these servers have registered.
+// removeNode also deletes the server from Group.Origin and Group.Holders, so that no broker group waits forever for it.
+// These fields name the servers that already had messages when the cluster was created, such as former standalone
+// servers. A group's first election waits until the brokers of these servers have registered.
 func (s *State) removeNode(id uint64) {
 	s.Nodes = slices.DeleteFunc(s.Nodes, func(n Node) bool { return n.ID == id })
 	for _, g := range s.Groups {

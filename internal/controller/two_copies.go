@@ -181,8 +181,9 @@ func (reg *registry) proposeSet(e *Alter, arrived time.Time, done func(Result)) 
 		time.AfterFunc(pause, func() { reg.consensus.call(func() { reg.proposeSet(e, arrived, done) }) })
 		return
 	}
-	// Accept the request, but leave the followers that still run ("kept") in the in-sync set, so that new messages
-	// still get a second copy. The response tells the master which brokers are in the set.
+	// The master may have asked to remove all its followers from the in-sync set, although some of them still run
+	// ("kept"). Add those followers to the requested set, so that new messages still get a second copy. Then accept the
+	// changed request. The response tells the master which brokers are in the set.
 	//
 	// Accepting increases the version of the set (SetEpoch), which makes duplicates of the request invalid. A refusal
 	// would leave them valid, and this could happen:

@@ -286,13 +286,14 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 //  2. The topic is created again.
 //  3. This process continues, and would now delete the route of the new topic.
 //
-// So deleteTopic ignores an abandoned request where it can. That depends on the broker group:
-//   - It keeps the queues of a group whose registrations replace its whole list of topics (brokerGroup.complete). If
-//     the topic is really gone, the next such registration removes them. This applies to groups with an elected Goddard
-//     master, and to any group if deleteTopicWithBrokerRegistration is set. A registration with static topics never
-//     counts as such a replacement.
-//   - It removes the queues of other groups, such as Java brokers by default. Their registrations never remove a topic,
-//     so a deleted topic would otherwise stay in the routes.
+// So if abandoned is true, deleteTopic skips each broker group that has sent a complete registration
+// (brokerGroup.complete). A complete registration replaces the group's whole list of topics. If the topic is really
+// gone, the next complete registration removes it. A registration is complete if both conditions hold:
+//   - It comes from an elected Goddard master, or deleteTopicWithBrokerRegistration is set.
+//   - It contains no static topic.
+//
+// For all other groups, such as Java brokers by default, deleteTopic removes the queues even if abandoned is true.
+// Their registrations do not remove topics, so a deleted topic would otherwise stay in the routes.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()

@@ -341,8 +341,8 @@ func (s *source) missed(err error) {
 	s.failedAt = time.Now()
 }
 
-// stalled is called when a pop at the given master takes too long. It marks the master as slow, and makes the waiting
-// ReceiveMessage calls pop from other masters instead. The mark is removed when any pop at the slow master ends.
+// stalled is called when a pop at the given master takes too long. It marks the master as slow, so that the proxy pops
+// from other masters for the waiting consumers. The mark is removed when any pop at the slow master ends.
 func (w *watch) stalled(s *source) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -353,13 +353,14 @@ func (w *watch) stalled(s *source) {
 }
 
 // notified handles the end of a notification request, which asks a master whether it has messages. The request is
-// normally a long poll: the master responds only when it has a message or the poll times out. ReceiveMessage calls wait
-// for the request to end, so that they do not keep popping from a master without messages.
+// normally a long poll: the master responds only when it has a message or the poll times out. Until then, the proxy
+// normally sends no pop request to that master, because the pop would probably find nothing.
 //
-// err is nil if the master has responded, even with an error code. notified then lets one waiting call pop. The pop
-// returns the messages or the master's error, so notified does not need the content of the response.
+// err is nil if the master has responded, even with an error code. The proxy may then send one pop request for a
+// waiting consumer. That pop returns the messages or the master's error, so notified does not need the content of the
+// response.
 //
-// If err is not nil, the master has not responded, and no call may pop from it yet.
+// If err is not nil, the master has not responded, and the proxy must not send it a pop request yet.
 func (w *watch) notified(s *source, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

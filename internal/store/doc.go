@@ -170,9 +170,16 @@
 // large sync would keep the disk busy, and would delay the next sync of the commit log. For the same reason, the
 // background sync of the key index pauses between pieces.
 //
-// Syncing a piece of the key index costs a system call even if the piece has not changed. So the frequent sync,
-// keyindex.Index.SyncEntries, covers only the pieces with new entries. It leaves out the hash table at the start of the
-// file. keyindex.Index.Sync covers that table, after the table has been written.
+// A key index file is a hash table. Its slots come first in the file, and point to the index entries that follow. For
+// the newest file, package keyindex keeps the slots in memory, and writes them to disk only after the entries. So a
+// slot on disk never points to a missing entry.
+//
+// The store syncs the entries of the key index more often than the slots. Syncing a 256 KiB piece of the file costs a
+// system call, even if the piece has not changed. So there are two methods:
+//
+//   - keyindex.Index.SyncEntries goes through only the pieces with new entries.
+//   - keyindex.Index.Sync also goes through the pieces with the slots. The store calls it after it has written the
+//     slots.
 //
 // One goroutine adds keys to the key index, and another syncs the index to disk, so that indexing continues during a
 // sync. This matters because the store slows down senders when the index falls far behind the log.
@@ -193,9 +200,6 @@
 // A background goroutine in indexer.go adds the keys of new records to the key index, so appends normally do not wait
 // for the index. That goroutine rarely reads from disk, because the newest part of the log is kept in memory.
 //
-// A key index file is a hash table whose slots point to index entries. For the newest file, package keyindex keeps the
-// slots in memory, and writes them to disk only after the entries. So a slot on disk never points to a missing entry.
-//
 // A query by key finds a message immediately after it was sent, because the query first indexes the newest records
 // (indexer.catchUp). If the index is more than 64 MiB behind the log, the query does not wait for it, and may miss the
 // newest messages.
@@ -208,8 +212,9 @@
 // After a crash, recovery normally adds only the records after the last checkpoint to the queues. So it does not add
 // the deleted topic's messages to a new topic with the same name.
 //
-// After a replicated store restarts, it does not know whether the followers have its newest records. So it must hide
-// these records from consumers until the followers confirm them:
+// The checkpoint file also records how much of the log was visible to consumers. After a replicated store restarts, it
+// does not know whether the followers have the records after that position. So it must hide these records from
+// consumers until the followers confirm them:
 //
 //  1. The store sets the log's write position to the first of these records. Their bytes stay in the files.
 //  2. Copier.appendAgain reads the records and appends them, which writes the same bytes to the same offsets.

@@ -100,11 +100,12 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// Let remote.Client sign the request with the mirror's credentials for the source cluster. The code above has
-		// set req.Remark to ForwardedMark, which prevents signing (see router.Signer). So clear the remark.
+		// The incoming request comes from one of the mirror's own servers, because its caller has presented the cluster
+		// key (HasKey in the condition above). That server, for example the gRPC endpoint, has already checked the
+		// rights of its client. Only for such a caller is it safe to sign req with the mirror's credentials for the
+		// source cluster.
 		//
-		// Signing is safe only because the sender has the cluster key. The sender is therefore one of the mirror's own
-		// servers, such as the gRPC endpoint, and has already checked the rights of its client.
+		// remote.Client does not sign a request whose remark is ForwardedMark (see router.Signer), so clear the remark.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

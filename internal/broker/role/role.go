@@ -443,11 +443,13 @@ type ReopenError struct {
 	truncate bool
 	// end is the physical offset at which the log must be truncated. The value -1 means that the whole log is unusable.
 	end int64
-	// tooFarBehind decides what happens to this broker's old log files when the broker must copy the master's whole log
-	// again:
-	//   - If true, the files are deleted. The broker has only fallen behind: the master had the same messages, but has
-	//     already removed them and the ones that follow.
-	//   - If false, the files are renamed and kept, because their messages may exist nowhere else.
+	// tooFarBehind decides whether this broker deletes its old log files before it copies the master's whole log again.
+	//
+	// It is true if the broker has only fallen behind. For example, the broker's log ends at offset 1000, but the
+	// master has removed its old files, and its log now begins at 5000. The broker deletes its files, because they hold
+	// only old messages that the master has deleted too.
+	//
+	// If it is false, the broker renames the files and keeps them. They may hold messages that the master never had.
 	tooFarBehind bool
 	// suspect is set if the broker may have lost messages that it has acknowledged to its master or to producers. It
 	// holds a text that explains the loss, such as "the commit log is damaged". The broker sends this text to the

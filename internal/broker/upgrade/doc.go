@@ -17,8 +17,8 @@
 //     controller.
 //
 //   - A new broker group without controllers also begins with a finished upgrade. It is new if its master starts on an
-//     unused data directory. The master is then allowed to write the newest format, but moves to a higher format only
-//     when a record needs it. This lets Java slaves copy its log for as long as possible.
+//     unused data directory. The master may use every format, but it starts with the oldest one, so that Java slaves
+//     can copy its log. It changes to a newer format only when it has to write a record that needs that format.
 //
 //   - Copied data keeps its upgrade status (finished or unfinished). A slave gets the status from its master. A mirror
 //     gets it from the source cluster. A restored store gets it from the backup.

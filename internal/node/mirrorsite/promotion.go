@@ -89,13 +89,15 @@ func (p *promotion) leads(ctx context.Context) bool {
 	})
 }
 
-// lastServerWait keeps a slow server from delaying the choice of a master when a mirror takes over from the cluster
-// that it copies. A server must finish copying before it can be chosen.
+// lastServerWait is how long the promotion of a mirror waits for slow servers before it chooses a master. In a
+// promotion, the mirror takes over from the cluster that it copies. A server must finish copying before it can be
+// chosen.
 //
-// For example, the mirror has the servers A, B and C, and A is the leader of its controllers. A mirror's routes send
-// clients to that leader, so A is the preferred master: its clients would not have to move.
-//  1. B finishes copying first. A and C now have 300 ms to finish too.
-//  2. If A has not finished by then, A alone gets another 300 ms.
+// For example, the mirror has the servers A, B and C. A runs the promotion. A is also the preferred master, because the
+// mirror's clients are already connected to it.
+//  1. B finishes copying first. The promotion waits up to lastServerWait for A and C.
+//  2. If A has not finished by then, the promotion waits up to lastServerWait again, only for A.
+//  3. If A has finished, it becomes the master. Otherwise one of the servers that finished in step 1 is chosen.
 //
 // 'goddard mirror promote --force' does not use this limit. It waits up to 3 s (reportTimeout) for all servers.
 const lastServerWait = 300 * time.Millisecond

@@ -115,11 +115,13 @@ type Config struct {
 	// calls. On that path, each caller reads its own response from the socket (see readTurn). If responses are further
 	// apart, the connection's reader goroutine reads them.
 	callGap time.Duration
-	// holdLimit lets tests change how long a stopping server may delay its responses. Zero means 200 ms. The delay
-	// makes a client stop sending, because its threads wait for the responses.
+	// holdLimit lets tests change how long a stopping server may hold back its responses. Zero means 200 ms.
 	//
-	// Config.FullHold is a duration too. If it is not zero, it replaces holdLimit for clients that have sent a request
-	// in the last 5 s.
+	// The server holds them back so that no request is in transit when it closes the connection. This works because a
+	// client thread that waits for a response sends no further request.
+	//
+	// If Config.FullHold is set, the server uses that duration instead for clients that have sent a request in the last
+	// 5 s.
 	holdLimit time.Duration
 }
 

@@ -209,9 +209,10 @@ const (
 	//  2. The client's threads wait for the responses, and so stop sending.
 	//  3. The server sends the responses and closes the connection, with no request in transit.
 	//
-	// A client thread that sleeps between its sends may not send within this time, and could then send just as the
-	// connection closes. To wait for such threads, set Config.FullHold to a longer duration. It applies only to clients
-	// that have sent in the last 5 s (activeTime), because the others are unlikely to send again.
+	// A client thread might sleep for longer than holdLimit between two sends. Its next request could then arrive just
+	// as the connection closes. To wait for such threads, set Config.FullHold to a longer duration. The server uses
+	// FullHold only for clients that have sent a request in the last 5 s (activeTime). Other clients are unlikely to
+	// send again, so the server uses holdLimit for them.
 	holdLimit = 200 * time.Millisecond
 	// leaveLimit is how long a stopping server waits for a client to stop sending. It applies to clients that support
 	// the response code GO_AWAY, which tells them to use another connection.
@@ -299,15 +300,17 @@ func (c *Conn) drain() error {
 	}
 }
 
-// readUntilQuiet lets a stopping server handle requests until the client has stopped sending. For example, with quiet =
-// 30 ms and limit = 400 ms:
-//   - It returns when all requests are answered and the client has sent nothing for 30 ms.
-//   - A busy client may never pause that long. So after 400 ms, it is enough that all requests are answered and a read
-//     finds the socket empty. This wait has no time limit, but ends with the connection.
+// readUntilQuiet lets a stopping server handle requests until the client has stopped sending. It returns when all
+// requests are answered and the client has sent nothing for the duration quiet. It also returns if the connection ends.
 //
-// Pass holdsResponses = true if the server keeps its responses in a buffer, to make the client stop sending. A buffered
-// response then counts as an answer. Also, readUntilQuiet then returns after the 400 ms even if requests are unanswered
-// or still arriving, so that the server can send the buffered responses.
+// A busy client may never pause that long. So the rule changes once readUntilQuiet has run for longer than limit:
+//   - If holdsResponses is false, readUntilQuiet goes on, but no longer needs a pause. It returns as soon as all
+//     requests are answered and a read finds the socket empty.
+//   - If holdsResponses is true, readUntilQuiet returns even if requests are unanswered or still arriving.
+//
+// Pass holdsResponses = true if the server keeps its responses in a buffer until readUntilQuiet returns. The server
+// does this to stop the client: a client thread that waits for a response sends no further request. A request counts as
+// answered once its response is in that buffer.
 func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holdsResponses bool) error {
 	began := time.Now()
 	for {
