@@ -83,8 +83,11 @@ func (a *Admin) DeleteUser(ctx context.Context, user string) error {
 	return err
 }
 
-// changeUser asks the brokers to create, change or delete a user. It returns credentials if at least one broker has
-// stored a new secret key from c. If other brokers have failed, it returns both the credentials and their error.
+// changeUser asks the brokers to create, change or delete a user.
+//
+// To give the user a new secret key, the caller puts that key into c.Secret. If at least one broker has stored the key,
+// changeUser returns the user's name and c.Secret as credentials. It does so even if other brokers have failed, and
+// then returns their error too.
 func (a *Admin) changeUser(ctx context.Context, c userrequest.Command) (keys Credentials, err error) {
 	op := fmt.Sprintf("change user %s (%s)", c.Name, c.Op)
 	if c.Role != nil && !slices.Contains([]Role{RoleNone, RoleViewer, RoleOperator, RoleAdmin}, Role(*c.Role)) {

@@ -81,8 +81,8 @@ func (p *Producer) report(c *asyncCall) {
 	asyncCalls.Put(c)
 }
 
-// firstAttempt describes SendAsync's first attempt to send a message. SendAsync makes only this one attempt itself. If
-// the attempt fails, SendAsync passes the firstAttempt to the retry code of Send.
+// firstAttempt records how far SendAsync got in its first attempt to send a message. If that attempt does not succeed,
+// a new goroutine continues the send from this record, with the same retries as Producer.Send.
 type firstAttempt struct {
 	queue Queue
 	// trip describes the round trip to the broker: the connection that was used, and the response or error. trip.conn

@@ -138,8 +138,8 @@ type batchKey struct {
 	noWait bool
 }
 
-// split groups the messages of a batch by topic and queue. The parts are sent in parallel, so all messages that
-// must stay in order have to be in one part.
+// split divides a batch into parts, one for each combination of topic and queue. Within a part, the messages keep their
+// order. There is no order between parts, because Producer.sendBatch sends them in parallel.
 func (p *Producer) split(ctx context.Context, deadline time.Time, batch []*Message) ([]batchPart, *Error) {
 	var parts []batchPart
 	index := map[batchKey]int{}

@@ -9,17 +9,17 @@ import "sync"
 // the other callbacks, yet the queue usually needs only a few goroutines.
 //
 // A goroutine runs one callback after another until the queue is empty. Before each callback, it makes sure that a
-// spare goroutine has been started for the callbacks that are still waiting:
-//   - If the callbacks are fast, the first goroutine has finished them all by the time the spare runs. The spare then
-//     ends.
-//   - If a callback blocks, the spare takes over the waiting callbacks, and starts a spare of its own.
+// second goroutine has been started for the callbacks that are still waiting:
+//   - If the callbacks are fast, the first goroutine finishes them all. The second finds the queue empty, and ends.
+//   - If a callback blocks, the second goroutine runs the waiting callbacks in the same way, and may start a third.
 type callbackQueue struct {
 	report func(*asyncCall)
 
 	// mu guards the fields below.
 	mu          sync.Mutex
 	first, last *asyncCall
-	spare       bool // whether a goroutine has been started for the waiting callbacks, but has not run yet
+	// starting is true from the statement "go q.work()" until the new goroutine begins to run.
+	starting bool
 }
 
 // add appends the callback of a finished send to the queue. It does not block.
@@ -31,16 +31,16 @@ func (q *callbackQueue) add(c *asyncCall) {
 		q.last.next = c
 	}
 	q.last = c
-	q.unlockAndStartSpare()
+	q.unlockAndStartGoroutine()
 }
 
-// unlockAndStartSpare unlocks q.mu. If callbacks are waiting, it starts one more goroutine (the spare) to run them,
-// because all other goroutines may be blocked in callbacks.
+// unlockAndStartGoroutine unlocks q.mu. If callbacks are waiting, it starts a new goroutine to run them, because all
+// existing goroutines may be blocked in callbacks.
 //
-// It starts none if an earlier spare has yet to run. That spare will start the next one if necessary.
-func (q *callbackQueue) unlockAndStartSpare() {
-	start := q.first != nil && !q.spare
-	q.spare = q.spare || start
+// If a goroutine is already starting (q.starting), no second one is needed. That goroutine will find the callbacks.
+func (q *callbackQueue) unlockAndStartGoroutine() {
+	start := q.first != nil && !q.starting
+	q.starting = q.starting || start
 	q.mu.Unlock()
 	if start {
 		go q.work()
@@ -49,11 +49,11 @@ func (q *callbackQueue) unlockAndStartSpare() {
 
 func (q *callbackQueue) work() {
 	q.mu.Lock()
-	q.spare = false
+	q.starting = false
 	for q.first != nil {
 		c := q.first
 		q.first = c.next
-		q.unlockAndStartSpare()
+		q.unlockAndStartGoroutine()
 		q.report(c)
 		q.mu.Lock()
 	}

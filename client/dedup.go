@@ -27,12 +27,13 @@ import (
 // send methods return no error for a duplicate, but set [SendResult.Duplicate].
 var ErrDuplicate = errors.New("the deduplication window of the topic has a message with the same keys")
 
-// refuseDuplicate returns an error that wraps ErrDuplicate if the broker has dropped the message o as a duplicate of an
-// earlier message. The last argument is appended to the error text. It explains the effect to the application, for
-// example "this request was not stored, and gets no reply".
+// refuseDuplicate returns an error that wraps ErrDuplicate if the broker has dropped the message o as a duplicate of
+// another message with the same keys. res.ID is then the id of that other message.
 //
-// A duplicate with the same id as o is not an error. It only shows that an earlier attempt of this send was stored, so
-// the send has succeeded.
+// If res.ID is the id of o itself, the broker has only dropped a retry. An earlier attempt has stored o, so
+// refuseDuplicate returns nil.
+//
+// The text in consequence is appended to the error, for example "this request was not stored, and gets no reply".
 func refuseDuplicate(op string, o *outgoing, res SendResult, consequence string) *Error {
 	if !res.Duplicate || res.ID == o.id {
 		return nil
@@ -102,9 +103,10 @@ func (p *Producer) sendDeduplicated(ctx context.Context, deadline time.Time, o *
 		}
 		attempts++
 		maybeStored = maybeStored || err.MaybeStored
-		// Choose the error to return if all attempts fail. That is normally the newest one. But a timeout before the
-		// request was sent only means that no time was left to connect. An earlier error shows the real cause, so keep
-		// that one.
+		// Remember the newest error, to return it if all attempts fail.
+		//
+		// The exception is a timeout before the request was sent (CodeTimeout with MaybeStored false). It only shows
+		// that the send ran out of time. It must not replace an earlier error, which shows the real cause.
 		if last == nil || err.Code != CodeTimeout || err.MaybeStored {
 			last = err
 		}
@@ -138,7 +140,9 @@ func (p *Producer) splitByHome(r *route.Route, part batchPart, batch []*Message)
 	var parts []batchPart
 	index := map[string]int{}
 	for _, i := range part.messages {
-		// Messages without keys get no broker group yet (""). Their group is chosen later, from their message ids.
+		// home is the broker group that must receive the message. It is computed from the message's keys, so that a
+		// duplicate reaches the group that has the original. A message without keys is recognized by its id, which does
+		// not exist yet. Its home stays "" and is chosen later.
 		home := ""
 		if len(batch[i].Keys) > 0 {
 			home = p.homeOf(r, batch[i].Keys, "")
@@ -153,10 +157,10 @@ func (p *Producer) splitByHome(r *route.Route, part batchPart, batch []*Message)
 	return parts
 }
 
-// setPlace copies into r where the broker has stored the message: the queue and the offset in p.
+// setPlace sets the queue id and the offset of r to the values that the broker has reported in p.
 //
-// If the message is a duplicate, the broker has not stored it again. r then describes the message that was stored
-// first, and also gets that message's id if the broker has reported it.
+// If the broker has dropped the message as a duplicate, these values belong to the original message. r then also gets
+// the id of the original, if p contains it.
 func (r *SendResult) setPlace(p protocol.SentPlace) {
 	r.ID, r.Queue.ID, r.Offset, r.Duplicate = cmp.Or(p.FirstID, r.ID), int(p.QueueID), p.QueueOffset, p.Duplicate
 }

@@ -133,8 +133,8 @@ func (e *RetryError) As(target any) bool {
 	return ok
 }
 
-// delivery returns when m is to be delivered. It uses the deprecated field DelayLevel or DeliverAt if one of them is
-// set, and m.Delivery otherwise.
+// delivery returns the delivery time or delay that the application has set for m. The result comes from the deprecated
+// field DelayLevel or DeliverAt if one of them is set, and from m.Delivery otherwise.
 func (m *Message) delivery() Delivery {
 	switch {
 	case m.DelayLevel != 0:

@@ -166,8 +166,8 @@ func (e *Error) Unwrap() error { return e.Err }
 // Is reports whether its argument is the [Code] of e. This makes errors.Is(err, CodeTimeout) work.
 func (e *Error) Is(target error) bool {
 	c, ok := target.(Code)
-	// Some failures, such as protocol.ErrBadSignature, have no response code of their own. The command-line tools need
-	// to detect them with errors.Is too, so match such a target against the server's error text.
+	// The second condition makes checks such as errors.Is(err, protocol.ErrBadSignature) work. Such a failure has no
+	// response code of its own, so only the server's error text (e.Remark) identifies it.
 	return ok && c == e.Code || (&protocol.Error{Remark: e.Remark}).Is(target)
 }
 

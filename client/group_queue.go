@@ -49,7 +49,7 @@ type groupQueue struct {
 	// committing lets only one goroutine store the progress at a time. Without it, an older offset could reach the
 	// broker after a newer one, and move the progress backwards. It guards the next two fields.
 	committing vsync.QueuedMutex
-	// awaitsPreviousOwner is true just after a rebalance, while this member gives the queue's previous owner time to
+	// awaitsPreviousOwner is true just after a rebalance, while this member waits for the queue's previous owner to
 	// store its progress. During that time, this member neither pulls from the queue nor stores the progress.
 	awaitsPreviousOwner bool
 	storedOffset        int64 // the progress that was last stored, or -1 if that is unknown
@@ -302,8 +302,9 @@ func (q *groupQueue) pullLoop() {
 	}
 }
 
-// waitForPreviousOwner gives the member that had the queue before a rebalance time to store its final consumer offset.
-// It then loads that offset, so that this member does not repeat messages that the previous owner has finished.
+// waitForPreviousOwner delays the first pull from a queue that a rebalance has moved to this member. During the delay,
+// the queue's previous owner can store its final consumer offset. This member then loads that offset, so that it does
+// not repeat messages that the previous owner has finished.
 //
 // The result is false if this member gives up the queue during the wait.
 func (q *groupQueue) waitForPreviousOwner() bool {
@@ -320,9 +321,10 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 	q.committing.Lock()
 	defer q.committing.Unlock()
 	if q.ctx.Err() != nil {
-		// This member is giving up the queue before its first pull, and must not store an offset. It still has the
-		// offset from the time when it got the queue, and the previous owner may have stored a newer one since. So
-		// leave q.awaitsPreviousOwner true: groupQueue.commit then stores nothing.
+		// This member is giving up the queue before its first pull, and must not commit. It would commit the offset
+		// from before the wait, and could overwrite a newer offset that the previous owner has stored.
+		//
+		// groupQueue.commit stores nothing while q.awaitsPreviousOwner is true, so do not clear that field.
 		return false
 	}
 	q.mu.Lock()

@@ -35,9 +35,10 @@ func (c *Consumer) run(tasks []*task) {
 	defer func() {
 		switch {
 		case q.isOffsetFrozen():
-			// The consumer has given up the queue or reset its offset while the handler was running. Ignore the
-			// results, because they must not move the consumer offset any more. Whoever consumes the queue next starts
-			// at the stored offset.
+			// If the offset is frozen, ignore the handler's results: they must not move the consumer offset. The
+			// consumer has given up the queue or reset its offset while the handler was running. Whoever consumes the
+			// queue next starts at the stored offset.
+
 		case c.cfg.orderly:
 			c.finishInOrder(q, tasks, perMessageResults)
 		default:

@@ -34,8 +34,10 @@ func (c *handlerContext) end() {
 	}
 }
 
-// current returns the underlying context, which Err and Value use. That is c.parent until Done is
-// first called, and c.timed afterwards. The second result reports whether the handler has returned.
+// current returns the context to which Err and Value pass their calls, and reports whether the handler has returned.
+//
+// That context is c.parent until Done is called. Done needs a channel that closes at the deadline, so it creates
+// c.timed with context.WithDeadline. From then on, current returns c.timed.
 func (c *handlerContext) current() (ctx context.Context, ended bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

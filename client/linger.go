@@ -56,7 +56,8 @@ type lingering struct {
 
 var lingerings = sync.Pool{New: func() any { return new(lingering) }}
 
-// lingeringCall is a call of SendAsync whose message the option Linger has put into a batch.
+// lingeringCall is a call of SendAsync that waits for its result while its message is in a batch. The producer collects
+// such batches if the option Linger is set.
 type lingeringCall struct {
 	call  *asyncCall
 	index int
@@ -245,8 +246,9 @@ func (b *openBatch) sendOrHalve(p *Producer, deadline time.Time, indexes []int) 
 	for _, i := range indexes {
 		switch res := &b.results[i]; {
 		case res.Stored() && res.Status == Stored:
-			// This message is stored, so it gets no error. sendPart may split the messages into several requests, and
-			// err comes from a request that did not contain this message.
+			// A message with the status Stored has succeeded, so it gets no error. The batch was sent in several
+			// requests, and the request that failed contained only other messages.
+
 		case halve && !res.Stored():
 			again = append(again, i)
 		default:

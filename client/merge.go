@@ -83,8 +83,11 @@ func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *rem
 	box := m.outboxes[topic]
 	if box == nil {
 		if len(m.outboxes) >= maxOutboxes && !m.running {
-			// merger.run is not running, so all outboxes are empty, and deleting them loses no message. If a topic is
-			// still in use, noteOffer creates its outbox again after the topic's next send.
+			// The map has too many topics, so empty it to limit memory use. A topic that is still in use is added again
+			// after its next send.
+			//
+			// Each entry (an outbox) holds the messages of one topic that wait to be sent. No message is lost here,
+			// because messages wait only while m.running is true.
 			clear(m.outboxes)
 		}
 		box = &outbox{offers: map[string]uint64{}}

@@ -85,16 +85,16 @@ func writeMerged(box *outbox, sends []*asyncSend) {
 //   - A message with a deadline at 900 ms would fail 100 ms late. That exceeds deadlineSlack, so it gets its own timer.
 const deadlineSlack = 10 * time.Millisecond
 
-// watch lets message i fail on its own, before the whole request ends. The message fails when its context ends, or when
-// its attempt times out.
+// watch makes message i fail as soon as its context ends or its attempt times out, even if the other messages of the
+// request keep waiting.
 //
-// The deadline argument is when the whole request times out. A message that is due to time out at most deadlineSlack
-// earlier needs no timer, and fails together with the request.
-func (r *mergedRequest) watch(i int, a *asyncSend, deadline time.Time) {
+// The message gets its own timer only if its deadline is more than deadlineSlack before requestDeadline. Otherwise it
+// times out together with the whole request.
+func (r *mergedRequest) watch(i int, a *asyncSend, requestDeadline time.Time) {
 	if ctx := a.call.ctx; ctx.Done() != nil {
 		a.unwatch = context.AfterFunc(ctx, func() { r.fail(i, ctx.Err()) })
 	}
-	if deadline.Sub(a.attemptDeadline) > deadlineSlack {
+	if requestDeadline.Sub(a.attemptDeadline) > deadlineSlack {
 		a.timer = time.AfterFunc(time.Until(a.attemptDeadline), func() { r.fail(i, remoting.ErrTimeout) })
 	}
 }

@@ -178,15 +178,13 @@ func CallTimeout(d time.Duration) Option {
 //
 // # Queues that appear later
 //
-// A queue can appear while a Reader or Consumer is running, because the queue is new or because its broker was down.
-// Where the client starts in that queue depends on the position:
-//   - With [AtTime], it starts at the given time.
-//   - With Latest, it starts one hour before the time at which the client was started. So it misses no new message,
-//     even if the broker's clock is up to an hour behind.
-//   - With any other position, it starts at the first message.
+// A Reader or Consumer also reads queues that appear while it is running: new queues, and those of a broker that was
+// down. Two positions have a different meaning in such a queue:
+//   - [AtOffset] means the first message.
+//   - Latest means one hour before the client started. If the client started at 10:00, it reads the queue from 9:00. So
+//     it misses no new message, even if the broker's clock is up to an hour behind.
 //
-// The rules above apply only if the client is already running when the queue appears. If you add queues while all
-// members of a group are stopped, a group with Latest can miss messages:
+// If you add queues while all members of a group are stopped, a group with Latest can miss messages:
 //  1. The new queues receive messages. The group has no progress in these queues.
 //  2. A member starts. The queues already exist, so it begins at their end and skips those messages.
 //
@@ -195,16 +193,14 @@ func CallTimeout(d time.Duration) Option {
 //
 // # Simple consumers
 //
-// A SimpleConsumer refuses [AtOffset] and AtTime, and treats [Committed] like Beginning.
+// A SimpleConsumer refuses AtOffset and [AtTime], and treats [Committed] like Beginning.
 //
-// With Latest, a SimpleConsumer normally gets the newest stored message of each queue and all later messages. But it
-// gets all messages of a young queue. The broker regards a queue as young if both of these are true:
-//   - The queue's first message (queue offset 0) still exists.
-//   - The data that the broker has stored since that message, in all topics together, fits into 40% of the memory of
-//     its machine or container. With 10 GiB of memory, that is 4 GiB of data.
+// With Latest, a SimpleConsumer normally starts at the newest stored message of each queue. But it reads the whole
+// queue if the message at offset 0 still exists and is probably still in the broker's memory. The broker setting
+// initPopOffsetByCheckMsgInMem=false turns this exception off.
 //
-// The broker setting accessMessageInMemoryMaxRatio changes the percentage. With initPopOffsetByCheckMsgInMem=false, the
-// broker treats young queues like all others.
+// For example, a broker with 10 GiB of memory assumes that the newest 4 GiB of its commit log are in memory. The broker
+// setting accessMessageInMemoryMaxRatio sets this share, which is 40% by default.
 func StartAt(s Start) PullOption {
 	return pullOption(func(c *pullConfig) { c.start = s })
 }

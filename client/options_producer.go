@@ -25,14 +25,13 @@ func SendTimeout(d time.Duration) ProducerOption {
 // whole [SendTimeout]. The default is 1 second, and 0 means no separate timeout. RocketMQ calls this setting
 // sendMsgMaxTimeoutPerRequest, and sets no such timeout by default.
 //
-// The timeout applies only if a retry remains and the topic has another broker that has not been tried. Otherwise the
-// attempt may use the rest of the SendTimeout.
-//
-// A broker may store the message even though the attempt has timed out. The retry then creates a second copy with the
-// same ID.
-//
-// A topic with a deduplication window (a period in which brokers drop repeated messages) gets no second copy, because
-// all attempts go to the same broker group. For such a topic, the timeout applies whenever a retry remains.
+// An attempt may use the rest of the SendTimeout if no retry remains. The other rules depend on whether the topic has a
+// deduplication window, a period in which brokers drop repeated messages:
+//   - Without a window, a retry goes to another broker. So TryTimeout applies only if the topic has another broker that
+//     has not been tried. The first broker may store the message despite the timeout, and the retry then creates a
+//     second copy with the same ID.
+//   - With a window, a retry goes to the same broker group. So TryTimeout applies even if there is no other broker. If
+//     the group has already stored the message, it drops the retry, and there is no second copy.
 func TryTimeout(d time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.tryTimeout = d })
 }

@@ -30,11 +30,12 @@ type outgoing struct {
 	// to a pool, so that later batches can reuse them.
 	memory *batchMemory
 	async  bool // whether SendAsync sends the message
-	// first passes an unfinished send from SendAsync to Producer.sendOnce, which then clears the field. It is nil
-	// unless one of these things has happened:
-	//   - SendAsync could not send the request. Then sendOnce sends it.
-	//   - SendAsync sent the request, but got an error or an unsuccessful response. Then sendOnce handles that result,
-	//     which is saved here.
+	// The field first holds the state of SendAsync's first attempt if that attempt has not succeeded, and is nil
+	// otherwise. SendAsync must not block, so it leaves the remaining work to Producer.sendOnce on another goroutine:
+	//   - If the request was not sent, for example because no connection was open, sendOnce connects and sends it.
+	//   - If the request has failed, sendOnce handles the saved error or response.
+	//
+	// sendOnce then clears the field.
 	first *firstAttempt
 	half  bool // whether this is a half message: the uncommitted message of a transaction
 	// events holds one trace event for each message. The events are completed and recorded after the send.
@@ -70,10 +71,10 @@ func (o *outgoing) request(q Queue) remoting.Command {
 	return remoting.Command{Code: o.code, Flag: multisend.FlagAsk, Header: &o.header, Body: o.body}
 }
 
-// nextQueue returns the queue for the next call of Producer.sendOnce. Normally that is the result of choose.
+// nextQueue returns the queue for the next attempt to send o. Normally it calls choose to get one.
 //
-// If SendAsync has begun an attempt that sendOnce has yet to finish (o.first), the queue is already decided, and
-// nextQueue returns that queue.
+// The exception is the first attempt of SendAsync, for which a queue is already chosen and saved in o.first. nextQueue
+// then returns that queue.
 func (o *outgoing) nextQueue(choose func() Queue) Queue {
 	if o.first != nil {
 		return o.first.queue

@@ -41,9 +41,11 @@ type pool struct {
 	ready   *sync.Cond   // signaled when a worker may get a task, and when the pool is closed
 	waiting []*taskQueue // the queues from which a worker may take a task, in any order
 	topics  map[string]*poolTopic
-	free    int    // number of workers that have no task
-	turn    uint64 // grows by 1 each time a worker takes tasks; shows which queue has waited longest
-	running int    // number of worker goroutines
+	free    int // number of workers that have no task
+	// turn counts how often workers have taken tasks. Each queue saves the current count when it gets a worker, so the
+	// queue with the lowest saved count has waited longest.
+	turn    uint64
+	running int // number of worker goroutines
 	closed  bool
 	stopped chan struct{} // closed when all workers have returned
 
@@ -61,8 +63,10 @@ type pool struct {
 
 // poolTopic is the state shared by the queues of one topic.
 type poolTopic struct {
-	// active is the number of the topic's queues that may get messages (taskQueue.active). The pool keeps a worker free
-	// for the topic only if this is above 0.
+	// active is the number of the topic's queues that are expected to get messages (see taskQueue.active).
+	//
+	// The pool tries to keep one worker free for each topic that has no running handler, so that other topics cannot
+	// occupy all workers. It does not do so for a topic whose active count is 0.
 	active  int
 	workers int
 }
@@ -168,8 +172,11 @@ func (p *pool) newTaskQueue(topic string) *taskQueue {
 		p.topics[topic] = &poolTopic{}
 	}
 	l := &taskQueue{topic: p.topics[topic]}
-	// An active queue has a worker kept free for it, so that its messages do not wait behind slow handlers of other
-	// queues. Most groups never retry, so a queue of the retry topic becomes active only with its first message.
+	// Mark the queue as active, which means that it is expected to get messages. The pool keeps some workers free for
+	// active queues, so that slow handlers of other queues cannot occupy all workers.
+	//
+	// A queue of the retry topic usually stays empty, and a worker kept free for it would be wasted. Such a queue
+	// becomes active only with its first message.
 	p.setActiveLocked(l, !protocol.IsRetryTopic(topic))
 	return l
 }
@@ -298,7 +305,8 @@ func (p *pool) closeTaskQueue(l *taskQueue) {
 	l.tasks = nil
 	p.listLocked(l)
 	p.setActiveLocked(l, false)
-	// A free worker may have been kept in reserve for the closed queue. That worker may now serve another queue.
+	// The pool keeps some workers free for queues that expect messages. l is no longer such a queue, so one of those
+	// workers may now be available for the tasks of another queue.
 	p.wakeLocked()
 }
 
@@ -375,7 +383,8 @@ func (l *taskQueue) rank() int {
 func (p *pool) reserved(l *taskQueue) int {
 	switch l.rank() {
 	case 0:
-		// No worker serves this queue's topic, so the queue may take even the last free worker.
+		// No handler is running for this queue's topic. Such topics have the highest priority, so the queue may take
+		// even the last free worker.
 		return 0
 	case 1:
 		// Another queue of this topic already has a worker. Leave one free worker for each topic that has none, up to

@@ -125,10 +125,12 @@ func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visib
 	for _, m := range messages {
 		lists, stored := head, m.Property(message.PropPopCK)
 		_, mark := protocol.SplitPopRetryTopic(c.group, m.Topic)
-		// Detect a retried message that still has the name of the retry topic, and build its receipt handle here.
+		// Normally the broker changes a retried message in two ways: it restores the original topic, and adds the
+		// receipt handle as a property. It leaves the message unchanged if the properties would then exceed their limit
+		// of 32,767 bytes.
 		//
-		// Normally the broker restores the original topic of a retried message, and adds the handle as a property. It
-		// does neither if the properties would then exceed their limit of 32,767 bytes.
+		// An unchanged message needs a new receipt handle. Clearing the three values below makes lists.Handle build one
+		// from the message's own queue id and offset.
 		unchanged := m.Topic != c.topic && mark != protocol.NotRetried
 		if unchanged {
 			lists.StartOffsetInfo, lists.OrderCountInfo, stored = "", "", ""

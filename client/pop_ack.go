@@ -86,9 +86,9 @@ func (c *SimpleConsumer) ChangeInvisible(ctx context.Context, m *Received, d tim
 		return invalid(op, fmt.Errorf("invalid response: %w", err))
 	}
 	l.handle.PopTime, l.handle.InvisibleTime, l.handle.ReviveQueue = changed.PopTime, changed.InvisibleTime, changed.ReviveQueue
-	// The receipt handle must now refer to a new checkpoint, which is RocketMQ's record of unacknowledged messages. The
-	// broker has created that checkpoint for this message alone, so it starts at the message's offset. In ordered
-	// (FIFO) mode, the broker creates no new checkpoint.
+	// RocketMQ tracks unacknowledged messages in records called checkpoints. StartOffset is the first queue offset that
+	// the message's checkpoint covers. The broker has just created a new checkpoint for this message alone, so
+	// StartOffset becomes the message's own offset. In ordered (FIFO) mode, the broker creates no new checkpoint.
 	if !l.handle.Ordered() {
 		l.handle.StartOffset = l.handle.Offset
 	}

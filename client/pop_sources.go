@@ -12,7 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
-// popSources tracks which brokers of a topic may have messages for a SimpleConsumer.
+// popSources tracks which brokers of a topic are likely to have messages for a SimpleConsumer.
 //
 // The consumer sends POP requests only to those brokers. For a broker that has no messages or does not respond, a
 // goroutine (a watcher) waits in the background. It uses a NOTIFICATION request, which waits for messages but does not
@@ -21,8 +21,8 @@ import (
 // The POP requests themselves never wait for messages (no long polling). If they waited at several brokers, they could
 // fetch more messages in total than the application has asked for, or fetch messages after Receive has returned.
 type popSources struct {
-	// await sends a NOTIFICATION request to a broker, and blocks until that broker may have messages. It then returns
-	// true. It returns false if the broker does not respond.
+	// await waits for new messages at a broker, with a NOTIFICATION request. It returns true if the broker has
+	// responded, and false otherwise. A response does not guarantee that there are messages.
 	//
 	// The parameter attempt is normally "". If a POP request has failed in ordered (FIFO) mode, the caller passes the
 	// attempt id of that request. The failed request may have locked some queues although its response was lost. The
@@ -33,8 +33,9 @@ type popSources struct {
 
 	mu      sync.Mutex
 	brokers map[string]*popSource // by name
-	// changed wakes the callers that wait for a broker with messages. It is closed and replaced when the topic's route
-	// changes, and when popSources.watch has finished waiting for messages at a broker.
+	// changed wakes the calls of Receive that have found no broker to ask for messages, so that they look again. It is
+	// closed and replaced after the topic's route changes, and after a NOTIFICATION request (a long poll for new
+	// messages) ends for any reason.
 	changed chan struct{}
 	turn    int
 }
@@ -63,12 +64,14 @@ func newPopSources(await func(ctx context.Context, broker, attempt string) bool,
 	return &popSources{await: await, filtered: filtered, brokers: map[string]*popSource{}, changed: make(chan struct{})}
 }
 
-// next chooses the broker for the next POP request. It takes turns among the brokers that may have messages. If no
-// broker may have any, next returns nil and a channel. The caller should wait until that channel is closed, and then
-// call next again.
+// next chooses the broker for the next POP request, by round robin.
 //
-// If a broker's last POP request found nothing or failed, next starts a goroutine that waits for new messages at that
-// broker. Each broker has at most one such goroutine. Canceling ctx stops these goroutines.
+// It skips a broker whose last POP request found nothing or failed. For each skipped broker, it starts a goroutine that
+// waits for new messages there, unless one is already running. That goroutine makes the broker available to next again
+// (see popSources.watch). Canceling ctx stops these goroutines.
+//
+// If all brokers are skipped, next returns nil and a channel. The caller should wait until that channel is closed, and
+// then call next again.
 func (s *popSources) next(ctx context.Context, r *route.Route) (*popTurn, <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -102,7 +105,7 @@ func (s *popSources) next(ctx context.Context, r *route.Route) (*popTurn, <-chan
 	return t, nil
 }
 
-// watch waits until the given broker may have messages, and then lets Receive send POP requests to it again.
+// watch waits for new messages at the given broker. If the broker responds, Receive can send POP requests to it again.
 func (s *popSources) watch(ctx context.Context, broker string, misses int, attempt string) {
 	began := time.Now()
 	found := s.await(ctx, broker, attempt)
@@ -121,10 +124,10 @@ func (s *popSources) watch(ctx context.Context, broker string, misses int, attem
 	s.signalLocked()
 }
 
-// maxFilteredMisses is the highest number of empty POP responses in a row that a consumer with a filter counts.
+// maxFilteredMisses limits the backoff of a consumer that has a filter.
 //
-// The higher the count, the longer the consumer pauses before its next POP request (see popSources.watch). With a
-// filter, empty responses are normal, so the pause should stay short. A count of 6 means a pause of 8 ms.
+// A consumer counts the empty POP responses in a row (popSource.misses), and pauses longer as the count grows. With a
+// filter, empty responses are normal, so the count stops at this value. The pause is then at most 8 ms.
 const maxFilteredMisses = 6
 
 // popped records the result of a POP request to the given broker.
@@ -141,11 +144,12 @@ func (s *popSources) popped(broker string, gotMessages bool, err error, failedAt
 	switch {
 	case gotMessages:
 		b.misses = 0
-	// With a filter, empty POP responses are normal. A broker can report a new message, and the POP request that
-	// follows then finds that the message does not match.
+	// With a filter, an empty POP response is normal:
+	//  1. The consumer waits for messages with a NOTIFICATION request, and the broker answers that one has arrived.
+	//  2. The consumer sends a POP request. It gets nothing, because the message does not match the filter.
 	//
-	// Limit b.misses, because the pause between POP requests grows with it. A long pause would delay the next message
-	// that does match.
+	// The pause between POP requests grows with b.misses. Limit that count, so that a long pause does not delay the
+	// next message that does match.
 	case s.filtered && err == nil:
 		b.idle, b.misses = true, min(b.misses+1, maxFilteredMisses)
 	default:
