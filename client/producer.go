@@ -27,9 +27,9 @@ type Producer struct {
 	// of all queues, so a shorter list would move keys to other queues. recent therefore remembers the queues that have
 	// just disappeared from a topic's route.
 	recent *recentQueues
-	// homes is used for topics that have a deduplication window. It assigns each message to one broker group, called
-	// the message's home. All attempts to send the message go to that group, so that the group can recognize a
-	// duplicate.
+	// homes chooses the broker group (a master and its slaves) for a message, if the topic is set to drop duplicates.
+	// Brokers recognize a duplicate only if they have stored the first copy, so all retries must go to the same broker
+	// group.
 	homes    route.Homes
 	inFlight *inFlight
 	batches  *openBatches // nil unless the option Linger is set
@@ -41,8 +41,9 @@ type Producer struct {
 	merger merger // combines several sends into one request, if the broker supports that
 	// flusher writes requests to the network in the background. It is not used for the sends that were given to
 	// Producer.merger, which writes those itself.
-	flusher   flusher
-	callbacks callbackQueue // calls the application's functions with the results
+	flusher flusher
+	// callbacks runs the callback that the application has passed to SendAsync, once that send has a result.
+	callbacks callbackQueue
 	// waitingSends counts the calls of Send and SendTo that are in progress, except those whose messages the option
 	// Linger has put into a batch. When the count is at least the constant mergeSendsFrom, Send may combine several
 	// messages into one request.
@@ -301,7 +302,7 @@ func (c *producerConfig) selectsQueue(m *Message) bool {
 	return m.ShardingKey != "" || c.selectQueue != nil
 }
 
-// selectQueue returns the queue for m, or the zero Queue if any queue will do.
+// selectQueue returns the queue for m. It returns the zero Queue if m may go to any queue.
 func (p *Producer) selectQueue(m *Message, r *route.Route) (Queue, *Error) {
 	writable := p.recent.add(r, r.Write, time.Now())
 	if p.cfg.selectQueue == nil {
@@ -399,9 +400,8 @@ func (p *Producer) sendWithRetries(
 			last = err
 		}
 		if err.Result != nil {
-			// The broker has stored the message, but not durably. That ends the send, unless the option RetryNotDurable
-			// asks for another attempt. Even then, the send ends with the second stored copy, durable or not, to limit
-			// duplicates.
+			// The broker has stored the message, but not durably. Retry only if the option RetryNotDurable is set. A
+			// retry can store a duplicate, so do not retry if this copy is already the second one.
 			if !p.cfg.retryNotDurable || o.half || notDurable != nil {
 				return res, err
 			}

@@ -79,7 +79,8 @@ type inFlight struct {
 // flushPeriod counts the unfinished calls of SendAsync that began between two calls of Flush. Each Flush starts a new
 // period and waits only for the earlier periods. So Flush can return even while other goroutines keep sending.
 type flushPeriod struct {
-	before <-chan struct{} // closed when the calls of earlier periods have ended
+	// before is closed when all SendAsync calls that began before this flushPeriod was created have finished.
+	before <-chan struct{}
 	calls  sync.WaitGroup
 }
 

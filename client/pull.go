@@ -98,10 +98,12 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	deadline := time.Now().Add(cfg.hold + pullExtraTimeout)
 	req := &remoting.Command{Code: protocol.PullMessage, Header: cfg.header(r, slave)}
 	t := trip{addr: addr}
-	// There are two ways to send the request:
-	//   - With a backlog, the response will be big. pullInto copies it into a reused buffer, which saves allocations,
-	//     but it makes one system call for each request.
-	//   - Without a backlog, finishTrip sends the request. It lets several requests share one system call.
+	// Normally finishTrip sends the request and waits for the response. Several requests can then share one system
+	// call.
+	//
+	// If the queue has a backlog, the response will be big, and saving an allocation matters more. So pullInto sends
+	// the request, and copies the response into a reused buffer. finishTrip then only returns that response, unless the
+	// request still has to be sent or repeated.
 	if r.largeBatchSize > cfg.batchSize {
 		var buffer *pullBuffer
 		t, buffer = s.pullInto(ctx, deadline, addr, req)

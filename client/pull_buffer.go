@@ -17,13 +17,13 @@ type pullBuffer struct{ body []byte }
 
 var pullBuffers = sync.Pool{New: func() any { return new(pullBuffer) }}
 
-// pullInto sends a pull request and waits for the response. It copies the response's body into a reusable buffer, which
-// saves an allocation. It takes that buffer only when the response arrives, so a pull needs none while it waits at the
-// broker. Without a response, the returned buffer is nil.
+// pullInto tries to send a pull request on an existing connection to addr, and waits for the response. It copies the
+// response's body into a reusable buffer, which saves an allocation. It takes the buffer only when the response
+// arrives, so a waiting pull holds no buffer. Without a response, the returned buffer is nil.
 //
-// After pullInto has returned, the caller must take these steps:
-//  1. Pass t to finishTrip, which sends the request if pullInto could not send it, or if it must be repeated.
-//     pullInto itself never connects or retries.
+// The result t records whether the request was sent, and holds the response or the error. pullInto never connects or
+// retries, so the caller must take these steps:
+//  1. Pass t to finishTrip, which connects and retries if necessary, and returns the response.
 //  2. Decode the response.
 //  3. Release the buffer.
 func (s *session) pullInto(ctx context.Context, deadline time.Time, addr string, req *remoting.Command) (t trip, buffer *pullBuffer) {

@@ -21,18 +21,17 @@ func (r *pullRequest) sizeNextPull(a *pullResult) {
 	r.largeBatchSize = int(min(2*max(a.max-r.offset, 0), maxLargePull))
 }
 
-// pullRoom returns how many more messages of this queue the consumer can cache within the limits CachedMessages and
-// CachedSpan. With the option PullInterval, it returns 0.
+// pullRoom limits how far a pull may grow beyond the usual batch size while the queue has a backlog. For example, with
+// a usual batch size of 32:
+//   - If pullRoom returns 500, the next pull asks for 32 to 500 messages.
+//   - If it returns 32 or less, the next pull asks for 32 messages.
 //
-// When the queue has a backlog, a pull may ask for more than the usual batch size, up to this number. A pull never asks
-// for less than the usual batch size. For example, with a batch size of 32:
-//   - If pullRoom returns 500, the pull asks for 32 to 500 messages.
-//   - If pullRoom returns 10 or 0, the pull asks for 32 messages.
+// The result is the number of messages that still fit into this queue's cache (see CachedMessages and CachedSpan). If
+// the application limits its message rate with PullInterval, the result is 0, because bigger pulls would raise the
+// rate.
 func (q *groupQueue) pullRoom() int {
 	cfg := &q.c.cfg
 	if cfg.pullInterval > 0 {
-		// Return 0, so that pulls ask only for the usual batch size, even if there is a backlog. The application has
-		// set PullInterval to limit its message rate, and more messages per pull would exceed that rate.
 		return 0
 	}
 	q.mu.Lock()

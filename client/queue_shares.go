@@ -11,13 +11,15 @@ import "github.com/goddard-mq/goddard/internal/wire/multisend"
 // Later bursts go to other queues, so that over time all queues get about the same number of messages. The zero value
 // is ready to use.
 type queueShares struct {
-	// behind is used to spread the messages evenly. For each queue, it counts how many fewer messages the queue has
-	// received than round robin would have given it.
+	// behind holds, for each queue, the number of messages that were moved to other queues, minus the number that were
+	// moved to this queue. These counts help to give all queues a similar load.
 	//
-	// For example, round robin assigns one message each to the queues A, B and C, but assignBurst moves all three to A.
-	// The counts are then 1 for B and C, and -2 for A. The next burst prefers B or C.
+	// For example, three messages were meant for the queues A, B and C, but all go to A so that they can be sent
+	// together. The counts are then -2 for A, and 1 for B and C. The next messages preferably go to B or C.
 	behind map[queueOfTopic]int
-	burst  []*asyncSend // the messages collected so far that will share one request and one queue
+	// burst holds the messages that the method gather is about to move to one message queue. gather adds messages until
+	// no more fit into one send request, or none are left.
+	burst []*asyncSend
 }
 
 // queueOfTopic identifies a queue among those of one topic.
@@ -33,8 +35,10 @@ type queueOfTopic struct {
 func (s *queueShares) gather(sends []*asyncSend) {
 	size := 0
 	for _, a := range sends {
-		// Skip a message if its queue was chosen explicitly, or if it needs a request of its own. Also skip it if its
-		// topic deduplicates messages: it must then go to the broker group that its id or keys determine.
+		// Do not move a message to another queue in these cases:
+		//   - The message's sharding key has selected the queue.
+		//   - The topic drops duplicates. The message's id or keys then determine which brokers must get the message.
+		//   - The message must be sent in a request of its own.
 		if a.selected != (Queue{}) || a.route.Dedup || a.alone {
 			continue
 		}
@@ -49,14 +53,12 @@ func (s *queueShares) gather(sends []*asyncSend) {
 	s.assignBurst()
 }
 
-// assignBurst gives all messages in s.burst the same queue, and empties s.burst. These messages are waiting to be sent
-// to one topic at the same time. In one queue, they can be sent, stored and pulled together.
+// assignBurst moves all messages in s.burst to one queue, so that they can be sent, stored and pulled together. It then
+// empties s.burst.
 //
-// Round robin has already assigned a queue to each of these messages. assignBurst chooses one of those queues, because
-// their brokers are known to be connected and usable.
-//
-// To keep the load even, assignBurst prefers the queue that has lost the most messages to other queues in earlier
-// calls. The map s.behind holds these counts.
+// Each message already has a queue, chosen by round robin. assignBurst picks one of these queues, because their brokers
+// are known to be connected and usable. To keep the load even, it prefers the queue that is furthest below its fair
+// share of messages (see s.behind).
 func (s *queueShares) assignBurst() {
 	defer func() { s.burst = emptied(s.burst) }()
 	if len(s.burst) < 2 {

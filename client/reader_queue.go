@@ -139,8 +139,8 @@ func (q *readQueue) run(ctx context.Context, epoch int, offset int64) {
 		}
 		failures = 0
 		if a.status == pullOffsetIllegal {
-			// With UntilEnd, the reader stops at the offset end. If the queue has become shorter than that, the reader
-			// would never get there, so stop at the queue's current end.
+			// The queue may have become shorter. With the option UntilEnd, a reader that was to stop at offset 100
+			// would never finish if the queue now ends at offset 80. So make it stop at 80.
 			end = min(end, a.max)
 		}
 		req.brokerID = a.suggested
@@ -191,9 +191,9 @@ func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	limit, bytes := q.r.cfg.pull.maxBody, 0
 	pulled, most := d.msgs, q.r.cfg.pull.batchSize
 	if q.r.cfg.pull.fixedBatch {
-		// The application has set the option PullBatch(n), so one call of Poll may return all messages of this pull.
-		// These are normally at most n messages. There can be more if the broker has stored a producer's batch as one
-		// record.
+		// By default, one call of Poll returns at most 32 messages. With the option PullBatch(n), the application has
+		// chosen the size of a pull itself, so Poll may return the whole pull. A pull can have more than n messages if
+		// the broker has stored a producer's batch as one record.
 		most = len(pulled)
 	}
 	part := delivery{q: d.q, epoch: d.epoch}

@@ -265,8 +265,8 @@ func (c *Consumer) assignQueues(ctx context.Context, topic string, share []Queue
 	return added == len(missing), len(removed)+added > 0
 }
 
-// addQueues starts to consume the given queues, and returns for how many of them that has succeeded. An orderly
-// consumer first locks the queues at their brokers, and skips those that it cannot lock.
+// addQueues starts to consume the given queues, and returns the number of queues that it has added. An orderly consumer
+// first locks the queues at their brokers, and skips those that it cannot lock.
 func (c *Consumer) addQueues(ctx context.Context, queues []Queue, subscription *protocol.SubscriptionData, mayHavePreviousOwner bool) int {
 	if len(queues) == 0 {
 		return 0

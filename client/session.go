@@ -93,8 +93,8 @@ func newSession(cfg clusterConfig, r roles) (*session, error) {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	rc.Silent = s.checkSilentConn
 	if r.producer == "" {
-		// A consumer or reader waits longer than a producer before it checks whether a broker hangs. Even a healthy
-		// broker sends nothing while pulls wait for new messages.
+		// If a broker sends nothing for SilentAfter while requests wait, the client checks whether the broker hangs.
+		// Consumers and readers use a longer time than producers, because silence is normal during long polling.
 		rc.SilentAfter = consumerSilentAfter
 	}
 	s.conns = remoting.NewClient(r.handler, cfg.dialer(), rc)
@@ -420,8 +420,8 @@ func (s *session) checkSilentConn(silent *remoting.Conn) {
 			//   - A consumer or reader sends a heartbeat, and assumes a hang only if that gets no response. Silence
 			//     alone proves nothing, because a healthy broker also sends nothing while pulls wait for messages.
 			//
-			// A broker that hangs may have been replaced by a new master. closeUnlessMaster checks this, and closes the
-			// connection only in that case. Otherwise the waiting requests would have no other broker to go to.
+			// If the broker hangs and is no longer a master, close the connection, so that the waiting requests can go
+			// to the new master. If it is still the master, keep the connection, because no other broker can take them.
 			if !s.names.Has(addr) && (s.roles.producer != "" || !s.responds(conn)) {
 				s.closeUnlessMaster(addr, conn, received)
 			}
@@ -516,8 +516,8 @@ const reconnectDelay = time.Second
 // A broker forgets a client when it restarts or when the client's connection ends. The heartbeat registers the client
 // again. Without it, the other members of a consumer group would take over queues that this client still consumes.
 //
-// addr is the address as the route lists it. The IP address would not do, because the name of a load balancer can
-// resolve to a different one for each connection.
+// addr must be the address from the topic's route, not the IP address of conn. The host name of a load balancer can
+// resolve to a new IP address each time, and noteConnection would then miss the reconnect.
 func (s *session) noteConnection(addr string, conn *remoting.Conn) {
 	if last, _ := s.lastConnIDs.Load(addr); last == conn.ID() {
 		return

@@ -20,8 +20,10 @@ type Tracer interface {
 	// SendEnd is called with the result of the send. For a transactional message, it is called after the local
 	// transaction. For a request-reply call ([Producer.Request]), it is called after the reply.
 	SendEnd(ctx context.Context, r SendResult, err error)
-	// HandleStart is called for each message before a handler receives it. The returned context is passed to the
-	// handler, unless the handler receives several messages in that call.
+	// HandleStart is called for each message before a handler receives it. The returned context is passed to HandleEnd.
+	//
+	// A handler that is called with one message gets the returned context too. A handler that is called with several
+	// messages gets the original context, without the changes of any tracer.
 	HandleStart(ctx context.Context, m *Received) context.Context
 	// HandleEnd is called with the context returned by HandleStart and the result of the handler.
 	HandleEnd(ctx context.Context, err error)

@@ -23,8 +23,8 @@ type Decision struct {
 	// Position identifies the change in the cluster's shared metadata. It is empty if the controllers have not recorded
 	// the change.
 	Position string
-	// Groups lists the broker groups that get the recorded change from the controllers, and apply it by themselves.
-	// Broker groups that do not use these controllers, such as groups of Java brokers, are not listed.
+	// Groups lists the broker groups to which the controllers deliver an admin change, such as a new topic. It omits
+	// broker groups that do not use these controllers, such as those of Java brokers.
 	Groups []string
 	// Executed holds the responses of the brokers that have executed the admin request themselves, without passing it
 	// to the controllers. The map key is the address of the broker.
@@ -63,20 +63,17 @@ func (d *Decision) Request(req *remoting.Command) *remoting.Command {
 	return withScope(req, &protocol.Scope{Decided: d.Position})
 }
 
-// Decide asks the controllers to record a change, such as a new topic, in the cluster's shared metadata. req is the
-// admin request for the change. The change applies to every broker group that has an entry in brokers. With
-// includeAbsent, it also applies to broker groups that the name servers do not list at the moment.
+// Decide asks the controllers to record the admin request req, such as the creation of a topic. The change applies to
+// the broker groups of the given brokers. With includeAbsent, it also applies to broker groups that the name servers do
+// not list at the moment.
 //
-// The request reaches the controllers through a broker. Decide tries one broker after another, until one reports that
-// the change is recorded. If a broker refuses the change, Decide returns that error.
+// Decide reaches the controllers through a broker. It tries one broker after another, until one reports that the change
+// is recorded. If a broker refuses the change, Decide returns that error.
 //
-// If the controllers do not answer, the result depends on mustRecord:
-//   - If it is true, Decide returns an error.
-//   - If it is false, Decide succeeds with an empty Decision.Position. The caller must then send the change to each
-//     broker itself.
+// If the controllers do not answer and mustRecord is true, Decide returns an error. If mustRecord is false, it returns
+// an empty Decision.Position instead, and the caller must send the change to each broker itself.
 //
-// Decide does nothing in a cluster without shared metadata (see Conn.Shared). The Conn learns whether the cluster has
-// any when it fetches the list of brokers, so fetch that list first.
+// Decide does nothing unless Conn.Shared is true. Fetch the list of brokers first, because that updates Conn.Shared.
 func (a *Conn) Decide(
 	ctx context.Context, brokers []Broker, includeAbsent, mustRecord bool, req *remoting.Command,
 ) (*Decision, error) {
@@ -97,9 +94,9 @@ func (a *Conn) Decide(
 	})
 	hasMaster := slices.ContainsFunc(brokers, func(b Broker) bool { return b.Addr != "" })
 	if req.Code == protocol.UpdateAndCreateTopic && len(brokers) > 0 && !hasMaster {
-		// None of the broker groups that should get this topic has a master, but only a master can pass the request on
-		// to the controllers. Send it through the master of another broker group. That master does not create the topic
-		// in its own group, because the request lists the broker groups that should get it (Scope.Groups).
+		// The controllers record new topics for the whole cluster, and only a master can pass a request on to them.
+		// Suppose that the topic is for broker-a, which has no master now. Then send the request through the master of
+		// broker-b. The topic is not created on broker-b, because the request names only broker-a (in Scope.Groups).
 		masters, _ := a.Masters(ctx, AllClusters)
 		if _, other := a.topicDefinition(ctx, masters, scoped.Fields.Text("topic")); other != nil {
 			brokers = []Broker{*other}
@@ -112,9 +109,9 @@ func (a *Conn) Decide(
 			if !mustRecord || answered || i < len(brokers)-1 {
 				continue
 			}
-			// The caller requires that the controllers record the change (mustRecord), and only a master can pass it on
-			// to them. But every broker that this loop has tried was unreachable, stopping or not a master. b is the
-			// last one, so wait until its broker group has a master, and send the change there.
+			// Only a master can pass the change on to the controllers, but every broker in the list was unreachable,
+			// stopping or not a master. With mustRecord, do not give up yet. ChangeMaster waits for the broker group of
+			// b to get a master, and sends the change to that master.
 			resp, err = a.ChangeMaster(ctx, &b, scoped)
 		}
 		answered = true
@@ -228,11 +225,11 @@ func (a *Conn) Confirm(
 		}
 		if err != nil && ctx.Err() == nil && d.Covers(b.Name) && NeedsOtherMaster(err) {
 			later <- b.Name
-			// This broker group has no master now. That is no error, because the controllers have recorded the admin
-			// request, and the next master will apply it.
+			// The broker group b.Name has no master now. That is no error, because the controllers have recorded the
+			// admin request, and the next master will apply it.
 			//
-			// Leave this broker out of the list that Confirm returns, because it has not applied the request yet. The
-			// call of changeMasters above builds that list, and skips each broker whose name is empty.
+			// Confirm must return only the masters that have already applied the request. It omits entries with an
+			// empty name, so clear the name.
 			b.Name = ""
 			return nil
 		}

@@ -11,7 +11,9 @@ import (
 // entry describes where one kind of request and its response contain names of topics and groups. The namespace is added
 // to the names in the request, and removed from the names in the response.
 type entry struct {
-	fields map[string]fieldKind // the header fields of the request that hold names, by key
+	// fields lists the request's header fields that contain topic or group names. The map key is the key of the header
+	// field, such as "consumerGroup".
+	fields map[string]fieldKind
 	// request adds the namespace to the names that are not in the header fields above, such as names in the body. It
 	// may be nil.
 	request func(*translation, *remoting.Exchange) error
@@ -80,8 +82,11 @@ var (
 
 // requests describes, for each request code, where the request and its response contain topic and group names.
 //
-// A client with a namespace may send the requests that have a non-nil entry. It may also send a request that is missing
-// here, if that request does not concern topics, groups or messages. All other requests are refused.
+// The table also decides which requests a client with a namespace may send:
+//   - If the code has a non-nil entry, the request is allowed.
+//   - If the code is listed with the value nil, the request is refused.
+//   - If the code is not listed, the request is refused if it concerns topics, groups or messages. Each request handler
+//     declares what its requests concern (see router.Access.AboutNames).
 var requests = map[int32]*entry{
 	// These are the requests of producers.
 	//

@@ -156,12 +156,10 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	}
 	k := g.Guard.Begin(auth.Caller(c), r.codeName)
 	k.Signed(fields, req.Body)
-	// If the request names no user, identify the user by the connection's TLS certificate. Skip this in two cases:
-	//   - The caller has the secret that the cluster's servers share (c.HasKey). Its certificate names no user.
-	//   - The request was forwarded. The certificate then belongs to the forwarding server.
-	//
-	// The condition k.User() == "" only avoids needless work. The method k.Certified never replaces a user that the
-	// request has named.
+	// If the request names no user, identify the user by the connection's TLS certificate. There are two exceptions:
+	//   - c.HasKey: the caller has the secret that the cluster's servers share. Its certificate names no user.
+	//   - identityInHeader or forwarded: another server has forwarded the request for a client. The certificate belongs
+	//     to that server, not to the client.
 	if !c.HasKey && !identityInHeader && !forwarded && k.User() == "" {
 		if user, ok := g.certUser(x.Conn); ok {
 			k.Certified(user)
@@ -173,23 +171,23 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	// namespace. Skip this work for an unknown caller, whose request is refused below anyway.
 	if !k.Anonymous() {
 		if err := g.translate(x, r); err != nil {
-			// The request is refused with err, so ignore whether k.End would allow it. The call is needed to release k
-			// for reuse by another request.
+			// k holds the state of this request's permission check, and End frees it for reuse. End also returns the
+			// result of that check, which does not matter here, because the request fails with err anyway.
 			_ = k.End()
 			return err
 		}
 	}
-	// fromReplica is true if the request counts as forwarded by a replica. Such a request skips k.Lasts below, so its
-	// connection stays open when the user loses a right.
+	// fromReplica is true if a replica (a slave broker) appears to have forwarded this request for a client.
 	//
-	// The variable forwarded is not enough to decide this, because any client can set req.Remark to ForwardedMark:
-	//   - Replicas never forward AnyServer requests, such as heartbeats. So ForwardedMark does not count for them.
-	//   - For a pull, a client gains little by setting ForwardedMark. The pull then waits for at most one second.
+	// Any client can make the variable forwarded true, by setting the remark of its request. So ignore that variable
+	// for the requests that replicas always serve themselves (AnyServer), such as heartbeats.
 	fromReplica := identityInHeader || (forwarded && r.Access.ServedBy != AnyServer)
-	// Some requests run for a long time, such as a long-polling pull. Tell the Guard to watch their connection. If the
-	// user loses a needed right, the Guard ends the request by closing the connection.
+	// Some requests stay in effect after this permission check, such as a long-polling pull. k.Lasts makes the server
+	// close the connection if the user later loses a permission that the request needs.
 	//
-	// A pull that a replica has forwarded needs no watching, because the master lets it wait for at most one second.
+	// A replica can forward a client's pull to its master. Such a pull needs no k.Lasts, because it ends soon anyway:
+	// it waits for at most one second. A client that only pretends that its pull was forwarded gets the same time
+	// limit.
 	if r.Rights.Lasts && !fromReplica {
 		k.Lasts(x.Conn)
 	}

@@ -116,10 +116,11 @@ func (l *Lane) submit(r *Router, route *route, x *remoting.Exchange) error {
 	// that floods the lane cannot lock out the others. The busiest connection is the one with the most waiting requests
 	// or, if only MaxBytes is exceeded, the most waiting bytes.
 	//
-	// In two cases popLargest returns nil, and x itself is refused:
-	//   - The connection of x is at least as busy as the average connection.
-	//   - It is less busy than the average, but only one request (or byte) behind the busiest connection. Refusing a
-	//     request there would only make the two connections swap places.
+	// If x comes from a busy connection too, popLargest returns nil, and x itself is refused. For example, x arrives on
+	// connection A, and the only other connection is B:
+	//   - A has 10 waiting requests and B has 90. The newest request of B is refused.
+	//   - A has 60 and B has 40. x is refused, because A has at least the average number.
+	//   - A has 49 and B has 50. x is refused, because making room would only turn A into the busiest connection.
 	for !full && l.running >= l.cfg.Workers && (l.queue.n >= l.cfg.Capacity || l.queue.bytes+size > l.cfg.MaxBytes) {
 		if j := l.queue.popLargest(x.Conn.ID(), l.queue.n < l.cfg.Capacity); j != nil {
 			refused = append(refused, j)

@@ -22,7 +22,7 @@ import (
 // Config is the configuration of a Router.
 type Config struct {
 	Logger    *slog.Logger // if nil, nothing is logged
-	Role      string       // the role that log messages name: "broker" or "nameserver"
+	Role      string       // "broker" or "nameserver"; added to each log message
 	Observer  Observer     // observes the requests, and may be nil
 	Gate      Gate
 	Forwarder Forwarder // if nil, this server serves all requests itself

@@ -64,9 +64,9 @@ type CutoverOptions struct {
 	//   - "settings": a setting that affects messages has another value at the mirror. For example, another value of
 	//     orderMessageEnable can move the keys of ordered messages to other queues.
 	Accepted []string
-	// Allow decides whether the cut-over may continue although the move to the mirror would lose data or features of
-	// the source. Its argument lists these losses. If Allow returns an error, the cut-over stops. Allow is called only
-	// if the source is a Java cluster.
+	// Allow decides whether to continue if the old cluster runs Java RocketMQ. Its argument lists what would be lost or
+	// would work differently in the new cluster. For example, static topics would be lost, because Goddard does not
+	// support them. If Allow returns an error, the cut-over stops. It is not called if the old cluster runs Goddard.
 	Allow func(migration.Findings) error
 	// Report receives the messages for the operator: steps, warnings and instructions. It is not called
 	// concurrently.
@@ -126,9 +126,8 @@ func (c *Cutover) Run(ctx context.Context) error {
 	}
 	var steps []func(context.Context) error
 	if !c.redirect.Settled {
-		// A later step changes the name servers, so that they redirect clients to the mirror. Check now that the
-		// operator has the right to do that, so that a missing right stops the command before the mirror accepts
-		// clients. The check is a redirect request that changes nothing.
+		// Fail early if the operator lacks the permission to change the name servers. A later step needs it, to point
+		// the clients to the new cluster. To test the permission, save an empty change at the name servers.
 		if err := c.save(ctx, func(*protocol.Redirect) {}); admin.IsCode(err, protocol.NoPermission) {
 			return fmt.Errorf("%w (--source-context gives the keys of the source)", err)
 		} else if err != nil {
@@ -141,12 +140,12 @@ func (c *Cutover) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	// Promote every broker group, in three steps:
-	//  1. The source stops storing the group's messages.
-	//  2. The mirror marks the group as promoted.
-	//  3. The mirror elects a master.
+	// Let the new cluster (c.Mirror) take over from the old one. That takes three steps for each broker group:
+	//  1. The old cluster stops accepting new messages for the broker group.
+	//  2. The new cluster records that it has taken over the broker group.
+	//  3. The new cluster elects a master for the broker group.
 	//
-	// Include the groups that are already marked, because an earlier run may have been interrupted after step 2.
+	// Do not skip a broker group that has completed step 2. An earlier run may have been interrupted before step 3.
 	groups := c.Mirror.Groups
 	failures := make([]error, len(groups))
 	var running sync.WaitGroup
@@ -169,11 +168,11 @@ func (c *Cutover) Run(ctx context.Context) error {
 	return c.save(ctx, func(r *protocol.Redirect) { r.Complete = true })
 }
 
-// checkNotUndone returns an error if an operator has run 'goddard mirror promote --undo' since this cut-over began. The
-// cut-over must then stop changing the source.
+// checkNotUndone returns an error if an operator has run 'goddard mirror promote --undo' since this command began to
+// move clients to the new cluster (the mirror). The command must then stop changing the old cluster.
 //
-// If the mirror does not respond, checkNotUndone returns nil. Missing an undo in this way cannot make both clusters
-// store messages, because the mirror's controllers refuse to promote the mirror after an undo.
+// If the new cluster does not respond, checkNotUndone returns nil, and may miss an undo. The danger would be that both
+// clusters store new messages. That cannot happen, because after an undo the new cluster refuses to take over.
 func (c *Cutover) checkNotUndone(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
