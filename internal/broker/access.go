@@ -4,8 +4,8 @@
 package broker
 
 // This file tells access control which fields of each request contain the names of topics and consumer groups. For
-// example, a pull then needs the right Sub only on the topic and the group that it names. Without this information,
-// access control would require the right on all topics or all consumer groups.
+// example, a pull then needs the Sub permission only on the topic and the group that it names. Without this
+// information, access control would require that permission on all topics or all consumer groups.
 
 import (
 	"bytes"
@@ -64,7 +64,7 @@ func requestRights() map[int32]router.Rights {
 	set(router.Rights{Find: inBody(needLocks)}, protocol.LockBatchMQ, protocol.UnlockBatchMQ)
 	set(router.Rights{Find: inBody(needLiteSubscriptions), Lasts: true}, protocol.LiteSubscriptionCtl)
 	set(router.Rights{
-		Find: inBody(func(n needs, b *protocol.QueryAssignmentBody) { n.both(b.Topic, b.ConsumerGroup) }),
+		Find: inBody(func(n needs, b *protocol.QueryAssignmentBody) { n.topicAndGroup(b.Topic, b.ConsumerGroup) }),
 	}, protocol.QueryAssignment)
 	set(router.Rights{Group: consumerGroup, Or: auth.Get}, protocol.GetConsumerListByGroup)
 	set(router.Rights{Find: needAsMember, Or: auth.Get}, protocol.QueryConsumerOffset)
@@ -116,13 +116,14 @@ func requestRights() map[int32]router.Rights {
 	set(router.Rights{Find: inBody(needGroupList), Note: consumerLaneNote},
 		protocol.UpdateAndCreateSubscriptionGroupList)
 	set(router.Rights{
-		Find: inBody(func(n needs, b *protocol.MessageRequestMode) { n.both(b.Topic, b.ConsumerGroup) }),
+		Find: inBody(func(n needs, b *protocol.MessageRequestMode) { n.topicAndGroup(b.Topic, b.ConsumerGroup) }),
 	}, protocol.SetMessageRequestMode)
 	return all
 }
 
 // consumerLaneNote is a note for the generated table of rights. It says that a user who creates, changes or deletes a
-// consumer lane must also have the right Create on the lane's base group. laneChanges.checkRights enforces this rule.
+// consumer lane must also have the Create permission on the lane's base group. laneChanges.checkRights enforces this
+// rule.
 //
 // A consumer lane is a group that takes messages away from another group, its base. For example, "billing-canary" takes
 // 5 percent of the messages of "billing". So whoever changes "billing-canary" also changes what "billing" receives.
@@ -131,23 +132,23 @@ const consumerLaneNote = "a consumer lane also needs Create on its base group"
 // needs is a helper for checking the caller's rights on topics and consumer groups. Its methods take the names to
 // check. An empty name stands for all topics or all consumer groups.
 type needs struct {
-	check   *auth.Check
-	actions auth.Actions // the caller needs at least one of these rights on each name
+	check *auth.Check
+	// actions is a set of rights, such as auth.Get|auth.Sub. The caller needs at least one of them on each topic or
+	// consumer group that is checked.
+	actions auth.Actions
 }
 
 func (n needs) topic(name string) { n.check.Need(n.actions, auth.Topic, []byte(name)) }
 func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(name)) }
 
-// both is a method that checks two rights of the caller: one on a topic, and one on a consumer group.
+// topicAndGroup checks the caller's rights on a topic and on a consumer group. Use it only for a request that cannot
+// return another group's retry messages. An acknowledgement is safe, for example, because it returns no messages.
 //
-// Do not use this method for a request that could return another group's retry messages, because the caller could then
-// read them without permission. For example:
+// The reason for this limit is that two groups can share a retry topic:
 //  1. The topic %RETRY%a_b holds the retries of group "a_b", and also the POP retries of group "a" in topic "b".
-//  2. Reading that topic normally needs rights for both groups.
-//  3. The call both("%RETRY%a_b", "a") can succeed without any right for group "a_b".
-//
-// The method is safe for a request that returns no messages, such as an acknowledgement.
-func (n needs) both(topic, group string) {
+//  2. topicAndGroup("%RETRY%a_b", "a") calls AsMember, which declares that the request returns only retries of "a".
+//  3. The access check trusts this declaration, so it can succeed although the caller has no right for group "a_b".
+func (n needs) topicAndGroup(topic, group string) {
 	n.check.AsMember([]byte(group))
 	n.topic(topic)
 	n.group(group)
@@ -163,7 +164,7 @@ func inBody[T any](find func(needs, *T)) func(*auth.Check, auth.Actions, *remoti
 		body := new(T)
 		n := needs{k, actions}
 		if javajson.UnmarshalUntrusted(req.Body, body) != nil {
-			n.both("", "")
+			n.topicAndGroup("", "")
 			return
 		}
 		find(n, body)
@@ -223,7 +224,7 @@ func needAck(k *auth.Check, actions auth.Actions, req *remoting.Command) {
 
 func needBatchAck(n needs, b *protocol.BatchAckBody) {
 	for i := range b.Acks {
-		n.both(b.Acks[i].Topic, b.Acks[i].ConsumerGroup)
+		n.topicAndGroup(b.Acks[i].Topic, b.Acks[i].ConsumerGroup)
 	}
 }
 
@@ -255,7 +256,7 @@ func needLocks(n needs, b *protocol.LockBatchBody) {
 
 func needLiteSubscriptions(n needs, b *protocol.LiteSubscriptions) {
 	for i := range b.Subscriptions {
-		n.both(b.Subscriptions[i].Topic, b.Subscriptions[i].Group)
+		n.topicAndGroup(b.Subscriptions[i].Topic, b.Subscriptions[i].Group)
 	}
 }
 

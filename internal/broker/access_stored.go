@@ -127,16 +127,17 @@ func (c *storedCheck) before(handle router.HandlerFunc, inline bool) router.Hand
 func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	guard := c.gate.Guard
 	caller := auth.Caller(c.gate.Caller(x))
-	// Before a request may return or copy a record, a consume queue must point to its offset. That proves that a real
-	// record starts there. Without this proof, a client could read other topics:
+	// A request that needs auth.Sub, such as one to view a message, must give the offset at which a real record starts.
+	// The broker verifies that by looking for the record in its consume queue. Without this check, a client could read
+	// other topics:
 	//  1. The client sends a message whose body looks like the header of a long record.
 	//  2. The client asks for the record at the offset of that body.
 	//  3. The broker returns this fake record. It includes the next messages in the log, whatever their topics.
 	//
-	// Even a caller with all rights needs the proof. For example, the gRPC endpoint has all rights, but it passes on
-	// offsets that ordinary clients have chosen.
+	// The check applies even to a caller with all rights. For example, the gRPC endpoint has all rights, but it passes
+	// on offsets that ordinary clients have chosen.
 	//
-	// The proof is skipped in log-only mode, in which access control logs missing rights but allows the request.
+	// The check is skipped in log-only mode, in which access control logs missing rights but allows the request.
 	mustBeQueued := c.actions == auth.Sub && !guard.LogOnly()
 	if !mustBeQueued && guard.Unrestricted(caller) {
 		return nil
@@ -149,9 +150,10 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	if inline && !c.store.RecordInMemory(offset) {
 		return router.ErrWouldBlock
 	}
-	// The offset must be the start of a real record, and not a place inside a message body. For a message in the local
-	// log, IsQueued below verifies that. Messages before logBegin come from the tiered store and need no such check,
-	// because the tiered store returns data only if a real record starts at the offset.
+	// A client could forge a record inside a message body, and use it to read the messages that follow in the log.
+	// IsQueued below detects that, because no consume queue lists a forged record.
+	//
+	// Offsets before logBegin need no such check. They are read from the tiered store, which returns only real records.
 	logBegin, _ := c.store.LogRange()
 	encoded, err := c.store.View(offset)
 	var record message.Record
@@ -182,8 +184,8 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 // withRightToParent adds an access check to the handler of GetLiteClientInfo or GetLiteGroupInfo.
 //
 // These requests return the names of the lite topics that a consumer group reads. All of those belong to one parent
-// topic, which the group's attribute lite.bind.topic names. So the caller needs the right Get or Sub on that parent
-// topic.
+// topic, which is set in the group's attribute lite.bind.topic. So the caller needs the permission auth.Get or auth.Sub
+// on that parent topic.
 func (b *Broker) withRightToParent(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		var req protocol.LiteInfoHeader

@@ -132,8 +132,9 @@ type Deps struct {
 	// together with its own handlers.
 	Routes []router.Route
 
-	// KeyValues returns the key-value settings of the name server in this process. If the broker's cluster has a
-	// mirror, the mirror copies these settings through the broker.
+	// KeyValues returns the key-value settings of the name server in this process. The broker needs them only for
+	// mirroring, in which a second cluster keeps a copy of this one. The second cluster asks this broker for the users
+	// and settings to copy, including those of the name server.
 	KeyValues func() map[string]map[string]string
 
 	// Version is the version of the binary, which the broker reports in its runtime information.
@@ -353,8 +354,10 @@ func (b *Broker) createClientTables(context.Context, *Deps) error {
 	return nil
 }
 
-// resizeStore tells the store how much memory it may use now. The brokers of a process divide its memory among
-// themselves, and this broker's share may have changed during a long log recovery.
+// resizeStore updates the store's memory limits. New calls it right after it has opened the store.
+//
+// Opening the store can take minutes after a crash. The brokers of a process divide its memory among themselves, and
+// this broker's share may have changed in that time.
 func (b *Broker) resizeStore(context.Context, *Deps) error {
 	b.shares.setStore(b.store)
 	return b.shares.configureStore()

@@ -50,7 +50,7 @@
 //
 // The lists below use this notation:
 //   - "a > b" means that a goroutine may lock b while it holds a. "a > b, c" means both a > b and a > c.
-//   - A name in parentheses says in which package or call the locks are held together.
+//   - A name in parentheses at the end of a line, such as (Store.SetRelease), shows where the code nests these locks.
 //   - "The tables" are the locks of topic.Table, group.Table, offset.Table and the broker's other tables.
 //   - "The locks of a connection" are those inside a remoting.Conn, such as the lock of its outgoing data.
 //   - Log is commitlog.Log.
@@ -96,7 +96,8 @@
 //
 // An append holds Log.mu, the lock of the commit log, only while it copies the record into the log's write buffer.
 //
-// The locks topic.Table.mu, Log.mu and dispatched.mu are never held while one of these callbacks runs:
+// The store holds store.dispatched.mu while it adds records to their consume queues. That lock, topic.Table.mu and
+// Log.mu are never held while one of these callbacks runs:
 //   - Hooks.Changed, which reports changed topics,
 //   - store.State.Arrived, which reports that a message has become readable,
 //   - the callbacks that report that an append has finished.
@@ -125,15 +126,15 @@
 //  2. The topic is created again, the offsets are reset, or the group is deleted. The generation rises, say to 250.
 //  3. The slave passes the offset on to the master, with generation 100. The master ignores it, as 100 is below 250.
 //
-// A generation is taken from the position at which the commit log ends, because that position grows over time:
-//   - When a topic is created again, the broker saves the position in the topic's settings.
-//   - When offsets are reset or a group is deleted, the broker saves the position plus 1 in offset.Table.
+// Generations are based on the position at which the commit log ends, because that position grows over time. But a
+// reset or the deletion of a group must raise the generation even if the log has not grown. So these two events get a
+// number above the end of the log, and above the numbers of all earlier resets and deletions. For example, while the
+// log ends at 500:
+//  1. A topic is created again. The broker saves the generation 500 in the topic's settings.
+//  2. A group's offsets in that topic are reset. The broker saves the generation 501 in offset.Table.
+//  3. The offsets are reset again. The broker saves 502 in offset.Table.
 //
-// The larger of these two saved values is the current generation.
-//
-// A reset or the deletion of a group must raise the generation even if the log has not grown. So offset.Table never
-// gives out the same generation twice, or a lower one. For example, two resets while the log ends at 500 get the
-// generations 501 and 502.
+// The current generation is the larger of the two values in the topic's settings and in offset.Table.
 //
 // The broker registers with each name server on a separate goroutine (package registration), so that a slow name server
 // does not delay the others. Changes that happen during a registration are sent together in the next one. After a

@@ -49,20 +49,21 @@ func (s *Server) Drain() {
 	}
 }
 
-// HasSlowClients reports whether Drain has to wait for clients to find the new master. It waits for RocketMQ's own
-// clients that connect directly with the remoting protocol, because they refresh their routes only every 30 s, even
-// after an error. It does not wait for these clients:
+// HasSlowClients reports whether this broker has clients that are slow to find a new master, so that Drain must wait
+// for them. RocketMQ's own clients are slow if they connect directly with the remoting protocol. They refresh their
+// routes only every 30 s, even after an error.
+//
+// These clients do not count as slow:
 //   - Goddard's SDK, which finds the new master at once.
 //   - Clients of the gRPC endpoint, or of a listener (an extra port that an operator has opened for clients). A Goddard
 //     server forwards their requests, and finds the new master at once.
 //   - Tools, which send no heartbeats.
 //
-// The result is false if shutdownWaitTimeSeconds is 0, or if this broker is a slave.
-//
-// HasSlowClients also works after another broker has taken over as the master during Drain. This broker then has the
-// status "resigned". Role.IsMaster means "is or was the master", so it still returns true.
+// The result is false if shutdownWaitTimeSeconds is 0, or if this broker has not been the master since it was opened.
 func (s *Server) HasSlowClients() (found bool) {
 	b := s.Broker()
+	// IsMaster is true for a former master too. Drain relies on that, because it gives up the master role before it
+	// calls HasSlowClients.
 	if b.cfg.Load().Stop.Wait == 0 || !b.role.IsMaster() {
 		return false
 	}

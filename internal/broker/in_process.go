@@ -104,9 +104,10 @@ func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protoco
 	done := make(chan outcome, 1)
 	callerMemory := budget.FromContext(ctx)
 	// Count the popped bytes in a separate reservation, and move them to callerMemory only when the pop has finished.
-	//
-	// The pop must not use callerMemory directly, because popHere returns early if the broker stops. The caller then
-	// releases callerMemory, and bytes that the pop added afterwards would count against the memory limit forever.
+	// If the pop used callerMemory directly, this could happen:
+	//  1. The broker stops, so popHere returns. The pop keeps running in the background.
+	//  2. The caller releases callerMemory, and never uses it again.
+	//  3. The pop adds bytes to callerMemory. Nobody releases them, so they count against the memory limit forever.
 	memory := callerMemory.Account().Reservation()
 	cancel := b.Pop().StartPop(req, inProcessPeer(ctx.Done()), &memory, func(r *protocol.PopResult, err error) {
 		done <- outcome{r, err}

@@ -65,9 +65,11 @@ func (h *offsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Comm
 		return nil, role.ErrFollower
 	}
 	if group := string(req.ConsumerGroup); h.sides.IsLane(group) {
-		// The group is a consumer lane, which takes some of another group's messages for a canary release. A lane
-		// without an offset starts at a position in the commit log that the master has saved for it. Finding the queue
-		// offset for that position may need the disk.
+		// The group is a consumer lane: an extra group that takes some of another group's messages, so that a new
+		// version of a service can be tested with them (see package canary).
+		//
+		// A lane without an offset does not follow the usual rules below. StartOffset finds where it must start, and
+		// may read from disk to do so.
 		if inline {
 			return nil, router.ErrWouldBlock
 		}
@@ -144,9 +146,9 @@ func (h *offsetHandler) update(x *remoting.Exchange) (*remoting.Command, error) 
 	case req.Kept && protocol.IsMemberGroup(string(req.ConsumerGroup)):
 		return nil, protocol.CheckGroup(string(req.ConsumerGroup))
 	case req.Kept && h.role.FollowsElectedMaster():
-		// Consumers can commit offsets at a slave, which passes them on to the master with req.Kept set. A slave has
-		// sent such an offset, but this broker is not the master, so refuse it. The slave keeps the offset until it can
-		// send it to the real master.
+		// req.Kept means that the sender is a slave, which passes on an offset that a consumer has committed there.
+		// Only the master may accept such an offset, and this broker is a slave too. After the refusal, the sender
+		// keeps the offset until it reaches the master.
 		return nil, role.ErrFollower
 	case req.Kept && req.HasQueueID && req.HasOffset:
 		h.state.CommitKept(&offset.Kept{
@@ -198,7 +200,9 @@ func hasAmbiguousKey(topic string, group []byte) bool {
 }
 
 // whenCommitted answers a successful offset commit. If nothing has to be replicated, it returns the response. Otherwise
-// it returns nil, and sends the response itself once the offset is replicated, unless the request is oneway.
+// it returns nil, and the response is sent later, when the offset has been replicated.
+//
+// The client of a oneway request expects no response, so nothing is sent later for such a request.
 func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 	if h.role.FollowsElectedMaster() && !x.ReplyTo().Oneway() {
 		// This broker is a slave, and forwards the offset to its master. Respond only when the master has the offset.
@@ -208,9 +212,9 @@ func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 		return nil
 	}
 	if !h.state.Recording() {
-		// Respond at once. This broker has not begun to write offset changes to its commit log, so there is nothing to
-		// replicate. A master begins only when that is needed, for example when a slave asks for its tables, or when
-		// POP first saves its state (see State.StartRecording).
+		// Respond at once, because there is nothing to replicate. A master replicates offsets by writing each change to
+		// its commit log, which the slaves copy. This broker is not writing such changes, for example because no slave
+		// has connected yet (see State.Recording).
 		return okEmpty
 	}
 	if !x.ReplyTo().Oneway() {

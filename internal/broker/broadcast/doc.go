@@ -6,8 +6,8 @@
 //
 // # Terms
 //
-//   - A member is the broker's record of how far one consumer has read the topics of a group. A member is not a
-//     process: it remains when the consumer stops.
+//   - A member is a record at the broker that holds the offsets of one consumer. The record remains when the consumer's
+//     process stops.
 //   - The client of a member is the process that currently reads from that member's offsets.
 //   - A member is present while its client is connected or has recently asked for messages. Otherwise it has departed.
 //   - To adopt a member means to become its new client. A restarted process has a new client id, so it must adopt its
@@ -32,20 +32,20 @@
 //  3. The broker notices that the old connection is dead. The old member now counts as departed.
 //  4. The client adopts the old member. The broker removes the second member.
 //
-// An adopted member may already be past messages that were stored after the new client's first request. Only in that
-// case, the broker moves the member's offsets back to the time of that request. So the new client may get some messages
-// twice, but it misses none.
+// # Adoption by the wrong consumer
 //
 // The broker can mistake a second consumer on the same host for a restart of the first. This happens if the first
-// consumer sends no more requests after the second has sent its first request. The second consumer still misses no
-// message. For example, with the consumers A and B:
+// consumer sends no more requests after the second has sent its first request. For example, with the consumers A and B:
 //  1. At 9:59:59, A sends its last request. The request waits at the broker for a message.
-//  2. At 10:00:00, B sends its first request. A's member is present, so the broker creates another member for B.
+//  2. At 10:00:00, B sends its first request. A is still connected, so the broker creates separate offsets for B.
 //  3. At 10:00:05, a message is stored. A receives it through the waiting request, and then stops.
-//  4. B adopts A's member, whose offsets are already past the message. The broker moves them back to 10:00:00.
-//  5. B receives the message. If B has already received it through the member from step 2, B gets it twice.
+//  4. The broker takes B for a restart of A, and gives it A's offsets. With these offsets, B would skip the message.
+//  5. To prevent that, the broker moves the offsets back to 10:00:00, the time of B's first request.
+//  6. B receives the message. If B has already received it with the offsets from step 2, B gets it twice.
 //
-// The offsets move back by at most the group's MemberExpiry, the time for which a departed member is kept.
+// The broker does step 5 in every adoption, but never moves an offset forward. So a new client may get some messages
+// twice, but it misses none. The offsets move back by at most the group's MemberExpiry, the time for which a departed
+// member is kept.
 //
 // # Retries
 //

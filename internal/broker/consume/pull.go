@@ -87,8 +87,8 @@ type attempt struct {
 	read        store.ReadRequest
 	rateLimited bool          // true if the consumer group has a rate limit
 	pause       time.Duration // how long the pull must wait, for example because of the rate limit, or 0
-	// inCanary is true if the consumer group takes part in a canary release, which divides the messages of one group
-	// among several groups. See package canary.
+	// inCanary is true if the consumer's group is on either side of a canary release. For example, if the group
+	// "billing-canary" takes 5 percent of the messages of "billing", it is true for both. See package canary.
 	inCanary bool
 	// wasRead is true if this attempt has read the queue. It is false if the result was set without a read.
 	wasRead bool

@@ -217,7 +217,7 @@ func (h *Reader) subscription(p *attempt, consumers *group.Consumers) *pullRefus
 	case sub == nil:
 		return refusePull(protocol.SubscriptionNotExist, "the consumer's subscription not exist%s", protocol.HelpSuffix)
 	case ((differ && own == nil) || cmp.Or(own, sub).SubVersion < p.req.SubVersion) &&
-		filtersItself(&p.req.PullRequest):
+		maySkipFilter(&p.req.PullRequest):
 		// The broker does not have this client's current subscription. For example, the pull names version 8 of the
 		// subscription, but the client's last heartbeat had version 7. Send all messages, because the client drops
 		// those with unwanted tags.
@@ -242,11 +242,12 @@ func (h *Reader) subscription(p *attempt, consumers *group.Consumers) *pullRefus
 	return refusalOf(err)
 }
 
-// filtersItself reports whether the broker may answer this pull without filtering, if it lacks the client's current
-// subscription. Both of these conditions must hold:
-//   - The client filters by tag. RocketMQ's clients check the tag of each received message anyway, because the broker
-//     compares only hashes of tags, which can collide.
-//   - The request contains no subscription. If it contained one, the broker would know which tags the client wants.
-func filtersItself(req *protocol.PullRequest) bool {
+// maySkipFilter reports whether the broker may answer a pull with unfiltered messages.
+//
+// That is safe if the client filters by tag, because RocketMQ's clients check the tag of each received message anyway.
+// They have to: the broker compares only hashes of tags, which can collide.
+//
+// The result is false if the request contains a subscription, because the broker can then filter by that subscription.
+func maySkipFilter(req *protocol.PullRequest) bool {
 	return string(req.ExpressionType) == protocol.ExpressionTag && len(req.Subscription) == 0
 }

@@ -116,8 +116,10 @@ func (h *Reader) hold(p *attempt, wantsWait bool) (ok bool, err error) {
 		// or an operator has paused the consumer. The body of this case is empty on purpose: the code after the switch
 		// makes the pull wait again.
 	case held == nil || !p.wasRead || !p.filtersRecords() || longpoll.Now() >= held.Deadline:
-		// Answer the pull now. This is the usual case: either the pull is new and need not wait, or it was held and its
-		// wait is over.
+		// Answer the pull now. Either it is new and need not wait, or it was held and its wait is over.
+		//
+		// A held pull with an SQL92 filter or in a canary release can be woken by messages that are not for it. If such
+		// a pull has read the queue and still has time left, the cases below decide whether it waits again.
 		return false, nil
 	case held.waitedForMessages && p.result.Status == store.NoMatchedMessage:
 		// New messages have arrived, but none of them is for this consumer. Either its SQL92 filter has rejected them,

@@ -46,21 +46,25 @@
 //
 // The master repeats steps 1 and 2 regularly.
 //
-// When the metadata records that the topic "orders" was deleted, the master's own "orders" may be a different topic
-// with the same name. So the master looks at its agreement for "orders", and keeps the topic in each of these cases:
-//   - The deletion happened in another cluster. The agreement has the cluster's id ("source" in the code), and the
-//     broker has since joined an unrelated cluster, for example one that was set up from scratch. The command
-//     "goddard cluster recover" also changes the id, but the cluster then still counts as the same one.
-//   - The deletion is not new. The agreement has the time of the last deletion that the master has applied, and the
-//     metadata shows no later time.
-//   - The broker has already created "orders" again. For example, the agreement says that "orders" was created at log
-//     position 200, but the master's current "orders" was created later, at position 700.
-//
-// The master also keeps a topic that has no agreement yet. In all other cases, it deletes its topic.
+// # When a master deletes its topic
 //
 // The master deletes a topic only if the metadata explicitly records the deletion. A topic that is merely missing from
-// the metadata stays. A recorded deletion applies only to the old topic, and not to one that was created again under
-// the same name. The same rules apply to consumer groups.
+// the metadata stays.
+//
+// Suppose that the metadata records the deletion of the topic "orders". The master's own "orders" may be a different
+// topic with the same name. So the master keeps its topic in these four cases, and deletes it in all others:
+//   - The master has no agreement for "orders" yet.
+//   - The master has already carried out this deletion, so its current "orders" is a newer topic. For example, the
+//     metadata says "deleted at 10:00", and the agreement says that deletions up to 10:00 have been carried out.
+//   - The master has created "orders" again by itself. For example, the agreement says that "orders" was created at log
+//     position 200, but the master's current "orders" was created at position 700.
+//   - The broker has moved from cluster A to an unrelated cluster B, and has brought its "orders" along. B has deleted
+//     its own "orders". The master can tell the two apart, because the agreement has A's id ("source" in the code).
+//
+// A cluster that was restored with "goddard cluster recover" has a new id too. But its metadata remembers the former
+// id, so the master does not treat it as an unrelated cluster.
+//
+// The same rules apply to consumer groups.
 //
 // RocketMQ has no counterpart of this package.
 package converge

@@ -75,8 +75,8 @@ type Members struct {
 	// reconnecting holds the client ids of the producers that are moving from a stopping server to another one. Reply
 	// messages for these producers wait for the new connection (see ProducerMoves).
 	//
-	// An entry lasts only for a limited time. For each producer group that the producer leaves, expectProducer adds 1
-	// to the map value, and subtracts it again after a delay. At 0, the entry is removed.
+	// An id stays in the map only for a limited time. Each call of expectProducer starts a timer for an id, and the map
+	// value is the number of these timers that are still running. The last timer removes the id.
 	reconnecting map[string]int
 	size         int // the memory that all memberships need, in bytes
 }
@@ -114,13 +114,16 @@ func (m *Members) Join(c Client, ms Membership, now time.Time) (known bool) {
 		if !ok {
 			continue // the group lost its last member meanwhile, and was removed from the table
 		}
-		// The group may still contain a closed connection of this client. Remove it. There are two cases:
-		//   - c.Conn itself closed just before the join, so Disconnect ran too early to remove it.
-		//   - The client has reconnected, because the Goddard server that forwarded its requests has stopped.
-		//     DisconnectAfter kept the old connection, so that the client stayed a member while it was reconnecting.
 		if c.Conn.Closed() {
+			// The connection may have closed just before the join. Disconnect then ran too early to remove the client
+			// from this group, so call it again.
 			m.Disconnect(c.Conn)
 		} else {
+			// Remove the client's previous connection, if the group still lists it. That happens in this case:
+			//  1. The client reaches this broker through a Goddard server that acts as a proxy.
+			//  2. The proxy stops, and its connection to this broker closes. DisconnectAfter leaves that connection in
+			//     the group, so that the client stays a member.
+			//  3. The client joins again through another proxy.
 			m.LeaveClosed(c.ID, ms.Group)
 		}
 		return known
@@ -220,10 +223,11 @@ func (m *Members) known(conn Peer) bool {
 }
 
 const (
-	// membershipSize is the memory, in bytes, that a client needs for each of its groups, without the subscriptions.
+	// membershipSize is an estimate of the broker's memory, in bytes, for one client in one group. It does not include
+	// the client's subscriptions.
 	membershipSize = 1 << 10
-	// smallClient is the memory, in bytes, that each client may always use for its groups and subscriptions.
-	// Members.Full never refuses the heartbeat of a client that needs no more than this.
+	// smallClient is the amount of the broker's memory, in bytes, that the groups and subscriptions of one client may
+	// always take. Members.Full never refuses the heartbeat of a client that stays within this amount.
 	smallClient = 64 << 10
 )
 

@@ -79,9 +79,11 @@ type Options struct {
 type Table struct {
 	versioned.View[Config]
 
-	o      Options
-	names  *nametable.Table[Config]
-	stored *versioned.Table[Config] // holds the data version, the state file and the journal
+	o     Options
+	names *nametable.Table[Config]
+	// stored writes the groups' settings, which are in t.names, to disk. It also keeps a version number that rises with
+	// each change.
+	stored *versioned.Table[Config]
 
 	// mu is held while a consumer group is created, changed or deleted.
 	mu vsync.Mutex

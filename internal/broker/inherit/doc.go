@@ -52,8 +52,9 @@
 //
 // For example, the default of fileReservedTime is 72 hours. An operator sets 24 hours on the master, and sets nothing
 // on the other brokers:
-//   - A replica that inherited 100 hours earlier lowers its value, but only to the default of 72 hours.
-//   - A replica that inherited 48 hours earlier is already below the default, and keeps 48 hours.
+//   - A replica whose current value is 100 hours lowers it, but only to the default of 72 hours.
+//   - A replica whose current value is 48 hours keeps it. Such a value below the default can be left over from a flag
+//     that an operator has removed (see "Removed settings").
 //
 // The rule applies only within a broker group. A mirror in another cluster inherits the 24 hours.
 package inherit

@@ -250,11 +250,10 @@ func (l *PendingPulls) resumeLocked(s *shard, p *Pull) {
 	_ = r.add(p, math.MaxInt)
 }
 
-// ResumeNow hands a pull with a slow filter to a worker goroutine, without waiting for a new message. The worker runs
-// the pull by calling Resume, as it does for a held pull. Such pulls have their own workers, so that they do not delay
-// other requests.
+// ResumeNow runs a pull with a slow filter in the background, without waiting for a new message. A worker goroutine
+// calls Resume for the pull. Pulls with slow filters have their own workers, so that they do not delay other requests.
 //
-// ResumeNow returns ErrFull if the queue of these workers already has Config.Capacity pulls.
+// ResumeNow returns ErrFull if Config.Capacity pulls are already waiting for these workers.
 func (l *PendingPulls) ResumeNow(p *Pull) error {
 	return l.slow.add(p, l.cfg.Capacity())
 }

@@ -104,10 +104,10 @@ type Table struct {
 	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
 	byTopic, byGroup index
 	deleted          deletedTopics
-	// unsavedMarks holds the topics whose mark has changed since it was last saved.
+	// unsavedMarks holds the topics whose entry in t.deleted was added, changed or removed since the last save.
 	//
-	// The mark of a deleted topic is its entry in t.deleted, which lists the consumer groups that have read the topic.
-	// If the topic is created again, the mark makes these groups start at offset 0 instead of their old offsets.
+	// For each deleted topic, t.deleted lists the consumer groups that have read it. If the topic is created again,
+	// these groups start at offset 0 instead of their old offsets.
 	unsavedMarks map[string]struct{}
 	version      protocol.DataVersion
 
@@ -135,8 +135,10 @@ type Table struct {
 	file    *statefile.Table
 	// saving holds the changed entries that are being written to the offset file at this moment.
 	saving atomic.Pointer[[]*entry]
-	// savingAt is the commit log position that is being written into the offset file. The file will contain all offset
-	// changes that were logged before this position, so a restarted broker replays only the later ones.
+	// savingAt is the commit log position up to which the offset file will be current after the running write.
+	//
+	// Unlike RocketMQ, Goddard can record offset changes in the commit log too. The file stores this position, so that
+	// a restarted broker replays only the changes after it.
 	savingAt int64
 	// logOffset is the position in the commit log up to which the offset file on disk is current. The file contains
 	// every change of this table that was logged before this position.
@@ -215,8 +217,8 @@ func (e *entry) commitStray(t *Table, queue, queueCount int32, offset int64) (ke
 // the queue id 7 is counted.
 func (e *entry) strayLocked(queueCount int32) (n int) {
 	if len(e.queues) < MaxStray {
-		// Skip the counting. The caller only needs to know whether the count reaches MaxStray, and e.queues has fewer
-		// elements than that.
+		// The caller only checks whether the group has reached MaxStray, the limit on offsets for queues that do not
+		// exist. The group has fewer offsets than that in this whole topic, so there is no need to count.
 		return 0
 	}
 	for i := range e.queues {
@@ -333,11 +335,13 @@ func (t *Table) Clone(topic, fromGroup, toGroup string) (changed bool) {
 // TopicsOf returns the topics in which a consumer group has committed offsets, sorted by name.
 func (t *Table) TopicsOf(group string) []string { return t.TopicsWithout(group, "") }
 
-// TopicsWithout returns the topics in which a consumer group has committed offsets, sorted by name. It leaves out the
-// lite topics that belong to the given parent topic. If the name of the parent topic is "", it leaves out nothing.
+// TopicsWithout returns the topics in which a consumer group has committed offsets, sorted by name, except for the lite
+// topics of parent. If parent is "", it returns all of the group's topics.
 //
-// The call stays fast even if the parent topic has very many lite topics. Their names share a prefix, so they are next
-// to each other in the table's sorted list of topics, and TopicsWithout jumps over that whole range.
+// Lite topics are small streams inside an ordinary topic, their parent. A group that reads lite topics has one parent,
+// but can have offsets in very many lite topics. So a caller that lists the group's topics shows the parent instead.
+//
+// The number of lite topics does not slow the call down. Their names share a prefix, so they are skipped as one range.
 func (t *Table) TopicsWithout(group, parent string) (names []string) {
 	rest := ""
 	if parent != "" {
@@ -363,18 +367,18 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 // RemoveGroup removes all offsets of a consumer group, and reports whether there were any. The removal is on disk after
 // the next Flush.
 //
-// Set hasMembers if consumers of the group are still connected. The table then still remembers which deleted topics the
-// group has read, even those that exist again. That is needed in a case like this:
+// Set hasMembers if consumers of the group are still connected. If a topic that they have read is deleted and created
+// again, the table then still makes them start at offset 0. For example:
 //  1. A consumer reads the topic "orders" up to offset 500, and keeps that offset in memory.
 //  2. An operator deletes the topic and the group. The consumer keeps running, and so auto-creates the group again.
 //  3. The operator creates "orders" again.
-//  4. The table knows that the group has read the old "orders", and makes the consumer start at offset 0. Otherwise the
-//     consumer would skip the first 500 new messages.
+//  4. The table makes the consumer start at offset 0. Otherwise the consumer would skip the first 500 new messages.
 func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 	t.mu.Lock()
-	// When a topic is deleted and created again, the table resets the group's offsets in it to 0. Connected consumers
-	// may not have received such a reset yet, and removeLocked would discard it. So collect the queues that have such a
-	// reset, and reset them again after the removal.
+	// Connected consumers keep pulling after their group is removed. If one of their topics was deleted and created
+	// again, the table may hold a reset for them: a note that their next pull must be redirected to offset 0.
+	//
+	// removeLocked erases these resets together with the offsets. So collect them now, and restore them afterwards.
 	restarts := map[string][]int32{}
 	if hasMembers {
 		for _, e := range t.byGroup.with(group) {
