@@ -52,9 +52,9 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	}
 	// pause takes the consumer group's old settings, and returns them with the member paused or resumed.
 	//
-	// One request can change the consumer group on several brokers. The broker that serves the request computes the new
-	// settings for all of them, so it may call pause several times. If one of them does not have the consumer group
-	// yet, before is nil. pause then starts from the settings of the broker that serves the request (h.groups).
+	// One request can change the consumer group on several brokers, so this broker may call pause once for each broker.
+	// For a broker that does not have the group yet, the argument is nil. pause then uses this broker's settings of the
+	// group (h.groups).
 	pause := func(before *group.Config) (*group.Config, error) {
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}

@@ -97,9 +97,10 @@ func (h *pullHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 		Inline:  inline,
 	}
 	// SendsFiles lets the broker send messages straight from the log files to the socket. Even if the connection
-	// supports this, two kinds of pulls cannot use it:
-	//   - An inline pull must not wait for the disk.
-	//   - For a client with a namespace, the broker must first remove the namespace from each message's topic name.
+	// supports this, it is turned off in two cases:
+	//   - The pull runs on the goroutine that reads the connection (inline is true). That goroutine must not block, and
+	//     sending from a file may wait for the disk.
+	//   - The client has a namespace. The broker must first remove the namespace from each message's topic name.
 	req.SendsFiles = !inline && x.Conn.SendsFiles() && namespace.Of(x) == ""
 	if err := req.Decode(x.Request.Fields); err != nil {
 		return nil, err

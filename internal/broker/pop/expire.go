@@ -79,13 +79,11 @@ type expirer struct {
 	// The inner map leads from a copy's PreparedOffset, which identifies the original message, to the time at which the
 	// copy was stored.
 	earlierCopies map[copyQueue]map[int64]int64
-	// wasReset holds the queues of the topic %RETRY%GROUP in which an operator has reset the group's offset.
+	// wasReset holds the queues of the topic %RETRY%GROUP in which an operator has reset the group's offset. It turns
+	// off the check for duplicates in these queues, because the operator wants the messages delivered again.
 	//
-	// POP consumers do not read %RETRY%GROUP, so the broker copies its messages to the group's POP retry topics (see
-	// forward.go). It then moves the group's offset past them. After a crash between these two steps, the next master
-	// reads the same messages again, so it skips those that already have a copy.
-	//
-	// An operator who resets the offset wants the messages delivered again. So in these queues, no message is skipped.
+	// That check is part of expirer.forward, which copies messages from %RETRY%GROUP to the group's POP retry topics.
+	// Normally it skips a message that an earlier master has already copied.
 	wasReset map[key]bool
 	// unconfirmed prevents duplicates when messages are copied from %RETRY%GROUP to the group's POP retry topics (see
 	// forward.go). For example:
@@ -238,11 +236,11 @@ type copying struct {
 }
 
 func (c *copying) Appended(a *store.Appended) {
-	// The copy counts as a success as soon as it is in the log, even if it is not synced or replicated yet. The expirer
-	// then removes the lease of the original message.
+	// The broker is copying an unacknowledged message to the retry or dead-letter topic. This has succeeded as soon as
+	// the copy is in the log, even if it is not synced or replicated yet.
 	//
-	// That is safe, because the removal comes after the copy in the log. If a crash loses the copy, it loses the
-	// removal too, so the original is copied again.
+	// That is safe, because the broker marks the original as finished later in the same log. If a crash loses the copy,
+	// it loses that mark too, and the original is copied again.
 	if !a.InLog() {
 		c.err = fmt.Errorf("append to topic %s: %s: %v", c.message.Topic, a.Status, a.Err)
 		return
@@ -365,17 +363,19 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		limit -= maxMemberProperty
 	}
 	if len(m.Properties) > limit {
-		// The properties are too large, so drop the two that were just added: PropFirstPopTime and PropOriginGroup.
+		// This message's properties exceed the size limit, so drop the two that were just added: PropFirstPopTime and
+		// PropOriginGroup.
 		//
-		// PropRetryTopic must be dropped too. A message that has PropRetryTopic but no PropOriginGroup looks to
-		// retry.Filter like a pull consumer's retry. If POP and pull consumers share the retry topic, the POP consumers
-		// would never get such a message.
+		// Also drop PropRetryTopic, the name of the message's first topic, or POP consumers would never get this retry.
+		// A pop skips the retries of pull consumers, and recognizes them by their properties: they have PropRetryTopic,
+		// but no PropOriginGroup (see retry.Filter).
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	deadLetter := x.deadLetter
 	if group != x.queue.group && !nameMember(&m, s.d.Broadcast.Label(x.queue.group), b.PropertyLimit) {
-		// In a broadcasting group (deliver.to=all), a retry must name the member that it is for, or every member would
-		// receive it. The properties have no room for that name, so make the message a dead letter instead.
+		// This message's properties are so large that the name of the group member cannot be added. Without that name,
+		// a retry would go to every member of the broadcasting group (deliver.to=all), not only to the member that has
+		// failed. So make the message a dead letter instead.
 		deadLetter = true
 	}
 	if deadLetter || (!x.uncounted && r.ReconsumeTimes >= s.retries(group)) {
@@ -445,8 +445,8 @@ func (e *expirer) copiedBefore(c *copying) bool {
 		var buffer []byte
 		for offset := max(first, end-expiryBatch); offset < end; offset++ {
 			var r message.Record
-			// Skip a record that cannot be read. At worst, an existing copy is overlooked, and the message is retried
-			// twice.
+			// Skip a record that cannot be read. At worst, that record is the very retry that this function looks for.
+			// The broker then stores a second retry of the same message.
 			buffer, _ = e.readOne(buffer[:0], key{name{topic: to.Topic}, to.QueueID}, offset)
 			if _, err := message.DecodeRecord(buffer, &r, false); err != nil {
 				continue
@@ -462,10 +462,12 @@ func (e *expirer) copiedBefore(c *copying) bool {
 	return ok && stored >= c.visibleAt
 }
 
-// finish records the results of copyAll in the leases, the broker's records of unacknowledged messages. It returns how
-// many leases it has removed.
+// finish updates the leases after copyAll has tried to copy messages to retry or dead-letter topics. A lease is the
+// broker's record of an unacknowledged message.
 //   - If a message was copied or needs no copy, finish removes its lease.
 //   - If copying has failed, finish extends the lease by retryPause. The expirer then tries again.
+//
+// It returns how many leases it has removed.
 func (e *expirer) finish(copies []copying) (removed int, err error) {
 	limited := map[name]bool{}
 	e.mu.Lock()

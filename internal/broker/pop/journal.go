@@ -38,9 +38,10 @@ func (waiterFunc) Flush()                {}
 //
 // If a state record cannot be written, its changes stay in table.out, and the next record repeats them. Dropping them
 // could lose a message:
-//  1. The dropped change gives message 5 a lease, which means that the message waits for its acknowledgement.
-//  2. A later change, which reaches the log, says that all messages before 7 were delivered.
-//  3. After a restart, message 5 is delivered and has no lease. So it counts as acknowledged, and is never retried.
+//  1. A change says "message 5 is not acknowledged yet". Its write fails, and the change is dropped.
+//  2. A later change says "all messages before 7 have been popped". This change reaches the log.
+//  3. The broker restarts, and finds only the second change. It concludes that message 5 was popped and acknowledged,
+//     so it never retries that message.
 type journal struct {
 	// waiters holds the callers that wait until all changes made so far are committed to the log.
 	waiters []Waiter
@@ -49,12 +50,12 @@ type journal struct {
 	// failed is the error from the latest attempt to write POP changes to the log, or nil if that attempt succeeded.
 	failed error
 	closed bool
-	// forceWrite makes the journal write a state record even if nothing has changed, to test whether this broker can
-	// still commit to the log. Two examples:
-	//   - After a failed write, the test shows when writing works again.
-	//   - A consumer acknowledges a message for which this broker expects no acknowledgement. This broker may have lost
-	//     the master role without knowing it, and the consumer may have got the message from the new master. So this
-	//     broker reports success only if the test succeeds.
+	// forceWrite makes the journal write to the log even if nothing has changed. Such a write tests whether the log
+	// works, and whether this broker is still the master. Two examples:
+	//   - After a failed write, the broker must find out when writing works again.
+	//   - A consumer acknowledges a message for which this broker expects no acknowledgement. Another broker may have
+	//     become the master and delivered that message. So before this broker answers the consumer with success, it
+	//     writes to the log to confirm that it is still the master.
 	forceWrite bool
 }
 
@@ -198,8 +199,8 @@ func answer(waiters []Waiter, err error) {
 
 // Close makes the service refuse further changes of the POP state.
 //
-// Earlier changes may still be on their way to the log. Call the returned function to wait for the goroutine that
-// writes them. That goroutine ends at the latest shortly after the store is closed.
+// A goroutine may still be writing earlier changes to the log. The returned function waits until that goroutine has
+// ended. It may be called before or after the store is closed. Once the store is closed, the wait is short.
 func (s *Service) Close() (wait func()) {
 	s.polls.close()
 	s.mu.Lock()

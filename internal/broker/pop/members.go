@@ -58,14 +58,18 @@ func (s *Service) isPaused(r *request) bool {
 }
 
 const (
-	// maxStarting is the maximum number of requests that may wait for the first offsets of a new member to be saved and
-	// replicated, in broadcasting groups (deliver.to=all). Further requests get errNotStarted.
+	// maxStarting limits how many requests from new members of broadcasting groups (deliver.to=all) may wait at once.
+	// Further requests get errNotStarted.
 	//
-	// Each waiting request blocks one of the workers that serve all pulls and pops. The limit is well below their
-	// default number, which is at least 18.
+	// Each member of such a group has its own consumer offsets. A new member's pop waits until the broker has saved and
+	// replicated these offsets. Meanwhile the pop blocks one of the workers that serve pulls and pops. By default there
+	// are at least 18 workers, so this limit leaves most of them for other requests.
 	maxStarting = 8
-	// startPause is how long the broker waits before it sends an empty response to a new member whose start offsets
-	// cannot be set yet (see errNotStarted). The pause keeps the member from retrying in a busy loop.
+	// startPause is how long the broker delays its empty response to a pop that it cannot serve yet. The delay keeps
+	// the client from retrying in a busy loop.
+	//
+	// It applies to new members of a broadcasting group (deliver.to=all), for example when too many of them start at
+	// once (see errNotStarted).
 	startPause = 100 * time.Millisecond
 )
 
@@ -79,7 +83,7 @@ var errNotStarted = errors.New("the member has not started yet")
 //
 // In a broadcasting group (deliver.to=all), each member has its own progress, which is stored under an internal group
 // name. admitMember replaces p.group with that name. For a new member of such a group, it blocks until the member and
-// its first offsets are saved.
+// the offsets at which it starts are saved.
 func (s *Service) admitMember(p *poll, c settings) error {
 	p.paused = s.isPaused(p.request)
 	if !c.group.DeliversToAll() {
@@ -171,9 +175,9 @@ func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader
 		return err
 	}
 	err = s.admitMember(p, c)
-	// It does no harm if the offsets cannot be set now, because the member's first pop sets them. That pop carries the
-	// time at which the application first asked for messages (MemberSince). The member starts at that time, and so
-	// misses no message.
+	// In a broadcasting group (deliver.to=all), each member has its own consumer offsets. If the broker cannot set them
+	// now, it sets them at the member's first pop. The member misses no message because of this delay: the pop says
+	// when the application first asked for messages (MemberSince), and the broker looks up the offsets for that time.
 	if errors.Is(err, errNotStarted) {
 		return nil
 	}
@@ -232,8 +236,8 @@ func groupOfHandle(group string, reviveQueue int32) (string, error) {
 // broadcasting group (deliver.to=all), this property names the member that must receive a retry.
 const maxMemberProperty = 100
 
-// nameMember records in m, a retry or a dead letter, which member of a consumer group has failed to process it. It
-// stores label, a name of that member such as "10.0.0.5#7", in the property ORIGIN_MEMBER. A broadcasting group
+// nameMember adds the property ORIGIN_MEMBER to m, which is a retry or a dead letter. The property names the group
+// member that has failed to process the message. Its value is label, for example "10.0.0.5#7". A broadcasting group
 // (deliver.to=all) needs this property, because all its members share one retry topic and one dead-letter topic.
 //
 // limit is the maximum size of m's properties, in bytes. To make room, nameMember may remove properties that the broker
@@ -255,8 +259,11 @@ func nameMember(m *store.Message, label string, limit int) bool {
 // has the property ORIGIN_MEMBER, which names the member that must receive it. A message without that property, such as
 // a resent dead letter, goes to all members.
 type memberFilter struct {
-	// Filter selects the retries of the whole consumer group. Its method NeedsProperties must return true. Otherwise
-	// the store would not call memberFilter.MatchProperties, and the member would get the retries of other members.
+	// Filter is the consumer group's filter for the retry topic. A message must pass it as well as memberFilter's own
+	// check of the property ORIGIN_MEMBER.
+	//
+	// Filter.NeedsProperties must return true, because memberFilter inherits that method. If it returned false, the
+	// store would never call memberFilter.MatchProperties, and ORIGIN_MEMBER would not be checked.
 	store.Filter
 	label string
 }

@@ -32,9 +32,11 @@ type queue struct {
 
 	of      *subscription
 	dropped bool
-	lite    bool      // whether the queue stores a lite topic
-	heapAt  int       // the index of the queue in table.active, or -1
-	keys    *keyIndex // the leases grouped by key, or nil if no pop has ordered by key
+	lite    bool // whether the queue stores a lite topic
+	heapAt  int  // the index of the queue in table.active, or -1
+	// keys holds the unacknowledged messages, grouped by sharding key. It is nil unless the consumer group has consumed
+	// them in order per sharding key (group attribute order.by=key).
+	keys *keyIndex
 	// checkAt is the time, in Unix milliseconds, when the broker must next search this queue for messages whose
 	// invisible time has ended.
 	checkAt int64
@@ -160,8 +162,8 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 	return again, false
 }
 
-// take records that a pop delivers the messages at the given offsets for the first time. It gives each message a lease,
-// which hides the message from other pops during its invisible time. The next pop starts to read at newCursor.
+// take marks the messages at the given offsets as delivered for the first time. It gives each message a lease, which
+// hides the message from other pops during its invisible time. The next pop starts to read at newCursor.
 func (t *table) take(q *queue, d *demand, offsets []int64, newCursor int64) {
 	if len(offsets) > 0 {
 		t.setOrder(q, d)
@@ -174,17 +176,17 @@ func (t *table) take(q *queue, d *demand, offsets []int64, newCursor int64) {
 	}
 }
 
-// retake records that an ordered pop delivers unacknowledged messages again, and restarts their invisible time.
+// retake marks unacknowledged messages as redelivered by an ordered pop, and restarts their invisible time.
 //
-// again holds the leases that table.plan has returned for these messages. retake updates them in place. If any of them
-// has changed in q since plan ran, retake does nothing and returns false.
-func (t *table) retake(q *queue, d *demand, again []lease, now int64) bool {
-	if slices.ContainsFunc(again, func(l lease) bool { return !q.has(l) }) {
+// The argument "planned" holds the leases that table.plan has returned for these messages. retake updates them in
+// place. If any of them has changed in q since table.plan ran, retake does nothing and returns false.
+func (t *table) retake(q *queue, d *demand, planned []lease, now int64) bool {
+	if slices.ContainsFunc(planned, func(l lease) bool { return !q.has(l) }) {
 		return false
 	}
 	t.setOrder(q, d)
-	for i := range again {
-		l := &again[i]
+	for i := range planned {
+		l := &planned[i]
 		l.redeliveries = l.nextRedeliveries(now)
 		l.popTime = d.popTime
 		l.visibleAt = d.visibleAt
@@ -252,8 +254,8 @@ type renewal struct {
 	invisible int64 // the new invisible time in milliseconds, counted from now
 	// uncounted is true if the next delivery of the message must not use up one of its retries.
 	uncounted bool
-	// keepHandle lets the consumer go on using its receipt handle. Without it, the renewal replaces the handle with a
-	// new one, except in an ordered queue.
+	// keepHandle is true if the consumer's receipt handle must stay valid. If it is false, the consumer gets a new
+	// handle. An ordered queue ignores this field: there, a renewal always keeps the handle.
 	keepHandle bool
 	holder     string // the id of the client that holds the message, or ""
 }
@@ -261,9 +263,9 @@ type renewal struct {
 // renew changes how long a delivered message stays invisible. The offset and popTime come from the message's receipt
 // handle.
 //
-// A renewal must arrive before the invisible time runs out. After that, the delivery counts as failed, and the broker
-// may already be copying the message to the retry or dead-letter topic. So for a late renewal, renew changes nothing
-// and returns the state "finished".
+// renew refuses a renewal that arrives after the invisible time has run out, because the broker may already be copying
+// the message to the retry or dead-letter topic. It then changes nothing and returns the state "finished", which means
+// that the handle is no longer valid.
 func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (lease, handleState) {
 	l, state := q.find(offset, popTime)
 	if state != current {

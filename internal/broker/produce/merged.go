@@ -95,8 +95,11 @@ func (h *Sender) StartMerged(req *MergedRequest, reply MergedReply) error {
 	return nil
 }
 
-// admitMerged makes the first checks on one message of a merged request. It returns an error if this kind of message
-// must be sent alone, if a quota is exceeded, or if the broker is overloaded.
+// admitMerged makes the first checks on m, one of several sends that a client has combined into the request req. It
+// returns an error in these cases:
+//   - m is addressed to light message queues (LMQ). Such a message must be sent in a request of its own.
+//   - A quota is exceeded.
+//   - The broker is overloaded.
 func (h *Sender) admitMerged(req *MergedRequest, m *multisend.Message) error {
 	if !m.Mergeable() {
 		return ErrDeclined
@@ -112,7 +115,7 @@ func (h *Sender) admitMerged(req *MergedRequest, m *multisend.Message) error {
 // quotaBytes returns the size with which a message counts against quotas.
 func quotaBytes(m *multisend.Message) int { return len(m.Body) + len(m.Properties) }
 
-// startSlot checks one message of a merged request, and starts to store it in the topic t. The result, success or
+// startSlot checks one message of a MergedRequest, and starts to store it in the topic t. The result, success or
 // error, is written to the slot.
 //
 // An ordinary message goes to the collector, to be appended later together with others. A message that needs special
@@ -171,7 +174,7 @@ func (s *sending) sharesAppend() bool {
 		message.Transaction(m.SysFlag) == 0
 }
 
-// appendCollector collects the messages of a merged request that have passed their checks. This lets the broker append
+// appendCollector collects the messages of a MergedRequest that have passed their checks. This lets the broker append
 // all messages for the same queue with one call of the store.
 type appendCollector struct {
 	sender     *Sender

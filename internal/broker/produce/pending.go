@@ -79,11 +79,13 @@ func (p *Pending) Finish(a *store.Appended, r *Result) {
 	}
 	r.Code, r.Remark = h.outcome(a)
 	if p.isSendBack && stored && a.Unconfirmed() {
-		// This message is a consumer's retry of a message that it has failed to process. The slaves have not confirmed
-		// the retry, so a failover can still lose it. Return an error, as SendBack does.
+		// A consumer has failed to process a message, and has sent a copy of it to the retry or dead-letter topic. The
+		// slaves have not confirmed the copy. Return an error, as SendBack does.
 		//
-		// The usual code, FLUSH_SLAVE_TIMEOUT, would not do, because Java consumers treat it as success. They would
-		// commit an offset past the original, and a failover could then leave the group with neither message.
+		// The usual code, FLUSH_SLAVE_TIMEOUT, could lose the message:
+		//  1. A Java consumer treats that code as success, and commits an offset past the failed message.
+		//  2. A slave that lacks the copy becomes the master.
+		//  3. The group receives neither the failed message nor its copy.
 		stored = false
 		r.Code = protocol.SystemError
 		r.Remark = a.Status.String() + ": " + a.Err.Error()
@@ -142,7 +144,9 @@ func (h *Sender) Send(ctx context.Context, req *Request) (*Result, error) {
 	return r, nil
 }
 
-// waiter is the store.Waiter with which Send waits for the store.
+// waiter lets Sender.Send block until its message is stored or has failed. Depending on the broker's settings, that
+// includes the sync to disk and the replication. The store then calls the waiter's methods, which set the field result
+// and close the channel done.
 type waiter struct {
 	pending Pending
 	result  Result

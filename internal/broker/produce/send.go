@@ -50,7 +50,7 @@ type Result struct {
 // Start checks a message or a batch, and appends it to the log. It does not wait for the append to be written, but a
 // large message may wait until the log has enough free buffer memory. Start keeps no reference to req.
 //
-// If Start returns nil, nil, the store reports the outcome to the waiter w, possibly even before Start returns.
+// If both results are nil, the store reports the outcome to the waiter w, possibly even before Start returns.
 // w.Appended must then call p.Finish to get the result of the send.
 //
 // In all other cases, Start has stored nothing, and w is never called:
@@ -77,10 +77,10 @@ func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Resul
 
 // appendPrepared appends the message in s to the log. The message must already be checked and built.
 //
-// If appendPrepared returns nil, nil, w is notified of the outcome. Otherwise nothing was stored, and w is never
+// If both results are nil, the waiter w is notified of the outcome. Otherwise nothing was stored, and w is never
 // called:
 //   - A non-nil *Result is an error response, which the caller must pass on to the client.
-//   - ErrWouldBlock means that the caller must repeat the send without Inline.
+//   - ErrWouldBlock means that the caller must repeat the send on a goroutine that may block, with s.req.Inline unset.
 func (h *Sender) appendPrepared(s *sending, p *Pending, w store.Waiter) (refused *Result, err error) {
 	if s.cancels() {
 		return h.cancel(s, p, w)

@@ -154,8 +154,8 @@ func (h *Sender) RetryTopic(g *group.Config, unit bool) (*topic.Config, error) {
 // target returns where to store a message that a consumer has sent back. Usually that is the retry topic, after a
 // delay. It is the dead-letter topic if the message has used up its retries, or if the client asks for that.
 //
-// topicSince is the physical offset at which the chosen topic was created. It distinguishes that topic from a deleted
-// topic of the same name.
+// topicSince is the physical offset at which the commit log ended when the chosen topic was created. If a topic is
+// deleted and created again, this value distinguishes the new topic from the old one.
 func (h *Sender) target(
 	req *protocol.SendBackRequest, r *message.Record, g *group.Config, retry *topic.Config, version int32,
 ) (to redelivery.Target, topicSince int64, err error) {
