@@ -364,15 +364,12 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 // startRole brings the broker's tables (topics, offsets and so on) up to date, by replaying the changes that are
 // recorded in the log. It then starts the broker in its initial replication role, such as master or slave.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// A user may have deleted a topic, and then created a new topic with the same name. The consumer groups of the old
-	// topic must start at the first message of the new one. b.state.Open may find such a creation when it replays the
-	// log. The broker's normal hooks are not set yet, so set a temporary hook that resets the groups' offsets.
+	// b.state.Open replays the log, which may record that a deleted topic was created again. Consumer groups must read
+	// the new topic from its start, so TopicCreated has to reset their offsets. The hook that normally calls
+	// TopicCreated is not set yet, so set a temporary one.
 	//
-	// Without the hook, the groups would get messages twice:
-	//  1. The replay adds the new topic, but b.offsets still has its name marked as deleted.
-	//  2. The groups consume messages of the new topic.
-	//  3. The broker restarts. openTables finds a topic that exists but is marked as deleted, and resets the offsets.
-	//  4. The groups consume the same messages again.
+	// Without this hook, the offsets would be reset only at the broker's next start (b.offsets.CheckDeleted). The
+	// groups may have consumed messages of the new topic by that time, and would get them a second time.
 	b.topics.SetHooks(topic.Hooks{
 		Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) },
 	})

@@ -39,8 +39,10 @@
 // A slave applies a state record only after the master has reported that the record is confirmed. So the newest records
 // in a slave's log may not be applied yet. Before a slave becomes the master, it calls State.CatchUp to apply them.
 //
-// A new master also finds out which delayed and timed messages the old master has already delivered, so that it does
-// not deliver them again. State.Lead and redelivery.FindDelivered implement this step.
+// # Delayed messages, timed messages and transactions when the master changes
+//
+// A new master finds out which delayed and timed messages the old master has already delivered, so that it does not
+// deliver them again. State.Lead and redelivery.FindDelivered implement this step.
 //
 // To deliver a delayed message, the master appends a copy of it to the log. A file outside the log records which
 // delayed messages are delivered. The master updates that file only after the slaves have confirmed the copy. Updating
@@ -70,12 +72,7 @@
 //  2. The new master waits until all in-sync replicas have copied the message.
 //  3. The replaced master is one of these replicas, but it copies nothing until it has become a slave.
 //
-// # Decisions
-//
-//   - A replaced master closes its store and opens it again (broker/reopen.go). Reason: it must remove the records that
-//     the new master lacks. It must also undo their effects on its tables, such as a committed offset. Opening the
-//     store runs the recovery code, which does that. A follower that becomes the master removes no records, so its
-//     store stays open.
+// # Decisions about damaged logs
 //
 //   - When a running broker reads a damaged record, it copies only that record from another broker. It does not
 //     truncate its log and copy all later records too. Reason: a later record may be intact on this broker, but damaged
@@ -102,6 +99,13 @@
 //     it would have to ask all other brokers again whenever a consumer reaches such a part. If one of them were down,
 //     the consumer would have to wait.
 //
+// # Other decisions
+//
+//   - A replaced master closes its store and opens it again (broker/reopen.go). Reason: it must remove the records that
+//     the new master lacks. It must also undo their effects on its tables, such as a committed offset. Opening the
+//     store runs the recovery code, which does that. A follower that becomes the master removes no records, so its
+//     store stays open.
+//
 //   - A follower whose log shares no messages with the master's log must start again with an empty log. It renames its
 //     old files instead of deleting them (setAside). Reason: those files may hold the only copy of their messages.
 //
@@ -111,8 +115,8 @@
 //
 //   - A slave that fails to apply a change to its tables reports itself as suspect, although it has lost no messages
 //     (failover.watchTables). The controllers then elect it only if an operator forces the election, or if the group
-//     has no other broker. Reason for reusing the status "suspect": controllers of earlier releases would not
-//     understand a new flag for outdated tables.
+//     has no other broker. Reason: controllers of earlier releases would not understand a separate flag for outdated
+//     tables.
 //
 //   - A slave keeps track of the pending transactions (transaction/follow.go). Reason: as a new master, it must accept
 //     commits and rollbacks at once.

@@ -42,8 +42,8 @@ type failover struct {
 	lostLog  *replication.LostParts
 	damage   logRepair
 	vitals   vitals
-	// instance is a random id that tells the current run of the broker from its earlier runs. The broker chooses it
-	// when it starts, and saves it on its disk.
+	// instance is a random id for the current run of the broker. The broker chooses a new id at each start, and saves
+	// it on its disk.
 	instance string
 	// previous lets the controllers detect that this broker runs on an old copy of its data. At each start, the broker
 	// chooses a new random id (failover.instance). previous lists the ids of earlier starts, separated by commas, and
@@ -71,12 +71,18 @@ type failover struct {
 	// master. The method roomFor sets the field.
 	noRoom atomic.Bool
 
-	// Each field below limits how often one kind of fault is logged. The comment beside it names the fault.
-	unreachable faultlog.Fault // the controllers cannot be reached
-	foreign     faultlog.Fault // a contacted controller belongs to another cluster
-	disk        faultlog.Fault // this master's disk does not work
-	kept        faultlog.Fault // producers must wait, because the controllers keep slow followers in the in-sync set
-	unelected   faultlog.Fault // this master has resigned, but no other master was elected
+	// unreachable limits how often the broker logs problems with the controllers, for example that it cannot reach them
+	// or that they refuse its registration.
+	unreachable faultlog.Fault
+	// foreign limits how often the broker logs the warning that a controller belongs to another cluster.
+	foreign faultlog.Fault
+	// disk limits how often a master logs the error that its disk does not work.
+	disk faultlog.Fault
+	// kept limits how often a master logs that the controllers have kept slow followers in the in-sync set, although it
+	// asked to remove them all. The controllers do that so that each message gets a second copy.
+	kept faultlog.Fault
+	// unelected limits how often a master logs the warning that it has tried to resign, but no new master was elected.
+	unelected faultlog.Fault
 
 	// ready is closed when the controllers have admitted the broker to its broker group.
 	ready chan struct{}
@@ -97,9 +103,9 @@ type failover struct {
 	//
 	// Only the store's cleaner uses the field, in mayRemoveEarly, so it needs no lock.
 	fullSince time.Time
-	// registration numbers the runs of this broker: the controllers assign a new number each time the broker starts or
-	// reopens. The broker puts the number into its heartbeats and into its progress reports to the master. So the
-	// controllers and the master can recognize a heartbeat or report from an earlier run.
+	// registration is the number that the controllers assigned to this broker when it registered with them. Each new
+	// registration, for example after a restart, gets a new number. The broker includes the number in its heartbeats to
+	// the controllers and in its progress reports to the master. So the receivers can recognize outdated ones.
 	//
 	// The field is set before f.ready is closed.
 	registration int64
@@ -117,8 +123,10 @@ type failover struct {
 	// wasMaster is true if the broker has been the master at any time since it was opened. It stays true after the
 	// broker has lost the master role.
 	wasMaster bool
-	// leaving is true if the broker is about to stop. The broker then does not switch to a new role, even if the
-	// controllers decide one.
+	// leaving is true if the broker must not switch to a new role, because it is about to stop.
+	//
+	// The field stops, in contrast, only announces the stop to the controllers, and is set earlier in some cases. For
+	// example, Role.HandOver at a follower sets only stops, so that follower can still become the master.
 	leaving bool
 	// failed is the error that failover.run has to return, or nil.
 	failed error
@@ -138,7 +146,7 @@ type failover struct {
 	registrations map[int64]int64
 
 	// stops is true once the broker has begun a planned stop. The broker's heartbeats pass this flag to the
-	// controllers.
+	// controllers. Unlike the field leaving, it does not prevent the broker from switching to a new role.
 	stops atomic.Bool
 	// stopsSent counts the heartbeats that have announced the planned stop, whether they succeeded or failed. The
 	// method leave waits briefly until the count reaches the number of controllers. Without that wait, a controller
@@ -235,10 +243,12 @@ func (f *failover) open(
 	return nil
 }
 
-// saveReopening saves in config/replica.json why the broker was closed and opened again within its running process. A
-// crash then cannot make the broker forget these parts of e:
-//   - the offset at which to truncate the log, if e asks for a truncation,
-//   - why messages may have been lost, if e reports a possible loss. An example is a damaged log.
+// saveReopening writes two facts from e to config/replica.json, so that they survive a crash:
+//   - the offset at which the log must be truncated, if e asks for a truncation,
+//   - the reason why messages may have been lost, such as a damaged log, if e has such a reason.
+//
+// The error e has made the broker restart within the same process. saveReopening is called during that restart, before
+// the store is opened and the log is truncated.
 func (f *failover) saveReopening(e *ReopenError) error {
 	change := func(s *replication.Saved) {
 		s.Suspect = cmp.Or(e.suspect, s.Suspect)
@@ -313,10 +323,11 @@ func (f *failover) start() error {
 	return nil
 }
 
-// closed records in config/replica.json that the store was closed cleanly, so all confirmed messages are on disk.
+// closed is called after the store was closed cleanly. It notes in config/replica.json that all confirmed messages are
+// on disk.
 //
 // With ASYNC_FLUSH, a broker confirms messages that are only in memory, and a reboot of the machine can lose them. If
-// the broker starts after a reboot and finds no record of a clean close, it assumes that it has lost messages.
+// the broker starts after a reboot and does not find this note, it assumes that it has lost messages.
 func (f *failover) closed() error {
 	return f.identity.Save(func(s *replication.Saved) { s.Memory = false })
 }
@@ -392,11 +403,11 @@ func (f *failover) masterAddr() string {
 // the case if this broker is the former master and is still in the in-sync set. The result is false if the broker is
 // about to stop.
 //
-// While the result is true, this broker should not forward a client's send to the new master, because the client would
-// never get the response:
-//  1. The new master does not respond until this broker has copied the message.
-//  2. To start copying, this broker must close and open again.
-//  3. Closing the broker closes the client's connection, before the response has arrived.
+// A broker that is not the master normally forwards its clients' sends to the master. It must not do so while the
+// result is true, because the client would get no response:
+//  1. The new master responds only after this broker has copied the message.
+//  2. A former master starts copying only after an internal restart, because its log may have to be truncated.
+//  3. That restart closes the client's connection, before the response has arrived.
 func (f *failover) delaysMaster() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -538,15 +549,12 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	if err := f.state.CatchUp(); err != nil {
 		return nil, err
 	}
-	// Do not become the master if this broker's tables (topics, offsets and so on) are incomplete. Unapplied returns an
-	// error in that case, for example if the broker has failed to apply a topic change from its log. The other brokers
-	// copy the master's tables, so the whole group would lose that change.
+	// Do not become the master if this broker's tables (topics, offsets and so on) lack a change. The slaves would copy
+	// these tables, and the whole group would lose the change.
 	//
-	// There is one exception. A broker can warn the controllers of missing data when it registers (f.suspect). If they
-	// elect it anyway, for example because an operator forces them to, it accepts the role.
-	//
-	// The exception ends once the broker has copied all tables from a master (WasComplete). If the tables become
-	// incomplete after that, it is a new loss, of which the controllers were not warned.
+	// The exception is a loss that the controllers have accepted: this broker warned them of missing data (f.suspect),
+	// and was still elected, for example because an operator forced it. If the tables have been complete since that
+	// warning (WasComplete), the loss is a new one, and the exception does not apply.
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}
@@ -610,8 +618,8 @@ func (f *failover) unready() string {
 // store.Group.Refusal).
 func (f *failover) refusalOfGroup() error {
 	if f.mirroring.Load() {
-		// This broker belongs to a mirror, which only copies another cluster. It is normal that it stores no messages
-		// from clients. Return nil, so that the metric goddard_store_writable does not show a fault.
+		// A broker in a mirror (a standby cluster) is not expected to store messages from clients. Return nil, because
+		// an error would make the metric goddard_store_writable report this healthy broker as unwritable.
 		return nil
 	}
 	select {

@@ -21,8 +21,8 @@ import (
 //     needs an epoch, because after an election, brokers compare epochs to find the common part of their logs.
 //  4. The broker registers with the mirror's controllers, and takes part in elections like any other (failover.go).
 
-// attachMirror passes the broker's open store to Deps.Mirror, which later copies the source cluster's messages into
-// that store. It does nothing if the broker has never been part of a mirror.
+// attachMirror prepares this broker for its work in a mirror, a standby cluster that copies another cluster's messages.
+// It passes the open store to Deps.Mirror, which later writes the copied messages into that store.
 func (f *failover) attachMirror() {
 	if m := f.d.Mirror; m != nil {
 		m.Attach(mirror.Member{
@@ -34,8 +34,9 @@ func (f *failover) attachMirror() {
 	}
 }
 
-// runMirror copies a broker group of another cluster, if this broker belongs to a mirror of that cluster. It blocks
-// until the mirror is promoted (takes over from that cluster), or until ctx ends.
+// runMirror continuously copies messages from another cluster into this broker's store. It does so only if this broker
+// belongs to a mirror, which is a standby cluster. It blocks until the mirror takes over from the other cluster, or
+// until ctx ends.
 func (f *failover) runMirror(ctx context.Context) error {
 	if !f.mirroring.Load() {
 		return nil
@@ -49,22 +50,23 @@ func (f *failover) runMirror(ctx context.Context) error {
 	return f.epochs.Begin(replication.Epoch{Number: protocol.MirrorEpoch})
 }
 
-// endsInMirror reports whether this broker's log holds only what it has copied from another cluster as a mirror, and
-// that copying has ended. A newly elected master calls it to learn whether it is the first master after the mirror's
-// promotion. The first master has extra work to do (mirror.Follower.Lead).
+// endsInMirror reports whether this broker's cluster is a former mirror, and the broker group has had no master yet. A
+// mirror is a standby cluster that copies another cluster until it takes over. The first master after the takeover has
+// extra work to do (mirror.Follower.Lead).
 //
-// The result comes from the log's list of epochs, in which each epoch is the term of one master:
+// The result comes from the log's list of epochs. An epoch is normally the term of one master.
 //  1. While the mirror copies, the list is empty. The result is false.
-//  2. The promotion adds protocol.MirrorEpoch, an epoch that covers all copied messages. The result is true.
+//  2. The takeover adds protocol.MirrorEpoch, a special epoch for all copied messages. The result is true.
 //  3. The first elected master adds its own epoch. From then on, the result is false.
 func (f *failover) endsInMirror() bool {
 	all := f.epochs.All()
 	return f.d.Mirror != nil && len(all) == 1 && all[0].Number == protocol.MirrorEpoch
 }
 
-// describeMirror sets the broker id with which a broker of a mirror registers at the name servers. One broker of each
-// group uses the master's id, although a mirror has no real master. Otherwise admin tools could not work with the
-// mirror, because they send their requests only to masters.
+// describeMirror sets the broker id that this broker reports to the name servers while it belongs to a mirror.
+//
+// A mirror is a standby cluster. Its brokers only copy another cluster, so they elect no master. But admin tools send
+// their requests only to masters. One broker of each group therefore reports the id of a master.
 func (f *failover) describeMirror(b *registration.Broker) {
 	b.ID = f.d.Mirror.Standing().BrokerID
 	if b.ID == protocol.MasterID {
@@ -86,8 +88,8 @@ func (m *member) mirrorPhase() string {
 	return m.d.Mirror.Phase()
 }
 
-// askSource forwards a request from this mirror to its source, the broker whose data it copies. It does not retry. If
-// the error wraps remoting.ErrNotSent, the source has not executed the request.
+// askSource forwards a request from this broker, which belongs to a mirror (a standby cluster), to the broker whose
+// data it copies. It does not retry. If the error wraps remoting.ErrNotSent, that broker has not executed the request.
 func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remoting.Command, error) {
 	remote, addr := f.d.Mirror.Remote(), f.d.Mirror.SourceAddr()
 	if remote == nil || addr == "" {
@@ -100,12 +102,11 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// The incoming request comes from one of the mirror's own servers, because its caller has presented the cluster
-		// key (HasKey in the condition above). That server, for example the gRPC endpoint, has already checked the
-		// rights of its client. Only for such a caller is it safe to sign req with the mirror's credentials for the
-		// source cluster.
+		// Clear the remark, so that remote.Client signs req (see router.Signer). The other cluster then executes req
+		// with the rights of this cluster's account there.
 		//
-		// remote.Client does not sign a request whose remark is ForwardedMark (see router.Signer), so clear the remark.
+		// That is safe only for a request from one of this cluster's own servers, which HasKey indicates. Such a
+		// server, for example the gRPC endpoint, has already checked the rights of the user.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

@@ -85,11 +85,11 @@ type Deps struct {
 	State      *state.State
 	Inventory  *inventory.Inventory
 	Background *background.Group
-	// Isolated wakes all pulls that wait for messages. The broker then refuses these pulls, which makes their consumers
-	// look up the master again.
+	// Isolated is a callback that Role calls repeatedly while this master is cut off from the cluster. Another broker
+	// may already be the new master, so consumers should not wait for messages here.
 	//
-	// Role calls it repeatedly while this master is cut off from the cluster. Another broker may have been elected by
-	// then, and new messages would arrive there.
+	// The callback must wake all waiting pulls. The broker then refuses these pulls, which makes their consumers look
+	// up the master again.
 	Isolated func()
 	// Subscription returns a client's subscription to a topic. The client is identified by the id of its connection.
 	// The result is nil if the broker knows no such subscription, or if the consumer group must not read the topic.
@@ -263,8 +263,10 @@ func (r *Role) Start() error { return r.mode.start() }
 // the broker reports a possible loss. The controllers then avoid electing it.
 func (r *Role) Closed() error { return r.mode.closed() }
 
-// Run runs the tasks that depend on the role, and registers the broker with the name servers, until ctx ends. The error
-// is a *ReopenError if the broker has to be opened again.
+// Run runs the tasks that depend on the role, and registers the broker with the name servers, until ctx ends.
+//
+// Run returns a *ReopenError if the broker needs a restart, for example because another broker has replaced it as the
+// master. The caller must then close the broker and open it again, within the same process.
 func (r *Role) Run(ctx context.Context) error {
 	return background.RunAll(ctx, r.mode.run, func(ctx context.Context) error {
 		if r.mirroring.Load() {
@@ -422,22 +424,16 @@ func (r *Role) HandedOver() bool { return r.handedOver.Load() }
 //   - After HandOver, the master accepts messages again.
 func (r *Role) Leave() { r.mode.leave() }
 
-// ReopenError is returned by Role.Run if the broker must be closed and opened again, for example to truncate its commit
-// log.
+// ReopenError is returned by Role.Run if the broker needs a restart, for example to truncate its commit log. The
+// process keeps running: the caller closes the broker and opens it again. This is called reopening.
 type ReopenError struct {
 	Reason string
-	// UseEdits tells the reopened broker to load state files, such as topics.json, that an operator has edited.
+	// UseEdits is true if the broker restarts in order to load state files, such as topics.json, that an operator has
+	// edited. See inventory.Options.UseEdits.
 	//
-	// One broker alone cannot tell an edit from damage, so it asks the other brokers of its group:
-	//  1. An operator stops the brokers of a group, and edits topics.json on each of them. The edits may differ.
-	//  2. Each broker notices at its start that the file has changed. For now it uses the old content, from its second
-	//     copy of the file.
-	//  3. The broker asks the others whether their topics.json has changed too. Some may be down and not answer.
-	//  4. If any broker answers no, the edit is rejected.
-	//  5. If all answers are yes, the broker counts them, and adds one for itself. If that is a majority of the group,
-	//     it closes and opens again with UseEdits.
-	//
-	// See inventory.Options.UseEdits.
+	// A changed file may also be damaged, so the broker first asks the other brokers of its group
+	// (failover.decideEdits). It accepts the change if a majority of the group has changed that file, and no broker
+	// reports it as unchanged. The contents are not compared, so each broker loads its own edit.
 	UseEdits bool
 	// truncate is true if the commit log has to be truncated.
 	truncate bool

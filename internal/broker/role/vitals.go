@@ -161,9 +161,9 @@ func (v *vitals) setAdvice(a protocol.HealthAdvice) {
 	v.advised = time.Now()
 }
 
-// currentAdvice returns the controllers' latest advice on the health of the group's brokers. The second result holds
-// the ids of the brokers to keep out of the in-sync set. Both results are empty if there is no advice, or if the advice
-// is older than adviceLifetime.
+// currentAdvice returns what the controllers have most recently advised this broker to do, for example to give up the
+// master role urgently. The second result holds the ids of the slow brokers that the master should keep out of the
+// in-sync set. Both results are empty if there is no advice, or if the advice is older than adviceLifetime.
 func (v *vitals) currentAdvice() (advice protocol.HealthAdvice, avoided []int64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

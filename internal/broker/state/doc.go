@@ -2,8 +2,8 @@
 // Copyright The Goddard Authors
 
 // Package state keeps a broker's state, such as its topics and consumer offsets, the same at all brokers of a replica
-// group. Other packages own the data, and register callbacks here to copy, save and delete it. Messages are not part of
-// this state: package replication copies them with the commit log.
+// group. Other packages own the data, and register callbacks here to copy, save and delete it. The commit log is not
+// part of this state: package replication copies it.
 //
 // The package uses these terms:
 //   - A table is one stateful part of a broker, described by the type Table. Examples are the topics, the consumer
@@ -16,36 +16,40 @@
 // # The contract
 //
 // To add a table, fill in a Table and pass it to State.Add. Copies, backups and the other operations of State then
-// include the new table automatically. Use the questions below as a checklist. The names in parentheses are the fields
-// of Table that answer each question, and are documented there.
+// include the new table automatically. Use the questions below as a checklist. After each question come the fields of
+// Table that answer it. All of these fields are optional, and the type Table documents them.
 //
 // Files:
-//   - How is the table saved, backed up and restored (Files, Open, Flush, Backup, Close)? See State.Backup.
-//   - What happens if the broker starts and the table's file is lost (Derived, Rebuild, SavedAtOnce)? See
+//   - How is the table saved, backed up and restored? Set Files, Open, Flush, Backup and Close. See State.Backup.
+//   - What happens if the broker starts and the table's file is lost? Set Derived, Rebuild or SavedAtOnce. See
 //     State.Unapplied and State.Lead.
 //
 // Replication and failover:
-//   - How does a slave copy the table (Kind, Page, Restore, Apply, CaughtUp)? See State.Follow.
-//   - What does the table do at a slave (Follow), and when that slave gets another master (Cut)?
-//   - Does a slave have the whole table, so that the slave may be elected (Incomplete)? See State.Unapplied.
-//   - Would a planned change of the master lose any of the table's data (Lacks, Compare)? See State.Lacks and
+//   - How does a slave copy the table? Set Kind, Page, Restore, Apply and CaughtUp. See State.Follow.
+//   - Does the table have a background task at a slave? Set Follow.
+//   - Must the table react when a slave gets another master? Set Cut.
+//   - Can a slave lack a part of the table, so that the slave must not be elected? Set Incomplete. See State.Unapplied.
+//   - Could a planned change of the master lose any of the table's data? Set Lacks or Compare. See State.Lacks and
 //     State.Compare.
-//   - What does the table do when the broker becomes the master (Lead), and from then on (Run)? See State.Lead.
+//   - Must the table be prepared when the broker becomes the master? Set Lead. See State.Lead.
+//   - Does the table have a background task at the master? Set Run.
 //
 // Some tables track messages in the log, such as timed messages that wait for delivery. For these tables:
-//   - What does the table do when a message becomes readable (Arrived)?
-//   - Which log files must retention keep for the table (Needs, FreesSpace)? What happens after retention has removed
-//     messages (Expired, Cleaned)? See ForStore.
-//   - Can the waiting messages move to the end of the log, to free an old log file (Waiting, Move)? See ForStore.Free.
-//   - How many messages must still be delivered before the broker group is drained or removed (Pending)? See
+//   - Must the table react when a message becomes readable? Set Arrived.
+//   - Which log files must retention keep for the table? Set Needs and FreesSpace. See ForStore.
+//   - Must the table react after retention has removed messages? Set Expired and Cleaned.
+//   - Can the waiting messages move to the end of the log, to free an old log file? Set Waiting and Move. See
+//     ForStore.Free.
+//   - How many messages must still be delivered before the broker group is drained or removed? Set Pending. See
 //     State.Pending.
 //
 // Deletions:
-//   - What must be removed with a topic or a consumer group (Dependents, RemoveTopic, RemoveGroup)? See
+//   - What must be removed with a topic or a consumer group? Set Dependents, RemoveTopic and RemoveGroup. See
 //     State.RemoveTopics and State.RemoveGroup.
-//   - How does the table drop only a topic's messages below a given log offset (RemoveBefore)? A master may learn late
-//     that the topic "orders" was deleted and created again. Messages from that offset on may belong to the new
-//     "orders", so they must stay. See State.RemoveBefore.
+//   - Does the table keep its own copies of messages, as the table of compacted topics does? Set RemoveBefore, which
+//     removes only a topic's older messages. For example, "orders" is deleted and created again while a network failure
+//     cuts the master off from the controllers. When the master learns of the deletion, its newer messages may belong
+//     to the new "orders", so they must stay. See State.RemoveBefore.
 //
 // The order of the calls of State.Add matters. If table B depends on table A, add A first. A is then copied before B,
 // and closed before B. When the broker becomes the master, A is also prepared before B.

@@ -6,10 +6,11 @@
 //
 // # Terms
 //
-//   - A subgroup consists of some consumers of one consumer group. The broker keeps their offsets and POP leases under
-//     the subgroup's name, as if the subgroup were a separate consumer group.
-//   - A POP lease records that a message was delivered by POP and is not acknowledged yet.
-//   - The base of a subgroup is the consumer group of which the subgroup is a part.
+// A subgroup consists of some consumers of one consumer group, which is called its base. The broker stores the
+// subgroup's offsets and POP leases as if it were a separate consumer group. A POP lease records that a message was
+// delivered by POP and is not acknowledged yet.
+//
+// There are two kinds of subgroups:
 //   - A consumer lane is a subgroup that receives some of its consumer group's messages, for example to try out a new
 //     version of a service. It has its own retry topics.
 //   - A broadcast member is a subgroup for a single consumer. It is used in consumer groups in which every consumer
@@ -24,8 +25,8 @@
 // Table.Get and Table.Of look up subgroups. They take no lock and do not allocate, so each request may call them.
 //
 // To create or replace subgroups, call Table.Put on the master:
-//   - The call blocks until the change is on disk and the replicas have it. It writes to the log and to the table's
-//     file. So call it when a consumer joins or leaves, and not for each request.
+//   - The call writes the change to the commit log and to the table's file. It blocks until the change is on disk and
+//     the replicas have it. So call it when a consumer joins or leaves, and not for each request.
 //   - The call fails until the upgrade from a release without subgroups is finished, because that release could not
 //     read them after a rollback. The error tells the operator what to do.
 //   - Subgroup.Start is the commit log offset at which the subgroup's messages begin. The subgroup skips earlier
@@ -36,9 +37,8 @@
 //
 // To delete a subgroup with its offsets, leases and retry topics, call Table.Remove:
 //   - If a crash or a failover interrupts the removal, the next master finishes it.
-//   - After a failover, a subgroup seems unused until its consumers have found the new master. Do not remove it during
-//     that time. For example, package broadcast removes a member that has been unused for a certain time. A new master
-//     counts that time from zero again.
+//   - Do not remove a subgroup only because it has no consumers right after a failover. They may not have found the new
+//     master yet. Package broadcast therefore restarts the expiry timeout of each broadcast member at a new master.
 //   - Deleting a consumer group also removes its broadcast members.
 //
 // A broadcast member has no settings of its own, and no entry in the table of consumer groups. Use the settings of the

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package takeover checks whether a replica or a mirror has all the messages of its master. The check runs before a
-// planned switch makes the replica or mirror the new master. A mirror is a broker that copies a master in another
-// cluster.
+// Package takeover checks whether a broker has all the messages of the master that it copies. The check runs before a
+// planned switch, in which the broker replaces that master. The broker is either a slave, or belongs to a mirror (a
+// standby cluster).
 //
-// The caller of the check is state.State.Compare. That method goes through all registered values of the type
-// state.Table, and calls the function in their field Compare. So this package wraps its check in a state.Table,
-// although it has no data to store. Queues.Table returns that wrapper.
+// The type Queues implements the check, by comparing the offset ranges of the queues at the two brokers.
+//
+// Package state runs this check together with others. It accepts a check only as part of a state.Table, so the method
+// Queues.Table wraps the check in a table that has no data.
 //
 // The master may be a Java broker or run an earlier release of Goddard. The check sends only requests that these
 // brokers also serve.

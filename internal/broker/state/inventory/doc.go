@@ -12,14 +12,16 @@
 // The checksum shows which of the two copies is intact, so either copy can repair the other. The state files themselves
 // keep RocketMQ's format.
 //
-// The type Inventory wraps the file system, and the broker writes its state files through it. When the broker replaces
-// topics.json, for example, Inventory also updates that file's duplicate and checksum. This takes three steps. The
-// right column shows which content of topics.json counts as intact if the broker crashes after the step:
+// The type Inventory wraps the file system, and the broker writes its state files through it. So Inventory can keep
+// each file's duplicate and checksum up to date. For example, topics.json is replaced in these steps, and each step is
+// synced to disk:
+//  1. The broker writes the new content to topics.json.tmp.
+//  2. In the file "inventory", Inventory replaces the checksum of topics.json with the word "changing".
+//  3. The file topics.json.tmp is renamed to topics.json.
+//  4. Inventory writes the duplicate and the new checksum.
 //
-//	step                                                       accepted after a crash
-//	replace the checksum in "inventory" with "changing", sync  any content
-//	rename the new file to topics.json, sync its directory     any content
-//	write the duplicate and the new checksum, sync             only the new content
+// After a crash between steps 2 and 4, topics.json may have the old or the new content, and neither is damage. So a
+// file that is marked as "changing" is accepted with any content.
 //
 // The file "inventory" can itself be damaged. If the checksum of a state file is missing or unreadable there, the state
 // file is accepted with any content. So damage to the inventory cannot make an intact state file unusable.
