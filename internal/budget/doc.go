@@ -3,13 +3,14 @@
 
 // Package budget limits the memory use of a server. When memory is short, the clients that use the most have to wait.
 //
-// A [Budget] limits the memory of the whole process, for example to 600 MiB. One sixth of that, here 100 MiB, is for
-// requests and responses in progress. This amount is called the capacity. Caches and tables get their own fixed shares
-// of the limit, see [Part].
+// A [Budget] limits the memory of the whole process. For example, a limit of 600 MiB includes:
+//   - 100 MiB (one sixth) for requests and responses in progress. This amount is called the capacity.
+//   - Another 25 MiB that keep essential traffic working when the capacity is used up: the emergency reserve.
+//   - Fixed shares for caches and tables, see [Part].
 //
-// Each connection has an [Account], and each request or response has a [Reservation] in that account. Before code reads
-// a request or stored messages into memory, it reserves the bytes that they need. It releases these bytes when the peer
-// has received the response.
+// Code must ask the budget for memory before it reads a request or stored messages. It gives the memory back when the
+// peer has received the response. A [Reservation] counts the bytes of one request or response, and an [Account] counts
+// the bytes of one connection.
 //
 // # Rules
 //
@@ -20,9 +21,9 @@
 // queuing). For example, if owner A waits for 10 MiB and only 2 MiB are free, a new request of owner B must join the
 // queue too. The queue may serve B first if B's request is small, but A still gets its turn.
 //
-// When the capacity is used up, a small amount of extra memory, called the reserve, keeps essential traffic working:
-//   - Heartbeats, acknowledgements and similar requests may use all of the reserve, through Account.TryControl.
-//   - Connections that hold at most 64 KiB each (SmallBytes) may together use half of the reserve, without waiting.
+// Two kinds of traffic may use the emergency reserve:
+//   - Heartbeats, acknowledgements and similar requests may use all of it, through Account.TryControl.
+//   - Connections that hold at most 64 KiB each (SmallBytes) may together use half of it, without waiting.
 //
 // While memory is short, the budget frees memory by closing stalled connections, beginning with the one that holds the
 // most. A connection is stalled if it holds memory, but its peer has sent or received almost nothing for StallTime.

@@ -57,12 +57,12 @@ type Setting struct {
 type Layer struct {
 	Source   Source
 	Settings []Setting
-	// Only, if not nil, points to the one Config struct that gets the values in the field Settings. If the field is
-	// nil, all Config structs get them.
+	// The field Only restricts this layer to one Config struct, to which it points. With Only == nil, the layer applies
+	// to all Config structs.
 	//
 	// The chosen struct gets even the keys that it normally ignores (Target.Except). For example, a name server in a
-	// broker's process normally ignores listenPort, because that is the broker's port. To set the name server's own
-	// listenPort, let the field Only point to the name server's Config struct.
+	// broker's process ignores listenPort, because that is the broker's port. A layer that is restricted to the name
+	// server's Config struct can still set the name server's own listenPort.
 	Only any
 	// Warnings describe problems in the file or other source from which the settings were read, such as a key that
 	// occurs twice.
@@ -149,14 +149,13 @@ func (l *Loaded) Lay(layers ...Layer) error {
 		}
 		for _, s := range layer.Settings {
 			hasField, processWide, err := l.applySetting(layer, s)
-			// If the setting turns on a safety feature that Goddard lacks, such as DLedger, add it to l.unsupported. A
-			// server must not silently run without such a feature. So it refuses to start, unless the operator accepts
-			// the risk, for example with --ignore-setting.
+			// trackUnsupported notes a setting that asks for a safety feature that Goddard lacks, such as DLedger. The
+			// server then refuses to start, unless the operator accepts the risk, for example with --ignore-setting.
 			//
-			// Skip this check in two cases:
-			//   - The setting comes from an admin request. A request must not make the next start fail.
-			//   - applySetting has just applied the setting to the whole process (processWide), as it does with TLS
-			//     options. Such a setting is in effect.
+			// Two kinds of settings must never prevent a start in this way, so trackUnsupported is not called for them:
+			//   - Settings that an admin request has changed while the server was running.
+			//   - Settings of the whole process (processWide), such as TLS options. Goddard supports these, and
+			//     applySetting has just applied them.
 			isSafetyKey := layer.Source != FromRequest && !processWide && l.trackUnsupported(layer.Source, s)
 			if err == nil && !isSafetyKey && !hasField && !l.warned[s.Key] {
 				l.warned[s.Key] = true
@@ -176,9 +175,9 @@ func (l *Loaded) Lay(layers ...Layer) error {
 	return errors.Join(faults...)
 }
 
-// trackUnsupported remembers the settings that turn on a safety or security feature that Goddard lacks, such as
-// RocketMQ's DLedger. It keeps them in l.unsupported, so that the server can refuse to start without the feature. If a
-// later setting turns the feature off again, the entry is removed.
+// trackUnsupported adds s to l.unsupported if s turns on a safety or security feature that Goddard lacks, such as
+// RocketMQ's DLedger. The server can then report an error, instead of silently ignoring the setting. If s turns such a
+// feature off, trackUnsupported removes any earlier entry for it.
 //
 // The result is true if the key of the setting belongs to one of these features, whether the value is on or off.
 func (l *Loaded) trackUnsupported(source Source, s Setting) bool {
@@ -283,11 +282,11 @@ func (l *Loaded) validate() []error {
 	return faults
 }
 
-// discard resets the setting that "at" identifies to its default, if one of the validation errors in faults mentions
-// that setting. It then adds a warning. It returns the validation errors that remain, or nil.
+// discard replaces an invalid value with the default, and adds a warning. RocketMQ starts despite certain invalid
+// values in a configuration file, such as a wrong deleteWhen, and Goddard must start too.
 //
-// This lets Goddard start despite certain invalid values in a configuration file that RocketMQ tolerates too, such as
-// a wrong deleteWhen.
+// The parameter "at" identifies the setting, and faults holds the validation errors. If none of the errors mentions the
+// setting, discard changes nothing. It returns the errors that remain, or nil.
 func (l *Loaded) discard(at place, faults error) error {
 	for fault := range strings.Lines(faults.Error()) {
 		if !strings.Contains(fault, at.key) {

@@ -36,16 +36,16 @@ type names struct {
 	// ToTopic is true if the operation resends dead letters to their original topics.
 	ToTopic bool `json:"toTopic"`
 
-	// everyTopic is the topic name to use in the access check if an operation is not limited to one topic. An example
-	// is a lookup by offset message id. Normally everyTopic is "", which requires the right to all topics of the
-	// cluster.
+	// everyTopic says on which topics the user needs a right if an operation can reach any topic, such as a lookup by
+	// offset message id. It has one of two forms:
+	//   - "" means all topics of the cluster. This is the normal value.
+	//   - A prefix such as "test%" means all topics of the namespace "test". It is used for a user who is confined to
+	//     that namespace, whose ACL entry allows all names that begin with "test%".
 	//
-	// A user who is confined to the namespace "test" lacks that right, but has an ACL entry for all names that begin
-	// with "test%". For this user, everyTopic is "test%", because that name matches the entry. There are two
-	// exceptions, in which it is "" for this user too:
+	// In two cases, even a confined user needs the right on all topics of the cluster, and is refused without it:
 	//   - The operation resends messages to their original topics, which may be in other namespaces.
-	//   - The user has a "deny" ACL entry that might cover a topic in the namespace, such as "test%secret". A check of
-	//     the name "test%" would overlook that entry.
+	//   - The user has a "deny" ACL entry that might cover a topic in the namespace, such as "test%secret". Checking
+	//     only the name "test%" would overlook that entry.
 	everyTopic string
 	confinedTo string // the namespace to which the user is confined, or ""
 }

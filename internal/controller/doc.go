@@ -69,8 +69,8 @@
 //
 //   - The controllers detect a broker that runs on an old copy of its data (State.register). At each start, a broker
 //     adds a random string to a list that it saves with its data. It sends the list when it registers. If the list
-//     lacks the string of the previous registration, the data is an old copy. Reason for random strings: a counter of
-//     starts would not do, because a restored broker could reach the expected count just by starting again.
+//     lacks the string of the previous registration, the data is an old copy. Reason for random strings: counting the
+//     starts is not enough, because a restored broker could reach the expected count just by starting again.
 //   - A broker sends its cluster's id with its requests, and forwarder.ofThisCluster refuses the id of another cluster.
 //     Reason: otherwise a controller that was started with another cluster's data directory could tell the broker to
 //     follow the wrong master.
@@ -84,9 +84,9 @@
 //   - If a master asks to remove all its followers, the controllers normally remove only those that have failed
 //     (registry.proposeSet, Liveness.Keep). The response tells the master which brokers are in the set. Reason: new
 //     messages should get a second copy.
-//   - Even if all followers stay in the set, the controllers accept that request and increase the set's version.
-//     Reason: the new version makes all duplicates of the request out of date. Otherwise a delayed duplicate could
-//     arrive later and remove the followers without the master's knowledge.
+//   - If a master asks to remove all its followers and none has failed, the set keeps its members, but still gets a new
+//     version. Reason: the network may deliver the same request again later. Without the new version, that duplicate
+//     could remove the followers while the master believes that they are still in the set.
 //
 // These decisions concern the election of masters:
 //

@@ -72,11 +72,11 @@ type State struct {
 	// A new cluster normally has the newest format from the start. But it starts with 0 if it is a mirror of another
 	// cluster, or if one of its first servers already has messages or runs an older version.
 	Format int `json:"dataFormat,omitempty"`
-	// RefuseFormat4 makes old versions of Goddard fail when they load this state. It stops the versions that lack the
-	// field Format, and so know only the data formats up to 4. It is set whenever Format is set.
+	// RefuseFormat4 keeps old releases of Goddard, which know only the data formats up to 4, from loading this state.
+	// These releases do not have the field Format. Whenever Format is set, RefuseFormat4 is set too.
 	//
-	// The JSON key causes the failure. Go's JSON decoder ignores case, so an old version mistakes "DefaultGroup" for
-	// its own key "defaultGroup". It expects a string, finds a number, and fails.
+	// The JSON key makes the loading fail. Go's JSON decoder ignores case, so an old release mistakes "DefaultGroup"
+	// for its own key "defaultGroup". It expects a string, finds a number, and fails.
 	RefuseFormat4 int `json:"DefaultGroup,omitempty"`
 }
 
@@ -108,9 +108,12 @@ type Group struct {
 	//
 	// The field Holders does the same for several servers, but earlier releases read only Origin.
 	Origin string `json:"origin,omitempty"`
-	// Holders lists the ids of the servers that already had messages of this broker group when the cluster was created.
-	// For example, they may have been standalone servers before. The group's first election waits until the brokers of
-	// these servers have registered, so that their messages are not overlooked.
+	// Holders lists the ids of the servers (Goddard processes) that brought messages of this broker group into the
+	// cluster when it was created. For example, a server ran broker-a alone, and then formed a cluster with two empty
+	// servers.
+	//
+	// The group's first election waits until a broker has registered from each listed server. Otherwise an empty broker
+	// could register first and become the master.
 	Holders []string `json:"holders,omitempty"`
 }
 
@@ -127,11 +130,11 @@ type Replica struct {
 	// Server is the id of the server on which the broker runs, written in base 36, or "" if that is unknown. A server
 	// with a controller uses the controller's id (Node.ID). A server without a controller uses a random number.
 	Server string `json:"server"`
-	// Suspect is the reason why the broker may have lost messages, or "" if there is none. A broker with such a reason
-	// is not normally elected.
+	// Suspect is the reason why the broker may have lost messages, or "" if there is none. It normally prevents the
+	// broker's election as master.
 	//
-	// clearSuspects clears the field when the broker is outside the in-sync set. The broker cannot be elected then
-	// anyway, and it must copy all missing messages before it rejoins the set.
+	// Only a member of the in-sync set needs this mark, so clearSuspects removes it from all other brokers. That is
+	// safe: normally only members are elected, and a broker must copy all missing messages before it joins the set.
 	Suspect string `json:"suspect"`
 	// Epoch is the newest epoch that the broker had on its disk when it registered.
 	Epoch int32 `json:"epoch"`
@@ -140,16 +143,17 @@ type Replica struct {
 	// Lease is true if the broker, as master, needs a lease: a permission from the controllers to acknowledge messages
 	// for a limited time. Brokers that run with allAckInSyncStateSet=false need a lease.
 	Lease bool `json:"lease"`
-	// Since is an epoch number. The broker may be the master only in higher epochs, so it cannot resume an epoch after
-	// it has lost messages. For example, the value 5 prevents this sequence:
+	// Since keeps a broker that has lost messages from continuing as the master. It holds an epoch, which is the number
+	// of an election in the group. The broker may be the master only in higher epochs. For example, the value 5
+	// prevents this sequence:
 	//  1. The broker is the master of epoch 5, and writes a message at offset 100. A follower copies it.
 	//  2. The broker loses that message, but continues as the master of epoch 5.
 	//  3. It writes another message at offset 100. The two logs now differ, although epoch and offset are the same.
 	//
-	// The field is set to the group's present epoch in two cases:
-	//   - The broker is added to the group. It could be a former member that has lost its disk.
-	//   - The broker has reported a possible loss of messages (Replica.Suspect), and clearSuspects clears that report.
-	//     The broker's log may still be incomplete at that time.
+	// The field is set to the present epoch when the broker is added to the group, because it could be a former master
+	// that has lost its disk. The field is also set when clearSuspects removes the mark "may have lost messages"
+	// (Suspect) from the broker. Removing the mark does not bring the messages back, so the broker still needs this
+	// limit.
 	Since int32 `json:"since"`
 }
 
@@ -162,12 +166,16 @@ type Node struct {
 	NameServer bool `json:"nameServer"`
 }
 
-// MaxGroups is the highest allowed value of State.GroupCount, the number of broker groups in a cluster in which every
-// server runs every group.
+// MaxGroups is the highest allowed value of State.GroupCount. That field says how many broker groups each server runs.
+// For example, with the value 2, each server runs one broker of broker-a and one of broker-b. The limit does not apply
+// to a cluster that assigns each group to only some of its servers (State.Placement).
 const MaxGroups = 16
 
-// ServerGroups returns the names of the broker groups that every server runs if State.Placement is nil. The list begins
-// with State.DefaultGroup. Usually the names are broker-a, broker-b, broker-c and so on.
+// ServerGroups returns the names of the broker groups that a server runs, usually broker-a, broker-b and so on. The
+// first is State.DefaultGroup. Every server of the cluster runs one broker of each of these groups.
+//
+// A cluster can instead assign each group to only some of its servers. In that case, use State.Placement to find out
+// which groups a server runs.
 func (s *State) ServerGroups() []string {
 	return s.groupNames(max(s.GroupCount, s.Mirror.count(), 1))
 }
@@ -187,7 +195,7 @@ func (s *State) setNode(n Node) {
 //
 // removeNode also deletes the server from Group.Origin and Group.Holders, so that no broker group waits forever for it.
 // These fields name the servers that already had messages when the cluster was created, such as former standalone
-// servers. A group's first election waits until the brokers of these servers have registered.
+// servers. A group's first election waits until a broker has registered from each of these servers.
 func (s *State) removeNode(id uint64) {
 	s.Nodes = slices.DeleteFunc(s.Nodes, func(n Node) bool { return n.ID == id })
 	for _, g := range s.Groups {
@@ -396,8 +404,8 @@ type Register struct {
 	// Server is the id of the server on which the broker runs, written in base 36, or "" if that is unknown. A server
 	// with a controller uses the controller's id (Node.ID). A server without a controller uses a random number.
 	Server string
-	// Groups is the number of broker groups that the broker's server is configured to run. If that server belongs to
-	// the cluster, State.GroupCount is raised to at least this number.
+	// Groups is the number of broker groups that the broker's process is configured to run. State.GroupCount is raised
+	// to this number, but only if that process also runs one of the cluster's controllers.
 	Groups int
 	Lease  bool
 }
@@ -447,15 +455,15 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	case r.Instance == e.Instance: // This process is already registered, and has only repeated its request.
 		return g, r, nil
 	case r.Registration > 0 && !slices.Contains(e.Previous, r.Instance):
-		// The sender does not know about this broker's latest registration. Refuse the request and change nothing.
+		// Refuse the request, because it comes from an old state of the broker.
 		//
-		// At each start, a broker saves a new random id in its store. Suppose that it has registered with the id "A",
-		// and after a restart with "B" (r.Instance). The next start must list "B" among its earlier ids (e.Previous).
-		// If "B" is missing, there are two possible causes:
-		//   - The broker runs on a copy or an old backup of its store. It finds "B" in the response, and adds "B" to
-		//     its list. It then registers again, and reports that it may have lost messages.
-		//   - The request comes from an earlier start, such as "A", and the network delayed it. Accepting it would
-		//     overwrite the registration of "B", which runs now.
+		// At each start, a broker saves a new random id in its store. Suppose that it has registered with "A", and
+		// after a restart with "B" (r.Instance). Its next request must list "B" in e.Previous. This one does not, for
+		// one of two reasons:
+		//   - The request is from the start "A", and the network delayed it. It must not overwrite "B".
+		//   - The broker runs on a copy or an old backup of its store. If the process "B" is no longer alive, the
+		//     response names "B", so that the broker can list it and try again. That is safe because the broker then
+		//     also reports that it may have lost messages, which normally prevents its election.
 		return g, r, protocol.Errorf(protocol.ControllerBrokerIDInvalid, "broker %d has an old copy of its data", r.ID)
 	}
 	r.Registration++
@@ -573,9 +581,9 @@ type Alter struct {
 // alter replaces the in-sync set of a broker group. The request must come from the present master, and must name the
 // present version of the set.
 //
-// A request that alter has refused as outdated can never succeed later, because alter compares e.Epoch, e.SetEpoch and
-// e.Registrations with counters that only grow. So if the network delivers a late duplicate of that request, the
-// duplicate cannot change the set without the master's knowledge.
+// If alter refuses a request as outdated, it also refuses any duplicate that the network delivers later. The reason is
+// that the numbers that it checks only grow: the master's epoch, the version of the set, and how often each joining
+// broker has started. So a master that gets this refusal can be sure that its request will never change the set.
 func (s *State) alter(e *Alter) (*Group, error) {
 	g := s.Group(e.Group)
 	if g == nil {

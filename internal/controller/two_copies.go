@@ -27,9 +27,9 @@ const (
 	// The value must stay below one second. After one second without an answer, a master assumes that it is cut off
 	// from the cluster.
 	loneRequestWait = 400 * time.Millisecond
-	// loneRequestGap lets the controller tell one outage from the next. A master that has lost its followers asks
-	// repeatedly to continue without them. If these requests pause for longer than loneRequestGap, the controller
-	// assumes that the followers have recovered. The next request then counts as the start of a new outage.
+	// loneRequestGap is the pause that separates two outages. A master that has lost its followers asks repeatedly to
+	// continue without them. If these requests pause for longer than loneRequestGap, the controller assumes that the
+	// followers have recovered. The next request then counts as the start of a new outage.
 	loneRequestGap = 3 * time.Second
 	// strandedAfter is how long the controllers wait before they replace a master from which no follower can copy
 	// messages. If the followers are alive but have copied nothing for this long, the controllers assume that the fault
@@ -130,8 +130,9 @@ func (l *Liveness) noteLoneRequest(now time.Time, g *Group) {
 // stalled returns how long the followers of a group have copied nothing from their master. The controllers use the
 // result to decide when to replace the master, or to let it continue alone.
 //
-// A master that has lost contact with its followers asks repeatedly to continue without them. The controller measures
-// the followers' progress at each of these requests. If there is no recent request, stalled returns 0.
+// The time is measured only while the master keeps asking the controllers to let it continue without its followers. At
+// each such request, the controller checks whether the followers' own heartbeats report a longer log than before. If
+// the master has not asked recently, stalled returns 0.
 func (l *Liveness) stalled(now time.Time, g *Group) time.Duration {
 	m := l.lone[g.Name]
 	if m == nil || m.epoch != g.Epoch || now.Sub(m.lastRequest) > loneRequestWait {
@@ -142,9 +143,9 @@ func (l *Liveness) stalled(now time.Time, g *Group) time.Duration {
 
 // stranded reports whether the master of a group should be replaced because its followers cannot copy messages from it.
 //
-// The result is true for only one master per outage. Suppose that the controllers replace master A with B, and the
-// followers cannot copy from B either. The result for B is false: the cause is elsewhere, and a second replacement
-// would not help.
+// The controllers try only one such replacement. Suppose that they replace master A with B, and the followers cannot
+// copy from B either. The cause is then elsewhere, so stranded returns false for B. A replacement becomes possible
+// again when B has stopped asking to continue without its followers for 3 s (loneRequestGap).
 func (l *Liveness) stranded(now time.Time, g *Group) bool {
 	if l.stalled(now, g) < strandedAfter {
 		return false
@@ -181,16 +182,17 @@ func (reg *registry) proposeSet(e *Alter, arrived time.Time, done func(Result)) 
 		time.AfterFunc(pause, func() { reg.consensus.call(func() { reg.proposeSet(e, arrived, done) }) })
 		return
 	}
-	// The master may have asked to remove all its followers from the in-sync set, although some of them still run
-	// ("kept"). Add those followers to the requested set, so that new messages still get a second copy. Then accept the
-	// changed request. The response tells the master which brokers are in the set.
+	// The variable kept lists the followers that the master wants to remove from the in-sync set, but that may still
+	// run. Put them back into the requested set, so that new messages still get a second copy. The response tells the
+	// master which brokers are in the set.
 	//
-	// Accepting increases the version of the set (SetEpoch), which makes duplicates of the request invalid. A refusal
-	// would leave them valid, and this could happen:
+	// Simply refusing the master's request would be unsafe:
 	//  1. The master gets the refusal, and continues with its followers.
-	//  2. Later, while the followers seem to have failed, the network delivers a delayed duplicate of the request.
-	//  3. The controllers accept the duplicate and remove the followers. The master still believes that they are in the
-	//     set.
+	//  2. Later, while the followers seem to have failed, the network delivers the same request again.
+	//  3. The controllers now remove the followers, but the master still believes that they are in the set.
+	//
+	// Accepting the changed request increases the version of the set (SetEpoch). The request in step 2 then has an old
+	// version, and fails.
 	e.InSync = append(e.InSync, kept...)
 	reg.proposer.propose(Event{Alter: e}, func(r Result) {
 		if r.Err == nil {

@@ -3,8 +3,8 @@
 
 package controller
 
-// Package cluster/health decides which servers are impaired, which means that they run but work much worse than the
-// others. This file applies that verdict to the choice of masters and in-sync sets.
+// This file takes the health of servers into account when the controllers choose masters and in-sync sets. It uses
+// package cluster/health to find the impaired servers: those that run, but work much worse than the others.
 
 import (
 	"cmp"
@@ -56,9 +56,10 @@ func (l *Liveness) Judge(now time.Time, s *State) bool {
 			}
 			b := health.Broker{ID: r.ID, Server: serverOf(r), Master: r.ID == g.Master, Report: new(c.Health)}
 			if b.Master {
-				// The lag in the master's report is the time that followers need to copy a new message. If no new
-				// messages arrive, the lag can stay low although the followers have stopped copying. So raise the lag
-				// to at least the time for which they have copied nothing.
+				// A master that has lost contact with its followers can still report a low replication lag, because it
+				// measures the lag only on new messages. So count the time for which the followers have been stalled as
+				// lag too. That time is 0 in a group that is only idle: it is measured only while the master asks to
+				// continue without its followers.
 				stalled := l.stalled(now, g).Milliseconds()
 				b.LagMillis = max(b.LagMillis, stalled)
 				b.LagFloorMillis = max(b.LagFloorMillis, stalled)
@@ -98,9 +99,11 @@ func (l *Liveness) handicapOf(now time.Time, g *Group, r *Replica) handicap {
 
 // healthier reports whether broker a is healthier than broker b.
 //
-// The rating decides first: healthy is better than impaired, and impaired is better than disabled. If both brokers are
-// healthy, or both are impaired, disk space decides: a is healthier if its disk usage is well below its limit, while
-// the disk usage of b is above its limit.
+// Brokers have one of three ratings, from best to worst: healthy, impaired (the server works much worse than the
+// others) and disabled (the broker cannot store messages, or cannot read them). The better rating wins.
+//
+// If both are healthy or both are impaired, disk usage decides. Broker a wins if b is above its disk usage limit, and a
+// is at least 3 percentage points below its own (health.HasRoom).
 //
 // The controllers replace a master if another broker is healthier. So code that changes the master for another reason,
 // such as balancing, must not choose a less healthy broker. The controllers would undo that change at once.

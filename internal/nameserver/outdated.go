@@ -65,8 +65,8 @@ type masterCheck struct {
 	// mastersSet is closed by SetMasters, which connects the name server to a controller. watchRoutes waits for that,
 	// because it has nothing to check without a controller.
 	mastersSet chan struct{}
-	// stopping is true when the name server shuts down. A query that would have to wait for a master to register then
-	// gets an error instead.
+	// stopping is true while the name server shuts down. During the shutdown, route queries do not wait for a missing
+	// master to register. They fail with an error instead.
 	stopping atomic.Bool
 
 	// mu guards all following fields.
@@ -192,7 +192,8 @@ func (t *routeTable) compare(masters map[string]string) (c comparison) {
 
 // query wraps the handler of a request that reads the route table, such as a client's query for a topic. The result is
 // ready to be registered with package router. The wrapper adds these steps to the handler:
-//   - It records that the connection belongs to a client, for closeClients.
+//   - It marks the connection as a client's. If the routes become outdated, closeClients can then close the connection,
+//     so that the client asks another name server.
 //   - It delays the request for at most queryWait if a broker is likely to register soon, for example just after the
 //     controllers have elected a new master.
 //   - It adds protocol.OutdatedField to the response if this name server's routes may be outdated. The field tells the
@@ -205,8 +206,9 @@ func (m *masterCheck) query(
 ) router.Route {
 	try := func(x *remoting.Exchange) (*remoting.Command, error) {
 		wait, outdated := m.compare()
-		// While this server stops, its own brokers unregister, which leaves the routes incomplete. Return an error
-		// instead of waiting for these brokers. Clients then keep their routes, or ask another name server.
+		// Normally a query waits if a missing broker is likely to register soon. But during a shutdown, brokers that
+		// run in the same process as this name server unregister and do not come back. So return an error at once.
+		// Clients then keep their routes, or ask another name server.
 		if wait && m.stopping.Load() {
 			return nil, &protocol.Error{Code: protocol.SystemError, Remark: "the name server stops"}
 		}

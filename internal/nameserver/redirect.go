@@ -71,8 +71,11 @@ type redirect struct {
 	servers *route.NameServers
 }
 
-// openRedirector returns a redirector, and loads the saved redirect if there is one. The redirect is stored in the same
-// directory as kvPath, the file of the key-value settings. If kvPath is "", the redirect is kept only in memory.
+// openRedirector returns a redirector, which can forward clients' queries to the name servers of another cluster. If
+// forwarding was on before a restart, it continues with the saved addresses of those name servers.
+//
+// The addresses are saved in the same directory as kvPath, the file of the key-value settings. If kvPath is "", they
+// are kept only in memory.
 func openRedirector(fsys vfs.FS, kvPath string, client *remoting.Client, log *slog.Logger) (*redirector, error) {
 	r := &redirector{fs: fsys, client: client, log: log}
 	var saved protocol.Redirect
@@ -190,11 +193,15 @@ func (r *redirector) addTo(routes []router.Route, disk *router.Lane) []router.Ro
 	)
 }
 
-// wrapQuery wraps the handler of a name server query. The returned handler forwards some queries to the mirror's name
-// servers, and passes the rest to the original handler. It forwards more as the move to the mirror progresses:
-//  1. While no redirect is set, the handler forwards nothing.
-//  2. Once a redirect is set, it forwards route queries.
-//  3. Once the mirror is promoted (Redirect.Complete), it also forwards queries for the lists of brokers and topics.
+// wrapQuery returns a handler that either forwards a client's query to the name servers of another cluster, or passes
+// it to the given handler.
+//
+// Forwarding lets an operator move clients from this cluster to a mirror, which is a cluster that copies this one.
+// Which queries are forwarded depends on the stage of this move:
+//  1. At first, none are forwarded.
+//  2. Once SET_REDIRECT has supplied the addresses of the mirror's name servers, route queries are forwarded.
+//  3. Once the mirror has taken over from this cluster (Redirect.Complete), queries for the lists of brokers and topics
+//     are forwarded too.
 func (r *redirector) wrapQuery(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		to := r.now.Load()

@@ -24,27 +24,31 @@
 //
 // The corresponding classes of RocketMQ are TimerMessageStore, TimerLog, TimerWheel and TimerCheckpoint.
 //
-// # Progress
+// # Order of delivery
 //
-// Messages are grouped by due time into slots, normally of one second, and are delivered slot by slot. Within a slot,
-// they are sorted by due time, and then by their position in the Index. The Scheduler records its progress by
-// remembering the last message that it has delivered in this order. These cases need special handling:
+// The Scheduler delivers slot by slot. Within a slot, it sorts the messages by due time, and then by their position in
+// the Index. It remembers the last message that it has delivered, and continues after that message. These cases need
+// special handling:
 //
 //   - A message can be cancelled. Scheduler.Cancel stores the cancellation in the slot of that message. The Scheduler
 //     reads the cancellations of a slot first, and then skips the cancelled messages.
-//   - The clock can be set back, for example from 10:05 to 10:00. The recorded progress still says that all messages up
-//     to 10:05 are delivered, so the Scheduler would skip a new message for 10:02. It therefore keeps such a message in
-//     a separate list in memory until the message is due.
+//   - The clock can be set back, for example from 10:05 to 10:00. The Scheduler has already passed 10:02, so it would
+//     skip a new message for that time. It therefore keeps such a message in a separate list in memory until the
+//     message is due.
 //   - Reading or storing a due message can fail. The message is then added to a later slot, to be tried again.
 //
-// A slave that becomes the master must know which messages are delivered. Scheduler.Progress therefore returns a time
-// and a position in the commit log. Together they mean: every message that was due before this time, and was stored
-// before this position, has been delivered.
+// # Progress for slaves
+//
+// A slave has no Index, but it must know which messages are delivered when it becomes the master. So the master
+// describes its progress with a time and a position in the commit log (Scheduler.Progress). Together they mean: every
+// message that was due before this time, and was stored before this position, has been delivered.
 //
 // The time alone would not be enough. Suppose that the Scheduler has reached 10:00:05. A message that was due at
 // 10:00:00 may still be undelivered, because it reaches the Index only now, or because its delivery has failed. Such a
 // message is called late. The returned position stays before the first late message, so that a new master does not skip
 // it.
+//
+// # Retention and clock
 //
 // Retention must not remove a log file that holds an undelivered message. Scheduler.FirstUndelivered returns the
 // position of the first such message in the commit log.

@@ -7,26 +7,19 @@
 // Data formats are numbered. Until its upgrade is finished, a group writes no format above 4
 // (dataformat.LastAutomatic), so that the previous version of Goddard can still read its data.
 //
-// When an upgrade counts as finished depends on how the broker group was created:
+// If a broker group or cluster has run the previous version, an operator can finish the upgrade with the request
+// FINISH_UPGRADE. Without that request, the upgrade finishes automatically when all servers have run the new version
+// for Config.Delay. A delay of 0 turns the automatic finish off.
 //
-//   - If a broker group or cluster has run the previous version, an operator can finish the upgrade with the request
-//     FINISH_UPGRADE. Without that request, the upgrade finishes automatically when all servers have run the new
-//     version for Config.Delay. A delay of 0 turns the automatic finish off.
+// A new installation has no previous version to return to, so its upgrade is finished from the beginning:
+//   - For a new cluster with controllers, see package controller.
+//   - A broker group without controllers is new if its master starts on an unused data directory. So that Java slaves
+//     can copy its log, this master writes the oldest format until a record needs a newer one.
 //
-//   - A new cluster has no previous version to return to, so its upgrade is finished from the beginning. See package
-//     controller.
-//
-//   - A new broker group without controllers also begins with a finished upgrade. It is new if its master starts on an
-//     unused data directory. The master may use every format, but it starts with the oldest one, so that Java slaves
-//     can copy its log. It changes to a newer format only when it has to write a record that needs that format.
-//
-//   - Copied data keeps its upgrade status (finished or unfinished). A slave gets the status from its master. A mirror
-//     gets it from the source cluster. A restored store gets it from the backup.
-//
-//   - A cluster that is made by adding controllers to an existing broker group, say broker-a, takes the upgrade status
-//     of broker-a. If the upgrade of broker-a was finished, the cluster does not wait for Config.Delay. If it was
-//     unfinished, the cluster waits for FINISH_UPGRADE or Config.Delay, even if a group with a finished upgrade joins
-//     later.
+// Existing data keeps its upgrade status (finished or unfinished) when it is copied or reused:
+//   - A slave gets the status from its master, a mirror from its source cluster, and a restored store from the backup.
+//   - If an operator makes a cluster by adding controllers to the group broker-a, the cluster gets the status of
+//     broker-a. Groups that join later do not change that status.
 //
 // In a cluster with controllers, the controllers finish the upgrade for all broker groups at once, including groups
 // that join later. Each master then allows its group to write the data format of the new version.

@@ -61,9 +61,11 @@ type serverFlags struct {
 	logFileSize      uint32
 	logFiles         uint
 
-	loading  sync.Mutex      // loading is held while load runs.
-	byEnv    map[string]bool // byEnv has the names of the flags that were set by environment variables.
-	envNames []string        // envNames lists the environment variables that can set flags.
+	loading sync.Mutex      // loading is held while load runs.
+	byEnv   map[string]bool // byEnv has the names of the flags that were set by environment variables.
+	// envNames lists the names of all supported environment variables for flags, such as GODDARD_DATA for --data. It
+	// includes those that are not present in the environment.
+	envNames []string
 }
 
 // These are the addresses on which servers listen by default. The ports are those of RocketMQ. The host is left empty
@@ -214,8 +216,9 @@ func (r roles) nameServerDefault() string {
 // fromEnvironment sets flags from environment variables. A flag that is not on the command line takes the value of
 // the variable GODDARD_<FLAG>, if that variable exists.
 //
-// The result lists all variables that can set flags, such as GODDARD_DATA for --data. The caller needs the list to tell
-// them from the variables that hold settings, such as GODDARD_BROKER_NAME for brokerName.
+// The result lists the variable names of the flags, such as GODDARD_DATA for --data, whether or not these variables
+// exist. The caller needs the list so that it does not treat these variables as settings, which have similar names
+// (GODDARD_BROKER_NAME for brokerName).
 func (f *serverFlags) fromEnvironment(flags *pflag.FlagSet, environ []string) (names []string, err error) {
 	if f.byEnv != nil { // An earlier call has already set the flags.
 		return f.envNames, nil

@@ -488,8 +488,9 @@ func (s *settings) checkReach() error {
 		return nil
 	}
 	source, where := s.loaded.Source(target, "namesrvAddr")
-	// Skip the check if an operator has set namesrvAddr while the broker was running. The running broker accepted that
-	// value, so it would be a surprise if the same value made the next start fail.
+	// FromRequest means that an admin request set namesrvAddr in an earlier run, and the broker saved the value. The
+	// broker accepted the value then, so it must not refuse to start now, even if the name server is on another
+	// machine.
 	if source == config.FromRequest {
 		return nil
 	}

@@ -110,18 +110,17 @@ func (t *Table) accepts(e *Entry) bool {
 	return sameSource && old.Origin.Revision < e.Origin.Revision
 }
 
-// SetOrigin is called when a lost cluster is rebuilt from this table. In each entry's field Origin, it stores the id of
-// the lost cluster (source) and the entry's revision in that cluster. This lets the table recognize a newer version of
-// the entry on a server that joins later:
-//  1. The cluster is rebuilt from server A's table. A topic in that table gets the Origin.Revision 7.
-//  2. Server B joins, and offers the same topic for import, with the Origin.Revision 9.
-//  3. Both numbers are revisions of the lost cluster, so B's version is newer, and replaces A's.
+// SetOrigin stores two values in each entry's field Origin: the entry's present revision, and source, which is the id
+// of the table's cluster. If keep is true, entries that already have an Origin stay unchanged.
 //
-// If keep is true, entries that already have an Origin stay unchanged.
+// The command 'goddard cluster recover' needs this. It makes a new cluster from one server of an old cluster that has
+// lost its other controllers. That server's table may be out of date, and Origin lets newer entries replace its own:
+//  1. Server A is recovered. SetOrigin notes that a topic had the revision 7 in the old cluster.
+//  2. Server B joins the new cluster. It still has the same topic from the old cluster, with the revision 9.
+//  3. Because 9 is higher than 7, B's version of the topic replaces A's.
 //
-// Each Origin makes the table larger. Once the table is larger than MaxTable, the remaining topics and consumer groups
-// get no Origin, so an import never replaces them. All other entries, such as users and settings, are handled first,
-// and always get an Origin.
+// Each Origin makes the table larger. So SetOrigin handles topics and consumer groups last, and skips the remaining
+// ones once the table exceeds MaxTable. A skipped topic has no revision to compare in step 3, so A's version stays.
 func (t *Table) SetOrigin(source string, keep bool) {
 	for _, definitions := range []bool{false, true} {
 		for _, e := range t.entries {
