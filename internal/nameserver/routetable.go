@@ -29,7 +29,8 @@ import (
 type routeTable struct {
 	// changeMu lets only one change of the table run at a time. It is locked before mu.
 	changeMu vsync.Mutex
-	// steps counts the calls of pauseLocked, which lets queries run at every 256th call. It is guarded by changeMu.
+	// steps counts the topics that changes of the table have processed. A change holds mu, which blocks route queries.
+	// So pauseLocked releases mu for a moment after every 256 topics. changeMu guards steps.
 	steps int
 
 	// mu guards all following fields.
@@ -63,7 +64,7 @@ type routeTable struct {
 	// ordered topic still includes the queues of a broker group that is down.
 	//
 	// The map is nil if the process has no controller. Without a controller, the name server cannot tell whether a
-	// broker group is down for a while or was removed for good.
+	// broker group is down for a while or was removed permanently.
 	lost map[string]map[string]int32
 }
 
@@ -104,8 +105,13 @@ type brokerGroup struct {
 	// group is outdated if it was cached at a lower value.
 	changed  uint64
 	replaced replacementLog
-	// complete is true if the group's master lists all its topics when it registers. The name server can then tell that
-	// a topic which the master does not list was deleted, and removes that topic from the group's routes.
+	// complete is true once a registration has replaced the group's whole list of topics. Such a registration also
+	// removes deleted topics from the routes, because it no longer lists them.
+	//
+	// A registration replaces the list only if both conditions hold:
+	//   - An elected Goddard master has marked it as listing all topics, or the name server has the setting
+	//     deleteTopicWithBrokerRegistration.
+	//   - It contains no static topic.
 	complete bool
 }
 
@@ -281,19 +287,13 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 // deleteTopic removes a topic's queues in the given cluster from the route table. The cluster name "" means all
 // clusters. If a broker still has the topic, the broker's next registration adds it again.
 //
-// abandoned is true if the sender of the request has already disconnected. Such a request may be too old to trust:
-//  1. A tool sends the request while this process is paused, and gives up.
-//  2. The topic is created again.
-//  3. This process continues, and would now delete the route of the new topic.
-//
-// So if abandoned is true, deleteTopic skips each broker group that has sent a complete registration
-// (brokerGroup.complete). A complete registration replaces the group's whole list of topics. If the topic is really
-// gone, the next complete registration removes it. A registration is complete if both conditions hold:
-//   - It comes from an elected Goddard master, or deleteTopicWithBrokerRegistration is set.
-//   - It contains no static topic.
-//
-// For all other groups, such as Java brokers by default, deleteTopic removes the queues even if abandoned is true.
-// Their registrations do not remove topics, so a deleted topic would otherwise stay in the routes.
+// abandoned is true if the sender of the request has already disconnected. The request may then be outdated: while it
+// waited to be handled, somebody may have created the topic again. What deleteTopic does with such a request depends on
+// the broker group:
+//   - Some groups replace their whole list of topics when they register (brokerGroup.complete). deleteTopic skips them.
+//     If the topic is really gone, a later registration removes it.
+//   - Other groups, such as Java brokers by default, do not remove topics when they register. deleteTopic removes their
+//     queues anyway, because a deleted topic would otherwise stay in the routes.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()

@@ -127,9 +127,11 @@ type node struct {
 	dialRemote tlsconfig.DialFunc // connects with the TLS options in Config.Remote
 	// key is the cluster key, with which servers authenticate each other. key.Shared reports whether such a key is
 	// configured.
-	key        *clusterkey.Key
-	audit      *audit.Log          // nil if the process keeps no audit log
-	process    uint64              // a random id that tells this process from others, on all of its ports
+	key   *clusterkey.Key
+	audit *audit.Log // nil if the process keeps no audit log
+	// process is a random id of this process. Responses with audit log entries or diagnostics include it. A tool that
+	// queries two addresses can then detect that both belong to the same process, and ignore one response.
+	process    uint64
 	backups    *schedule.Scheduler // nil if no backups are scheduled
 	quotas     *quota.Limiter
 	metadata   *metadata.Store
@@ -181,9 +183,12 @@ type node struct {
 	// entrances holds the parts that pass the requests of clients on to the brokers: the gRPC endpoint, and the
 	// listeners of package listener. These parts are stopped together.
 	entrances []*part
-	// restored is the name of the broker group whose backup was restored into the directory "store" (storePathRootDir),
-	// or "" if there is none. The node needs it to give each broker the right directory. For example, broker-a normally
-	// uses "store", and broker-b uses "store-broker-b". But if restored is "broker-b", then broker-b uses "store".
+	// restored is the name of the broker group whose backup was restored on this server, or "" if there is none.
+	//
+	// A server can run brokers of several groups, and each needs its own directory. The restored group gets the
+	// directory "store" (storePathRootDir). For example:
+	//   - Normally, broker-a uses "store", and broker-b uses "store-broker-b".
+	//   - If restored is "broker-b", then broker-b uses "store", and broker-a uses "store-broker-a".
 	restored       string
 	brokerPort     int32          // the configured main port of the first broker
 	slavesPort     int32          // the configured replication port of the first broker

@@ -67,16 +67,15 @@ func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 	return stores
 }
 
-// serverReport returns the description of this server that its controller sends to the other controllers:
-//   - Group is copied from the parameter. Pass the value of the setting brokerName. If that is not set, pass
-//     protocol.AnyGroup, which lets the controllers choose the names of this server's brokers.
-//   - Rack is the name of the server's rack.
-//   - Stores lists the message stores on the server's disk, one for each broker. A store is identified by the random id
-//     with which its broker last registered at the controllers (see storedBrokers).
+// serverReport returns a description of this server, which the controllers need to decide where brokers run. It
+// includes the server's rack, and an id for each message store on its disk (see storedBrokers).
+//
+// For group, pass the value of the setting brokerName, or protocol.AnyGroup if that is not set. The controllers assign
+// no brokers to a server whose brokerName differs from that of the cluster (see node.assigned).
 func (n *node) serverReport(group string) protocol.ServerReport {
 	var admitted []string
 	for _, instances := range storedBrokers(n.cfg.Env.FS(), n.cfg.Broker) {
-		admitted = append(admitted, instances[0])
+		admitted = append(admitted, instances[0]) // the id that was last registered with the controllers
 	}
 	return protocol.ServerReport{Group: group, Rack: n.cfg.Rack, Stores: strings.Join(admitted, ",")}
 }
@@ -183,13 +182,13 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 	// Check again which stores may be deleted, now that their brokers are stopped. A broker may have rejoined its group
 	// since the first check, and must then keep its store.
 	//
-	// The controllers identify a store by a random id, which its broker generates anew at each start. For example:
-	//  1. A broker restarts. Its store keeps the old id until the broker has registered with the controllers.
-	//  2. The controllers remove the broker from its group, and list the old id in a.Released. So the first check,
-	//     above, selects the store for deletion.
-	//  3. Before the loop above stops the broker, the broker registers and joins its group again. Its store now has
-	//     only the new id.
-	//  4. This second check does not find the old id in the store, so the store is kept.
+	// The controllers identify a store by the random ids that are saved in it. A broker adds a new id at each start,
+	// and deletes the older ids once it has registered with the controllers. For example:
+	//  1. A store has the id X. Its broker restarts, and adds the id Y.
+	//  2. The controllers remove the broker from its group, and list X in a.Released. So the first check, above,
+	//     selects the store for deletion.
+	//  3. Before the loop above stops the broker, the broker registers and joins its group again. It deletes X.
+	//  4. This second check finds only Y, so the store is kept.
 	for _, group := range deletableGroups() {
 		// Load the broker's settings to find its store. The first argument of ownSettings only selects the broker's
 		// ports, which do not matter here, so pass 0.

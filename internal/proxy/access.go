@@ -76,8 +76,9 @@ var ofMember = callRights{"Sub on the group; a producer needs no right", func(k 
 // rightsOfCalls maps the name of a gRPC method to the rights that a caller needs. A method that is not listed is
 // refused for clients. Only the servers of the cluster may call it.
 //
-// Some descriptions mention "the topic of the stored message". Such a method needs the right on two topics: the one
-// that the request names, and the one to which the stored message really belongs.
+// EndTransaction and ForwardMessageToDeadLetterQueue act on a message that a broker has already stored. That message
+// could be in a different topic than the request claims, so the caller needs the right on both topics. The handlers of
+// these methods check the message's real topic with checkStored.
 var rightsOfCalls = map[string]callRights{
 	"QueryRoute":                      onTopic(auth.Pub|auth.Sub, "Pub or Sub on the topic"),
 	"RecallMessage":                   onTopic(auth.Pub, "Pub on the topic"),

@@ -46,16 +46,17 @@ type masterCalls struct {
 	// was replaced. If the count changes during a request and the request fails, the caller gets errFormerMaster
 	// instead of a plain connection error.
 	closeCount atomic.Uint32
-	// wake is signaled when the proxy sends a request to this master and has no other request in progress there. It
-	// wakes the goroutine in followMasters, which keeps requests from hanging at a failed master. All masters share
-	// this channel.
+	// wake is the channel masters.wake, which all masters share. The goroutine that looks for stuck requests
+	// (followMasters) sleeps on this channel while no request is in progress. So begin signals the channel whenever
+	// count rises from 0 to 1.
 	wake chan<- struct{}
 }
 
-// begin counts a request to this master as in progress. m may be nil.
+// begin counts a request to this master as in progress. When the request has finished, call m.end with the result of
+// begin. m may be nil.
 //
-// It returns how often the proxy has closed its connections to this master because the master hung. Pass this number to
-// m.end after the request, so that end can detect whether that has happened again during the request.
+// The result is the value of m.closeCount before the request. If end finds a different value, the proxy has closed its
+// connections to this master during the request.
 func (m *masterCalls) begin(r *remote) (closesBefore uint32) {
 	if m == nil {
 		return 0
@@ -82,9 +83,9 @@ func (m *masterCalls) end(closesBefore uint32) bool {
 
 // masters counts the requests in progress at each master that the proxy has found in a route.
 type masters struct {
-	// wake wakes the goroutine in followMasters, which keeps the proxy's requests from hanging at a failed master. That
-	// goroutine sleeps while the proxy has no request in progress. The proxy signals wake when it sends a request to a
-	// master and has no other request in progress there.
+	// wake signals that a request to a master has begun. The goroutine in followMasters sleeps on this channel while no
+	// request is in progress. When awake, it looks for requests that are stuck at a replaced master, and ends them by
+	// closing their connections.
 	wake chan struct{}
 
 	mu     sync.Mutex

@@ -240,14 +240,14 @@ func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d deliver
 		return err
 	}
 	// Accept the message if it passes one of two tests:
-	//  1. It is in the topic that the handle refers to. That is the topic that the client consumes, or its retry topic.
-	//  2. It belongs to the client's namespace.
+	//   - It is in the topic that the handle refers to. That is the topic that the client consumes, or its retry topic.
+	//   - It belongs to the client's namespace (namespace.Holds).
 	//
-	// Test 2 alone could reject a valid handle, because the name of a retry topic can be ambiguous. The name has the
-	// form %RETRY%GROUP or %RETRY%GROUP_TOPIC, and a group or a topic can begin with "NAMESPACE%". So %RETRY%a_b%c has
-	// two meanings:
-	//   - GROUP is a_b%c. The namespace is a_b.
-	//   - GROUP is a, and TOPIC is b%c. The namespace is b.
+	// The second test alone could reject a valid handle, because the name of a retry topic is ambiguous. For example:
+	//  1. The group "a" consumes the topic "b%c", which is in the namespace "b". Its retry topic is "%RETRY%a_b%c".
+	//  2. A message in that retry topic lacks the property ORIGIN_GROUP, which would name the group.
+	//  3. namespace.Holds then assumes that all of "a_b%c" is the group's name. So it finds the namespace "a_b" instead
+	//     of "b", and rejects the message.
 	if string(record.Topic) != d.StoredTopic(d.group, d.topic) && !namespace.Holds(name, record) {
 		return errHandleSyntax
 	}

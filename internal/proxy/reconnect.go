@@ -29,8 +29,9 @@ import (
 // consumers' messages one last time.
 const handOverTime = 2 * time.Second
 
-// noteRenewing records that a client reads a topic as a push consumer. From then on, renewInherited keeps the client's
-// unacknowledged messages invisible, even if the client got them through another proxy.
+// noteRenewing adds a push consumer to the clients whose unacknowledged messages the proxy keeps invisible. id is the
+// client id, and k holds the consumer group and the topic. From then on, the proxy regularly asks the brokers to renew
+// the invisible time of this client's messages, even of those that the client got through another proxy.
 //
 // The proxy calls noteRenewing as soon as the client asks for messages or for its queue assignment. The client's
 // telemetry settings list its topics too, but some clients take minutes to send their settings to a new proxy. The
@@ -43,11 +44,12 @@ func (all *sessions) noteRenewing(id string, k groupKey) {
 	}
 }
 
-// noteSubscription adds the subscription in a ReceiveMessage call to a consumer that has not sent its telemetry
-// settings yet. It reports whether the subscription was added.
+// noteSubscription records that a consumer subscribes to a topic, and reports whether it has added the subscription.
+// The proxy needs the subscriptions to tell each broker which consumers read its topics.
 //
-// The proxy needs a consumer's subscriptions to report the consumer to the brokers of its topics. Once the settings
-// have arrived, the subscriptions come from there, and noteSubscription does nothing.
+// A consumer normally lists its subscriptions in its telemetry settings. Until those arrive, the proxy takes them from
+// the consumer's ReceiveMessage calls, and passes them to noteSubscription. Once the settings have arrived,
+// noteSubscription does nothing.
 func (all *sessions) noteSubscription(id, group string, subscription *protocol.SubscriptionData) bool {
 	old, _ := all.consumer(id)
 	if old == nil || !old.withoutSettings || old.group != group {
@@ -101,9 +103,8 @@ func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {
 // This proxy has no receipt handles for inherited messages. So it sends the ids of its clients to the brokers, and each
 // broker looks up these clients' messages and extends their invisible time.
 //
-// The brokers extend only messages that will soon become visible: those with at most 20 s left of the default 60 s. So
-// they normally skip a message whose receipt handle a proxy still has, because that proxy already extends the time when
-// 30 s are left.
+// The brokers should skip messages that a proxy still renews with their receipt handles. By default, such a proxy
+// renews a message's invisible time when 30 s are left. So the brokers wait longer, until only 20 s are left.
 //
 // Errors are ignored, because this method is called again periodically.
 func (s *service) renewInherited(ctx context.Context) {

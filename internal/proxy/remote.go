@@ -82,8 +82,9 @@ func (r *remote) connect(ctx context.Context) (*remoting.Conn, error) {
 	return conn, nil
 }
 
-// ask sends a request without a body, and decodes the header of the response into respHeader, which may be nil. Both
-// headers are structs that package header can convert.
+// ask sends a request without a body, and decodes the header of the response into respHeader, which may be nil.
+// reqHeader is a struct whose field tags name the request's header fields (see header.Of). respHeader points to a
+// struct with such tags.
 func (r *remote) ask(ctx context.Context, code int32, reqHeader, respHeader any) error {
 	resp, err := r.call(ctx, &remoting.Command{Code: code, Header: header.Of(reqHeader)})
 	if err != nil || respHeader == nil {
@@ -93,7 +94,7 @@ func (r *remote) ask(ctx context.Context, code int32, reqHeader, respHeader any)
 }
 
 // askJSON sends a request without a body, and decodes the JSON body of the response into respBody. reqHeader is a
-// struct that package header can encode.
+// struct whose field tags name the request's header fields (see header.Of).
 func (r *remote) askJSON(ctx context.Context, code int32, reqHeader, respBody any) error {
 	resp, err := r.call(ctx, &remoting.Command{Code: code, Header: header.Of(reqHeader)})
 	if err != nil {

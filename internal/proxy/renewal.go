@@ -72,13 +72,13 @@ func (h *handles) resume(clientHandle string, r *renewal) {
 	h.renewed[clientHandle] = r
 }
 
-// take makes the proxy stop extending a message's invisible time. clientHandle is the receipt handle that the client
-// has for the message.
+// take removes a message from h, so that the proxy stops extending the message's invisible time. clientHandle is the
+// receipt handle that the client has for the message. take returns:
+//   - A delivery with the message's newest receipt handle, which may differ from clientHandle. Use this delivery in
+//     further requests to the broker.
+//   - The *renewal that was removed from h. To undo take, pass it to h.resume.
 //
-// Use the first return value to identify the message in further requests to the broker. It holds the newest receipt
-// handle, which may differ from clientHandle. To undo take, pass the second return value to h.resume.
-//
-// If h does not have the message, take returns fallback and nil.
+// If h does not have the message, take returns the argument fallback unchanged, and a nil *renewal.
 func (h *handles) take(clientHandle string, fallback delivery) (delivery, *renewal) {
 	h.mu.Lock()
 	r := h.renewed[clientHandle]
@@ -138,9 +138,9 @@ func (s *service) renewAll(ctx context.Context, now time.Time) {
 	s.renewDelivered(ctx, alive, now.Add(-s.cfg.Timings.Renewal/60), s.cfg.Timings.Renewal/2)
 }
 
-// renewDelivered extends the invisible time of the messages that the given clients are processing. A message is
-// normally extended only if its remaining invisible time is at most maxLeft; see service.renew for the exceptions.
-// Messages that were delivered after deliveredBy are skipped.
+// renewDelivered extends the invisible time of the messages that the given clients are processing. It normally does so
+// only if at most maxLeft of that time remains; see service.renew for the exceptions. Messages that were delivered
+// after deliveredBy are skipped.
 func (s *service) renewDelivered(
 	ctx context.Context, clients []*session, deliveredBy time.Time, maxLeft time.Duration,
 ) {
@@ -169,14 +169,14 @@ func (s *service) renewDelivered(
 // renew extends the invisible time of a message if at most maxLeft of that time remains. A message that was delivered
 // more than 3 hours ago (maxRenewal) gets no further extension.
 //
-// The result says whether the message still belongs to this client, not whether it was extended. It is false, for
+// The result says whether the message still belongs to this client, not whether the time was extended. It is false, for
 // example, if the receipt handle has expired.
 func (s *service) renew(ctx context.Context, from caller, r *renewal, maxLeft time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	left := time.UnixMilli(r.delivery.VisibleAt()).Sub(s.now())
-	// Extend an ordered message once even if much of its time is left. The extension stores the consumer's client id at
-	// the broker. Without that id, a crash could break the order:
+	// For an ordered message, make the first extension of the invisible time early, even if much of that time is left.
+	// An extension also stores the consumer's client id at the broker. Without that id, a crash could break the order:
 	//  1. This proxy crashes while the consumer processes message A. The consumer connects to another proxy.
 	//  2. The new proxy cannot keep A invisible. It has no receipt handle for A, and the broker cannot find A by the
 	//     client id either (reconnect.go).

@@ -104,17 +104,16 @@ func (s *service) serveUnary(ctx context.Context, method string, handle grpc.Met
 	if s.guard != nil {
 		checkRights = s.guardUnary
 	}
-	var toRemove string // the namespace to remove from the response
+	var toRemove string // the namespace to remove from the topic and group names in the response
 	var request any
 	resp, err := handle(s, context.WithValue(ctx, readerKey{}, reader), func(req any) error {
 		request = req
 		// Authenticate the caller before decoding the request, so that an unknown caller cannot make the server spend
 		// memory.
 		//
-		// The one exception is a small ChangeInvisibleDuration request (uncompressed, up to 2 KiB). It is decoded
-		// first, and guardUnary authenticates its caller later, so that even a refusal can return the request's receipt
-		// handle. A client replaces its handle with the one in the response. With an empty handle, it could no longer
-		// acknowledge the message.
+		// The one exception is a small ChangeInvisibleDuration request (uncompressed, up to 2 KiB). Even a refusal of
+		// this request must repeat the request's receipt handle (refusedUnary explains why). The proxy has to decode
+		// the request to get that handle. So guardUnary authenticates this caller after the decoding.
 		if _, isChange := req.(*pb.ChangeInvisibleDurationRequest); !isChange || !reader.Small() {
 			if err := s.authenticate(ctx, method); err != nil {
 				return err
@@ -154,8 +153,8 @@ func decodeOnly(ctx context.Context, reader *intake.Reader, req any) error {
 }
 
 // readingStream is a gRPC stream that reads its requests through an intake.Reader, which limits the memory that
-// requests may use. It also adds the client's namespace to the names in requests, and removes the namespace from
-// responses.
+// requests may use. It also adds the client's namespace to the topic and group names in requests, and removes it from
+// those names in responses.
 type readingStream struct {
 	grpc.ServerStream
 	reader    *intake.Reader
@@ -164,8 +163,11 @@ type readingStream struct {
 	// occupy memory forever by sending only part of a command.
 	limit time.Duration
 
-	service   *service
-	namespace atomic.Pointer[string] // the namespace to remove from the responses, or nil
+	service *service
+	// namespace is the client's namespace, which SendMsg removes from the topic and group names in responses. For
+	// example, with the namespace "test", the name "test%orders" becomes "orders". If it is nil, the names stay
+	// unchanged.
+	namespace atomic.Pointer[string]
 }
 
 func (r *readingStream) RecvMsg(req any) error {

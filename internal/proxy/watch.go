@@ -16,17 +16,17 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// This file lets a ReceiveMessage call of a simple consumer wait at all broker groups of a topic at once. The proxy
-// sends two kinds of requests to the masters:
+// A topic can have queues in several broker groups. This file lets one ReceiveMessage call of a simple consumer wait
+// for a message from any of these groups. The proxy sends two kinds of requests to the groups' masters:
 //   - A notification request is a long poll. It returns when the master has a message, but does not take the message.
 //   - A pop takes messages, and makes them invisible to other consumers.
 
 const (
 	maxWatches = 100_000
 	maxCredit  = 256
-	// watchUnused is the time after which the proxy removes a watch that no new ReceiveMessage call has joined. A watch
-	// holds the long polls that such calls share. No call lasts this long, so the watch of a running call is never
-	// removed.
+	// watchUnused is how long the proxy keeps a watch, the state that ReceiveMessage calls for the same messages share.
+	// The time counts from the start of the latest such call. A call waits at most 50 s (the upper limit of
+	// Timings.MaxPoll), so a watch is not removed while a call waits on it.
 	watchUnused = time.Minute
 )
 
@@ -83,11 +83,11 @@ type watch struct {
 //   - With longPoll, the master holds the request until it has a message or the poll times out.
 //   - Without longPoll, the master responds at once.
 //
-// The proxy sends a request without longPoll for two purposes:
-//   - After an error, it tests whether the master is alive.
-//   - It introduces a new consumer group to a master, which then sets the offsets at which the group starts to read. A
-//     pop does that too. For example, if a group's first ReceiveMessage call for a topic pops from broker-a, the proxy
-//     sends this request to the topic's other masters.
+// A request without longPoll has one of two purposes:
+//   - After an error, the request tests whether the master is alive.
+//   - The request introduces a new consumer group to a master, which then sets the offsets at which the group starts to
+//     read. For example, a topic is on broker-a and broker-b, and the group's first ReceiveMessage call pops only from
+//     broker-a. broker-a learns of the group from that pop, and broker-b learns of it from this request.
 //
 // The notifier lets at least minDuration pass before it calls w.notified, even if the master responds sooner. This
 // slows down retries.
@@ -189,8 +189,9 @@ func (w *watch) signal() {
 
 // followLocked updates w.sources, the list of masters that are asked for messages, to match the given route.
 //
-// If a master is new in the list, the proxy may pop from it once without first asking whether it has messages. For a
-// new consumer group, this first pop also makes the master set the group's start offsets.
+// The proxy normally sends a pop to a master only after asking whether it has messages. For a master that is new in the
+// list, followLocked allows one pop without asking (credit: 1). If the consumer group is new, that pop also makes the
+// master set the offsets at which the group starts to read.
 func (w *watch) followLocked(route *topicRoute) {
 	if route == w.route {
 		return
@@ -265,8 +266,9 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 // pause returns the backoff before the next pop from a master whose recent requests have failed or found no messages.
 // The backoff prevents a busy loop, for example if the master keeps reporting messages that a pop does not find.
 //
-// During the backoff, the proxy already asks the master whether it has messages. For example, if the backoff is 8 ms
-// and the master responds after 1 ms, the proxy waits 7 ms more before it pops.
+// Before that pop, the proxy sends a separate request that asks whether the master has messages. The time that this
+// request takes counts as part of the backoff. For example, if the backoff is 8 ms and the master responds after 1 ms,
+// the proxy waits 7 ms more before it pops.
 //
 // The first 4 failed or empty requests in a row cause no backoff. The fifth causes 2 ms, the sixth 4 ms, and so on up
 // to 256 ms.
@@ -352,15 +354,14 @@ func (w *watch) stalled(s *source) {
 	}
 }
 
-// notified handles the end of a notification request, which asks a master whether it has messages. The request is
-// normally a long poll: the master responds only when it has a message or the poll times out. Until then, the proxy
-// normally sends no pop request to that master, because the pop would probably find nothing.
+// notified records the end of a notification request, which asks a master whether it has messages. It also wakes a
+// waiting ReceiveMessage call.
 //
-// err is nil if the master has responded, even with an error code. The proxy may then send one pop request for a
-// waiting consumer. That pop returns the messages or the master's error, so notified does not need the content of the
-// response.
+// err is nil if the master has sent any response, even one with an error code. notified then allows one pop request to
+// that master. The proxy does not check what the response said, because the pop will return the messages or the error
+// anyway. At worst, the pop finds nothing.
 //
-// If err is not nil, the master has not responded, and the proxy must not send it a pop request yet.
+// If no response has arrived, err is the reason. notified then allows no pop, and the proxy must ask the master again.
 func (w *watch) notified(s *source, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

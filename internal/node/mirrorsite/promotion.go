@@ -89,15 +89,13 @@ func (p *promotion) leads(ctx context.Context) bool {
 	})
 }
 
-// lastServerWait is how long the promotion of a mirror waits for slow servers before it chooses a master. In a
-// promotion, the mirror takes over from the cluster that it copies. A server must finish copying before it can be
-// chosen.
+// lastServerWait keeps a slow server from delaying a promotion, in which a mirror takes over from the cluster that it
+// copies. The promotion asks all servers of the mirror to finish copying. When the first one has finished, the others
+// get this much time to finish too. The master is then chosen from the servers that have finished.
 //
-// For example, the mirror has the servers A, B and C. A runs the promotion. A is also the preferred master, because the
-// mirror's clients are already connected to it.
-//  1. B finishes copying first. The promotion waits up to lastServerWait for A and C.
-//  2. If A has not finished by then, the promotion waits up to lastServerWait again, only for A.
-//  3. If A has finished, it becomes the master. Otherwise one of the servers that finished in step 1 is chosen.
+// The server that runs the promotion is the preferred master (see chooseFirst). If another server was chosen, the
+// preferred server is asked again. It becomes the master instead if it reports within lastServerWait that it has
+// finished.
 //
 // 'goddard mirror promote --force' does not use this limit. It waits up to 3 s (reportTimeout) for all servers.
 const lastServerWait = 300 * time.Millisecond
@@ -156,14 +154,15 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 			rank[a.Server == self]-rank[b.Server == self],
 		)
 	})
-	// Prefer this server as the master, because the clients are already connected to it. A mirror's routes send clients
-	// to the leader of the mirror's controllers, which is this server.
+	// Prefer this server as the master, because clients are already connected to it. A mirror can serve clients before
+	// its promotion, and its routes send them to the leader of its controllers, which is this server. So ask this
+	// server once more to finish copying (the request FinishMirror), and choose it if that succeeds.
 	//
-	// Choosing this server loses no data, even if another server of the mirror has a longer log. When FinishMirror
-	// succeeds, this server has all messages and the current state of the source cluster. The longer log can only have
-	// extra records of state changes, such as offset commits, whose result this server already has.
+	// Choosing this server loses no data. The source cluster no longer accepts messages, so a server that has finished
+	// copying has all of them. It also has the source's current state, such as consumer offsets. Another server's log
+	// may be longer, but the extra records only describe state that this server already has.
 	//
-	// With --force, FinishMirror can succeed although data is missing. So in that case, keep the choice made above.
+	// With --force, FinishMirror succeeds even if data is missing. So in that case, keep the choice made above.
 	if first.Server != self && !p.request.Force {
 		again, cancel := context.WithTimeout(ctx, lastServerWait)
 		defer cancel()

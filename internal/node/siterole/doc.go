@@ -2,33 +2,29 @@
 // Copyright The Goddard Authors
 
 // Package siterole decides whether a server obeys the flag --mirror. The flag makes the server's cluster a mirror,
-// which copies another cluster. An operator can promote the mirror to serve clients itself, but the flag often stays in
-// the start command. Obeying such a leftover flag would turn the promoted cluster into a mirror again.
+// which copies the cluster that the flag names. Each of the two clusters is called a site.
 //
-// # Terms
+// An operator can swap the roles of the sites in two steps:
+//  1. Promote the mirror. It stops copying, and serves the clients itself.
+//  2. Demote the other site, by restarting it with a --mirror flag that names the promoted site. The demoted site
+//     renames its old files, and becomes a mirror (package oldsite).
 //
-//   - Site: one of the two clusters, the source or its mirror.
-//   - Promotion: the mirror stops copying the source, and begins to serve clients.
-//   - Leftover flag, also called kept flag: the --mirror flag of a promoted site, if it still names the same source as
-//     at the server's previous start. The operator may simply have forgotten to remove it.
-//   - Demotion: a site stops serving clients, renames its old files, and becomes a mirror (package oldsite).
-//   - Conflict: both sites accept messages for the same broker group. Only an operator can end a conflict, because two
-//     sites cannot form a majority that decides which site is right.
+// # When a server ignores the flag
 //
-// # When a site ignores the flag
+// After a promotion, the flag --mirror often stays in the start command. The code calls it a kept flag. A kept flag can
+// look like a request for demotion. For example:
+//  1. Site A serves the clients, and site B is its mirror. Site A still has a --mirror flag that names site B, from an
+//     earlier time when the roles were reversed.
+//  2. An operator promotes site B, only to test disaster recovery. The clients stay at site A.
+//  3. Site A restarts. Its flag names a promoted site, just as in a demotion.
 //
-// The flag --mirror names the site to copy from. An operator also uses it to demote a site: after the mirror has been
-// promoted, the operator restarts the old source with a --mirror flag that names the promoted site. But a leftover flag
-// can look the same by accident:
+// Site A has the real data, and must not become a mirror. So its servers ignore the flag if both conditions hold:
+//   - The flag names the same site as at the server's previous start.
+//   - Site A has served clients since site B was promoted. After a real takeover, site A would normally have stopped
+//     serving them.
 //
-//  1. Site A starts as a mirror, with a --mirror flag that names site B.
-//  2. Site A is promoted, and serves the clients. Nobody removes the flag, so it is now a leftover flag.
-//  3. Site B becomes a mirror of site A.
-//  4. An operator promotes site B, only to test disaster recovery. The clients stay at site A.
-//  5. Site A restarts, still with the flag from step 1. This looks like a request to demote site A.
+// # Conflicts
 //
-// Site A has the real data, and must not become a mirror of site B. So a site ignores the flag if both of these
-// conditions hold:
-//   - The flag is a leftover flag.
-//   - The site has kept serving clients since the other site was promoted.
+// The package also detects conflicts, in which both sites accept messages for the same broker group (see Watch). Only
+// an operator can end a conflict, because two sites cannot form a majority that decides which site is right.
 package siterole
