@@ -66,12 +66,12 @@ func (c *Copier) Cut(offset int64) error {
 // larger.
 const replayBytes = 1 << 20
 
-// appendAgain hides the records at the physical offsets [from, end) from consumers until the followers confirm them. A
-// store with replication needs this after a restart, because the followers may lack its newest records.
+// appendAgain reads the records at the physical offsets [from, end) from the log files, and appends them a second time.
+// A store with replication does this after a restart, because the followers may lack its newest records. The log treats
+// the records as new, and so hides them from consumers until the followers confirm them.
 //
-// The log can hide only newly appended records. So the store first moves the log's write position back to the first of
-// these records, and appendAgain then appends them at their old offsets. This creates no duplicates: each record
-// overwrites itself with the same bytes. A crash during the call therefore does no harm.
+// The caller has moved the log's write position back to the first of these records. So each record overwrites itself
+// with the same bytes. This creates no duplicates, and a crash during the call does no harm.
 //
 // damagedOffsets lists the records that recovery has found damaged, in ascending order. They stay in the log, but are
 // added to no queue.

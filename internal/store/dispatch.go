@@ -91,9 +91,8 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	p.end = end
 	// Remember the position and the store time of the newest record, for the next checkpoint.
 	//
-	// Keep the old values if the batch ends with an entry that has no store time. Such an entry is a placeholder for a
-	// message that was lost in a damaged part of the master's log. A follower adds it so that it never reuses that
-	// message's queue offset.
+	// Ignore an entry without a store time. It has no real record, and only keeps the queue offset of a lost message
+	// from being used again (see DamagedPart.Last).
 	if n := len(entries); n > 0 && entries[n-1].StoreTimestamp > 0 {
 		p.lastRecord = entries[n-1].PhysicalOffset
 		p.lastTime = entries[n-1].StoreTimestamp
@@ -239,9 +238,11 @@ func (d *dispatched) takeUnsavedLocked() []*queue {
 	return list
 }
 
-// scanFrom returns the physical offset at which recovery will start to read the log after a crash. The result is saved
-// in the new checkpoint at checkpointOffset. It lies about scanBack bytes before that checkpoint, so that recovery also
-// checks the last records before the checkpoint for damage.
+// scanFrom returns the physical offset at which recovery will start to read the log after a crash. The caller saves the
+// result in a new checkpoint.
+//
+// checkpointOffset is the position in the log up to which that checkpoint covers the records. The result is roughly
+// checkpointOffset - scanBack, so that recovery also checks the last of these records for damage.
 func (d *dispatched) scanFrom(checkpointOffset, logMin int64) int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -47,6 +47,33 @@
 //
 // Package retention removes old messages. The file retention.go connects that package to the log and the queues.
 //
+// # Checkpoints
+//
+// The checkpoint file contains a position in the log. For all records before that position, the consume queue entries
+// are safely on disk. The entries of later records may be incomplete after a crash, so recovery discards them and
+// rebuilds them from the log.
+//
+// The checkpoint file also records how many consume queues exist, and how many entries they have in total. If recovery
+// counts different numbers in the queue files, it cannot trust these files, and rebuilds all queues from the whole log.
+//
+// The store syncs the files of the queues and of the key index in pieces of 256 KiB, with vfs.File.DatasyncInParts. One
+// large sync would keep the disk busy, and would delay the next sync of the commit log. For the same reason, the
+// background sync of the key index pauses between pieces.
+//
+// Before the store writes a checkpoint, it must sync the queue files that have changed. If there are many,
+// checkpointer.syncFileSystems syncs their whole file system instead. That takes one system call instead of thousands.
+//
+// Deleter.DeleteTopic waits until the topic's pending messages are written, and then writes a checkpoint after them.
+// After a crash, recovery normally adds only the records after the last checkpoint to the queues. So it does not add
+// the deleted topic's messages to a new topic with the same name.
+//
+// The checkpoint file shows whether a Java broker has used the store since Goddard last ran:
+//
+//  1. The file starts with RocketMQ's checkpoint of 48 bytes. Goddard's own data follows, which lets recovery read only
+//     the end of the log. That data includes a copy of the 48 bytes.
+//  2. A Java broker updates the first 48 bytes, but not the copy.
+//  3. Recovery sees the difference, and ignores Goddard's outdated data. It starts its scan where a Java broker would.
+//
 // # Recovery
 //
 // Open always calls recovery.run. After a clean stop, recovery has almost nothing to do. These are its steps, each with
@@ -57,21 +84,29 @@
 //     configuration.
 //  3. Choose where to start reading the log (scanFrom).
 //  4. Read the log, add missing entries to the consume queues, and find the end of the log (scan).
-//  5. Remove everything after the end of the log, and write the newest records again (truncate).
+//  5. Remove everything after the end of the log, and make sure that the rest is on disk (truncate).
 //  6. Repair the queues that also lack older entries, for example because a queue file was lost (fillGaps). This step
 //     reads the log from an earlier position than step 4.
 //  7. Return the key index to its last consistent state (restoreIndex).
 //  8. Set the next offset of each queue, and write a checkpoint if the old one is no longer valid (finish).
 //
-// Step 5 writes the newest records again because their sync may have failed before the crash. After a failed sync, the
-// kernel skips that data in later syncs until the data is written again.
+// In step 1, an empty log also counts as missing if queues exist. The likely cause of missing files is a disk that is
+// not mounted. The broker must not run without the messages on that disk.
 //
-// The checkpoint file contains a position in the log. For all records before that position, the consume queue entries
-// are safely on disk. The entries of later records may be incomplete after a crash, so recovery discards them and
-// rebuilds them from the log.
+// In step 5, a sync alone is not enough after a crash. An earlier sync may have failed, and the kernel then skips that
+// data in later syncs until it is written again. So recovery writes the newest records again before it syncs them.
 //
-// The checkpoint file also records how many consume queues exist, and how many entries they have in total. If recovery
-// counts different numbers in the queue files, it cannot trust these files, and rebuilds all queues from the whole log.
+// # Restart with replication
+//
+// After a restart, a store with replication does not know whether the followers have its newest records. So it hides
+// these records from consumers until the followers confirm them:
+//
+//  1. The store reads from the checkpoint file how much of the log was visible to consumers.
+//  2. It sets the log's write position to the end of that part. The later records stay in the files.
+//  3. Copier.appendAgain passes these records to the log as if they were new. They keep their bytes and offsets.
+//  4. The log hides them, like all new records, until the followers confirm them.
+//
+// # Damaged records
 //
 // The checksum inside a record covers only its body. So the store computes a second checksum over the other fields,
 // which is called the field checksum. The code in log_checksums.go keeps these checksums in files beside the log. Both
@@ -82,16 +117,43 @@
 // is stored. So after the process is killed, recovery can verify even the newest records. A store with ASYNC_FLUSH and
 // no replication writes the checksums later, in the background.
 //
-// Recovery normally takes the first invalid record as the end of the log, because a crash can leave the last write
-// incomplete. But if the record is known to have been written completely, it was damaged later. Recovery then skips the
-// record and reads on. Either of these facts proves a complete write (recovery.wasStored):
+// When recovery finds an invalid record, there are two possible causes:
+//
+//   - A crash has interrupted the write. Recovery normally assumes this, and takes the record as the end of the log.
+//   - The record was written completely, and was damaged later. Recovery then skips it and reads on. If it truncated
+//     the log there, one wrong bit would remove all later messages.
+//
+// Recovery knows that a record was written completely in these cases (recovery.wasStored):
 //
 //   - The log was synced beyond the record.
-//   - The record has a field checksum. The store adds that checksum only after it has written the record.
+//   - The checksum file has a field checksum for the record. The store saves that checksum only after it has written
+//     the whole record.
 //
-// With ASYNC_FLUSH, the checksum can reach the disk before its record does, and a power cut then loses only the record.
-// So in that mode, recovery accepts a checksum as proof only if the machine has not restarted since the store was last
-// open (Deps.SameBoot).
+// With ASYNC_FLUSH, a power cut can lose a record but keep its field checksum. So in that mode, the second case counts
+// only if the machine has not restarted since the store was last open (Deps.SameBoot).
+//
+// # Key index
+//
+// A background goroutine in indexer.go adds the keys of new records to the key index, so appends normally do not wait
+// for the index. That goroutine rarely reads from disk, because the newest part of the log is kept in memory.
+//
+// A second goroutine syncs the index to disk, so that indexing continues during a sync. This matters because the store
+// slows down senders when the index falls far behind the log.
+//
+// A query by key finds a message immediately after it was sent, because the query first indexes the newest records
+// (indexer.catchUp). If the index is more than 64 MiB behind the log, the query does not wait for it, and may miss the
+// newest messages.
+//
+// A key index file is a hash table. Its slots come first in the file, and point to the index entries that follow. For
+// the newest file, package keyindex keeps the slots in memory, and writes them to disk only after the entries. So a
+// slot on disk never points to a missing entry.
+//
+// The store syncs the entries more often than the slots. It syncs the file in pieces of 256 KiB, and each piece costs a
+// system call, even if it has not changed. So there are two methods:
+//
+//   - keyindex.Index.SyncEntries makes these calls only for the pieces with new entries.
+//   - keyindex.Index.Sync also makes them for the pieces with the slots. The store uses it after it has written the
+//     slots.
 //
 // # Rules for callers
 //
@@ -163,60 +225,4 @@
 //	Repairer.restoring > segment.Handles.mu
 //	checkpointer.mu, Log.writing, Repairer.restoring > checksums.frame.mu > checksums.Table.mu > segment.Handles.mu
 //	checkpointer.mu, Log.writing > checksums.Table.saving > checksums.frame.mu
-//
-// # Decisions
-//
-// The store syncs the files of the queues and of the key index in pieces of 256 KiB, with vfs.File.DatasyncInParts. One
-// large sync would keep the disk busy, and would delay the next sync of the commit log. For the same reason, the
-// background sync of the key index pauses between pieces.
-//
-// A key index file is a hash table. Its slots come first in the file, and point to the index entries that follow. For
-// the newest file, package keyindex keeps the slots in memory, and writes them to disk only after the entries. So a
-// slot on disk never points to a missing entry.
-//
-// The store syncs the entries of the key index more often than the slots. Syncing a 256 KiB piece of the file costs a
-// system call, even if the piece has not changed. So there are two methods:
-//
-//   - keyindex.Index.SyncEntries goes through only the pieces with new entries.
-//   - keyindex.Index.Sync also goes through the pieces with the slots. The store calls it after it has written the
-//     slots.
-//
-// One goroutine adds keys to the key index, and another syncs the index to disk, so that indexing continues during a
-// sync. This matters because the store slows down senders when the index falls far behind the log.
-//
-// Before the store writes a checkpoint, it must sync the queue files that have changed. If there are many,
-// checkpointer.syncFileSystems syncs their whole file system instead. That takes one system call instead of thousands.
-//
-// The checkpoint file shows whether a Java broker has used the store since Goddard last ran:
-//
-//  1. The file starts with RocketMQ's checkpoint of 48 bytes. Goddard's own data follows, which lets recovery read only
-//     the end of the log. That data includes a copy of the 48 bytes.
-//  2. A Java broker updates the first 48 bytes, but not the copy.
-//  3. Recovery sees the difference, and ignores Goddard's outdated data. It starts its scan where a Java broker would.
-//
-// Recovery skips a damaged record that is known to have been written completely (see Recovery above). It does not
-// truncate the log there, because one wrong bit would then remove all later messages.
-//
-// A background goroutine in indexer.go adds the keys of new records to the key index, so appends normally do not wait
-// for the index. That goroutine rarely reads from disk, because the newest part of the log is kept in memory.
-//
-// A query by key finds a message immediately after it was sent, because the query first indexes the newest records
-// (indexer.catchUp). If the index is more than 64 MiB behind the log, the query does not wait for it, and may miss the
-// newest messages.
-//
-// recovery.checkFiles keeps the broker from starting if log files are missing, or if the log is empty although queues
-// exist. The likely cause is a disk that is not mounted, and the broker would otherwise run without the messages on
-// that disk.
-//
-// Deleter.DeleteTopic waits until the topic's pending messages are written, and then writes a checkpoint after them.
-// After a crash, recovery normally adds only the records after the last checkpoint to the queues. So it does not add
-// the deleted topic's messages to a new topic with the same name.
-//
-// The checkpoint file also records how much of the log was visible to consumers. After a replicated store restarts, it
-// does not know whether the followers have the records after that position. So it must hide these records from
-// consumers until the followers confirm them:
-//
-//  1. The store sets the log's write position to the first of these records. Their bytes stay in the files.
-//  2. Copier.appendAgain reads the records and appends them, which writes the same bytes to the same offsets.
-//  3. The log treats them like any new records, and hides them until the followers confirm them.
 package store

@@ -286,13 +286,11 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 //  2. LMQs are enabled later, and the store reads the offset from the stored record.
 //  3. Without the check, the store would add a billion empty entries to the queue to reach that offset.
 func (q *queue) acceptsLMQOffset(physicalOffset, offset int64) bool {
-	// Accept any offset below the start of the queue, because recovery rebuilds a lost queue in two passes. For
-	// example, the first pass reads the newest part of the log, and starts the queue at offset 100. The second pass
-	// reads the older part, and must still be able to add offset 3.
+	// Recovery rebuilds a lost queue from the newest part of the log first, and from the older part afterwards. So a
+	// queue can start at offset 100, and get offset 3 later. An offset below the start must therefore be accepted.
 	//
-	// An offset beyond the end of the queue means that messages are missing. For example, 10 are missing if the queue
-	// expects offset 20 and gets 30. Accept that offset only if 10 records would fit into the log between the queue's
-	// last record and this one.
+	// An offset beyond the end of the queue leaves a gap. Either messages were lost, or a sender has forged the offset.
+	// isPlausibleGap rejects the offset if the gap is too large to be explained by lost messages.
 	return q.Layout() == consumequeue.Simple && (offset < q.Start() || q.isPlausibleGap(physicalOffset, offset))
 }
 

@@ -126,8 +126,8 @@ func (k *keySearch) query(ctx context.Context, topics []string, q search) (Query
 }
 
 // completeIndex adds missing records to the key index before a search. Two kinds of records can be missing:
-//   - New records that the indexer has not reached yet. completeIndex indexes up to 64 MiB of them (maxQueryWait). If
-//     there are more, it indexes none, because the query would take too long.
+//   - New records that the indexer has not reached yet. completeIndex indexes them only if their total size is at most
+//     64 MiB. Otherwise the query would take too long.
 //   - Records that the indexer has skipped because they were damaged. completeIndex tries to replace them in the log
 //     with copies from other brokers, so that the search can find them.
 func (k *keySearch) completeIndex(ctx context.Context) error {

@@ -84,7 +84,7 @@ type reading struct {
 	res      *ReadResult
 	dst      []byte
 	maxBytes int
-	reserved int // is the number of bytes that this read has reserved in r.Memory
+	reserved int // is the number of bytes that this read has reserved in ReadRequest.Memory
 	// recentFrom is the physical offset from which records are probably in memory. It selects the limits on the count
 	// and size of the result. For example, maxTransferBytesOnMessageInMemory applies to a record at or above
 	// recentFrom, and maxTransferBytesOnMessageInDisk to an older record.
@@ -95,11 +95,14 @@ type reading struct {
 	limit     int64 // is a queue offset; the read returns only messages below it
 	// lastRecordMissing is true if the last record that this read tried to load was missing or damaged.
 	lastRecordMissing bool
-	fault             error          // a temporary error that kept the message at res.Next from being read
-	filtering         time.Duration  // is the time spent in the filter; it is measured only if r.FilterTime is set
-	record            message.Record // is the record that the filter examines; as a field, it needs no allocation
-	ahead             readAhead
-	fromFile          bool // is true if a record had to be read from a file instead of from memory
+	// fault is the temporary error that has ended this read early, or nil. The message that could not be read is not
+	// skipped, so the next read tries it again.
+	fault error
+	// filtering is the time spent in the message filter. It is measured only if ReadRequest.FilterTime is set.
+	filtering time.Duration
+	record    message.Record // is the record that the filter examines; as a field, it needs no allocation
+	ahead     readAhead
+	fromFile  bool // is true if a record had to be read from a file instead of from memory
 	// extBlock caches 4 KiB of the queue's ConsumeQueueExt files, so that filtering does not need one file read for
 	// each message. These files hold the data that filters check, such as the hash code of each message's tag.
 	extBlock []byte
@@ -220,9 +223,8 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 		}
 		offset, next := u.Offsets(n + int64(done))
 		if next <= x.r.Offset {
-			// Skip an entry that lies before the requested offset. This happens only in a batch queue, where a read
-			// must first search for the entry that holds the requested offset. If that search fails with a read error,
-			// the read begins at the start of the queue instead.
+			// The read has started too early, so skip this entry. In a batch queue, a read first searches for the entry
+			// with the requested offset. If that search fails, the read starts at the queue's first entry.
 			done++
 			continue
 		}
@@ -308,7 +310,7 @@ func (x *reading) full(u consumequeue.Unit, count, resultBytes int) bool {
 }
 
 // readRecord reads the record to which the unit (queue entry) u points, and appends it to the result if it matches the
-// filter. It tries to repair an unreadable record, and skips a record that is lost for good.
+// filter. It tries to repair an unreadable record, and skips a record that is permanently lost.
 //
 // n is the index of u in its queue. remainingUnits holds u and the units after it, in encoded form, so that one disk
 // read can fetch their records too.
@@ -332,11 +334,8 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, remainingUnits []byte
 	// The queue entry u may be damaged and point to the wrong place in the log. There are two signs of that: the record
 	// cannot be read, or it is not message n of this queue.
 	//
-	// repairUnit checks the entry, and has three outcomes:
-	//   - It has corrected the entry, and returns true. Discard the record. The caller reads the new entry.
-	//   - It has failed, sets x.fault, and also returns true. Discard the record. The caller stops.
-	//   - It has found nothing to correct, and returns false. The code below then looks for damage in the record
-	//     itself.
+	// repairUnit checks the entry. If it corrects the entry, or if it fails with an error (x.fault), it returns true,
+	// and the record must be discarded. Otherwise the code below looks for damage in the record itself.
 	if (err != nil || (!x.q.isAt(x.dst[had:], n) && x.q.numbersRecords())) && x.repairUnit(u, n) {
 		x.dst = x.dst[:had]
 		return true

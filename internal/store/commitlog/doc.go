@@ -3,47 +3,48 @@
 
 // Package commitlog implements the log that every message is appended to.
 //
-// Append encodes a record into memory, and assigns its queue offset, its physical offset and its store time.
+// The corresponding classes of RocketMQ are CommitLog, its flush services and MappedFileQueue.
 //
-// The log writes records in batches. The code calls a batch a "group", which has nothing to do with consumer groups or
-// broker groups. The "pending" records are those that still wait to be written.
+// # The path of a record
 //
-// The records wait in large memory buffers, called chunks, until a call of Log.Commit starts the write. A write takes
-// one pwrite system call for each chunk that has pending records. Which goroutine writes depends on the settings:
+// The log writes records in batches. Each record goes through these steps:
 //
-//   - With async flush, the caller of Commit writes the pending records. If another goroutine is already writing, that
-//     goroutine writes them next.
-//   - With sync flush, a background goroutine writes and syncs them. The records that are appended during the sync
-//     are written together afterwards.
-//   - If messages must wait for followers (slaves), the background goroutine writes them, even with async flush. When
-//     there are many senders, it pauses between writes to collect more records (see package linger).
-//
-// Finally, the log releases the batch. To release records means to make them readable (Config.Dispatch), and then to
-// give each sender its result, through a callback that is called a waiter.
-//
-// A log without followers releases a batch right after the write, or with sync flush right after the sync. The release
-// of a large batch is slow, because many senders must be notified. So with sync flush, a separate goroutine may do the
-// whole release while the next batch is being synced.
-//
-// So each record goes through these steps:
-//
-//  1. Log.Append adds the record to the batch that waits in memory.
-//  2. The log writes the batch to a log file.
+//  1. Log.Append encodes the record into the batch that waits in memory. It assigns the record's queue offset, physical
+//     offset and store time.
+//  2. After a call of Log.Commit, the log writes the batch to a log file.
 //  3. With sync flush, the log syncs the file (fdatasync).
-//  4. With followers, the batch waits until a call of Log.Confirm reports that they have copied it.
+//  4. With followers (slaves), the batch waits until a call of Log.Confirm reports that they have copied it. Meanwhile,
+//     the log continues to write newer batches.
 //  5. Config.Dispatch makes the records readable.
 //  6. The log reports the result to each sender.
 //
-// While a batch waits for the followers in step 4, the log continues to write newer batches. The type Release holds the
-// settings for this wait. A follower stores its master's records with AppendCopies, at the same offsets as the master.
+// In step 2, the settings decide which goroutine writes:
 //
-// The physical offset at which the readable records end is called the confirmed position, even in a log without
-// followers. Readers see nothing beyond this offset, and it never decreases.
+//   - With async flush, the caller of Commit writes the batch. If another goroutine is already writing, that goroutine
+//     writes it next.
+//   - With sync flush, a background goroutine writes and syncs the batch. The records that are appended during the sync
+//     form the next batch.
+//   - If messages must wait for followers, the background goroutine writes the batch, even with async flush.
 //
-// The newest bytes of the log stay in memory, in chunks. This memory is called the tail. It is both the write buffer
-// for new records, and a cache for consumers that read the newest messages.
+// Steps 5 and 6 are slow for a large batch, because many senders must be notified. So with sync flush, a separate
+// goroutine may do these steps while the next batch is being synced.
 //
-// The corresponding classes of RocketMQ are CommitLog, its flush services and MappedFileQueue.
+// A follower stores its master's records with AppendCopies, at the same offsets as the master.
+//
+// # Terms
+//
+// The code uses these names:
+//
+//   - A group is a batch of records. It has nothing to do with consumer groups or broker groups.
+//   - A pending record is one that still waits to be written.
+//   - To release a batch means to make it readable and to notify its senders (steps 5 and 6). The type Release holds
+//     the policy for when this happens: for example, at once, or only after the followers have copied the batch.
+//   - The confirmed position is the physical offset at which the readable records end, even in a log without followers.
+//     It never decreases.
+//   - The tail is the newest part of the log, which stays in memory. It is both the write buffer for new records, and a
+//     cache for consumers that read the newest messages.
+//   - A chunk is one of the large memory buffers that hold the tail. Writing a batch takes one pwrite system call for
+//     each chunk that holds a part of the batch.
 //
 // # Locks
 //
@@ -75,10 +76,10 @@
 //
 // # Waiters
 //
-// Each sender passes a Waiter to Append, through which it later gets the result. The log reports the results of a batch
-// of records in two passes. First it calls Appended on each Waiter, which queues a response. Then it calls Flush on
-// each, which sends the queued responses. So if a batch has several messages from one connection, all their responses
-// are sent with one write.
+// A Waiter is the callback through which a sender gets its result. The sender passes it to Append. The log reports the
+// results of a batch of records in two passes. First it calls Appended on each Waiter, which queues a response. Then it
+// calls Flush on each, which sends the queued responses. So if a batch has several messages from one connection, all
+// their responses are sent with one write.
 //
 // # Decisions
 //
@@ -92,8 +93,8 @@
 // The log writes no zeros if a recent batch was large. Large batches fill the 256 KiB in a few syncs, so the zeros
 // would cost more time than they save.
 //
-// With replication, Log.writeLoop pauses between writes, to collect more records for each write. Fewer writes save
-// work, because each write is sent to every follower, which must store and confirm it.
+// With replication and many senders, Log.writeLoop pauses between writes, to collect more records for each write. Fewer
+// writes save work, because each write is sent to every follower, which must store and confirm it.
 //
 // Package linger chooses the length of the pause. Even a short pause tends to collect many records: the senders of a
 // batch all get their responses at the same time, and most immediately send their next message.

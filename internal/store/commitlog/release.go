@@ -16,9 +16,9 @@ import (
 // to notify its sender. The zero value is for a log without followers: a message is released when it is written, or
 // with sync flush when it is synced.
 type Release struct {
-	// Wait is true if written messages must wait until the followers have confirmed them (Log.Confirm). Only then do
-	// they become readable, and their senders are notified. A batch of messages that were written together waits until
-	// all of them are confirmed.
+	// Wait is true if a written message must wait until the followers confirm that they have copied it (Log.Confirm).
+	// While the message waits, consumers cannot read it and its sender gets no result. If several messages were written
+	// together, each waits until all of them are confirmed.
 	//
 	// If a message has the option NoWait, its sender is notified without waiting for followers.
 	Wait bool
@@ -46,8 +46,8 @@ type Release struct {
 // releaser keeps records unreadable until the followers confirm that they have copied them. These records are already
 // written, and with sync flush also synced.
 //
-// The records wait in batches (type group), as they were written. Log.finishBatch adds one batch at a time, and the
-// batches leave in the same order. The Release policy says how long they wait.
+// Records that were written together wait together, as one batch. The batches become readable in log order. The Release
+// policy says how long they wait.
 type releaser struct {
 	// direct is true if a written batch becomes readable at once, without waiting for followers. This needs two
 	// conditions:
@@ -72,8 +72,9 @@ type releaser struct {
 	// A batch of records becomes readable when either this function or a call of Log.Confirm has confirmed it.
 	replicatedEnd func() int64
 	groups        []unconfirmedGroup // holds the batches of records that wait for followers, oldest first
-	alarm         *time.Timer        // calls Log.onTimeout when a batch may have waited for Release.Timeout
-	alarmSet      bool
+	// alarm is the timer that enforces the time limit Release.Timeout. It calls Log.onTimeout.
+	alarm    *time.Timer
+	alarmSet bool
 }
 
 // unconfirmedGroup is a batch of written records that waits for the followers. Readers cannot see these records yet.
@@ -119,8 +120,10 @@ func (l *Log) Confirm(offset int64) {
 	}
 }
 
-// ReleaseTo is like Log.Confirm, but it always blocks until the confirmed messages are readable and their senders are
-// notified. It also writes the messages that were appended but not yet written.
+// ReleaseTo tells the log that the messages below a physical offset no longer have to wait for followers. It blocks
+// until these messages are readable and their senders are notified. In contrast, Log.Confirm may return before that.
+//
+// ReleaseTo also writes all messages that were appended but not yet written.
 func (l *Log) ReleaseTo(offset int64) {
 	l.Confirm(offset)
 	l.Drain()
@@ -251,9 +254,10 @@ func (r *releaser) next() (*group, Status) {
 	return g, status
 }
 
-// checkOldestLocked reports whether the oldest batch that waits for followers may become readable now. If so, it also
-// returns the status for the batch's senders. If the batch must keep waiting and Release.Timeout is set, it makes sure
-// that a timer will end the senders' wait.
+// checkOldestLocked reports whether the oldest waiting batch of records may become readable now.
+//   - If so, the returned Status is the result that the batch's senders get, such as OK or FlushSlaveTimeout.
+//   - If not, and Release.Timeout is set, the method makes sure that a timer calls Log.onTimeout when that time is
+//     over.
 func (r *releaser) checkOldestLocked() (Status, bool) {
 	first := r.groups[0]
 	stored := OK
@@ -303,7 +307,8 @@ func (r *releaser) setAlarmLocked() {
 
 // onTimeout ends the wait of senders whose records the followers have not confirmed in time. The timer releaser.alarm
 // calls it. The effect depends on the Release policy:
-//   - Normally, senders that have waited for Release.Timeout get FlushSlaveTimeout, and their records become readable.
+//   - Normally, senders get FlushSlaveTimeout once the time limit Release.Timeout has passed, and their records become
+//     readable.
 //   - With Release.Keep, these senders get the same status, but their records stay unreadable.
 //   - If the field Release.Failed holds an error, all waiting senders get ServiceNotAvailable with that error, however
 //     short their wait was.

@@ -79,8 +79,8 @@ type Options struct {
 	// Removed is called after each removal of messages, for example after each log file. One round of cleaning can call
 	// it many times. It may be nil.
 	Removed func(r []Removal, why Cause)
-	// Cleaned is called at the end of a round of cleaning, if the round has reported any removed messages to Removed.
-	// It may be nil.
+	// Cleaned is called once at the end of each round of cleaning that has removed messages. It may be nil. It is
+	// called only if the callback Options.Removed is set too.
 	Cleaned func()
 }
 
@@ -158,9 +158,8 @@ type round struct {
 	// earlyEnd is the physical offset up to which log files may be removed before they expire. It caches the result of
 	// Options.MayRemoveEarly, and is nil until this round has called that function.
 	earlyEnd *int64
-	// earlyCause says why space was short when this round last called Options.MayRemoveEarly: the store was too large
-	// (CauseSize), or the disk was too full (CauseDisk). That callback decides which unexpired log files may be
-	// removed. Its answer depends on the cause, so the cleaner calls it again if the cause changes.
+	// earlyCause is the cause for which the cached value in earlyEnd is valid: CauseSize (the store is too large) or
+	// CauseDisk (the disk is too full). If the cause changes, the cleaner computes earlyEnd again.
 	earlyCause Cause
 }
 

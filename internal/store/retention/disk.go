@@ -23,8 +23,9 @@ type disks struct {
 	// is least full, because the log can grow as long as one of them has space.
 	log    atomic.Pointer[vfs.Usage]
 	queues atomic.Pointer[vfs.Usage]
-	// fault logs failures to measure the usage of the log's disks.
-	fault faultlog.Fault
+	// measureFault writes a warning, at most once a minute, when the disk usage of a commit log directory cannot be
+	// measured.
+	measureFault faultlog.Fault
 
 	mu     vsync.Mutex
 	full   error // is not nil while messages are refused because a disk is full
@@ -49,7 +50,8 @@ func (c *Cleaner) MeasureDisks() {
 	for _, dir := range c.o.LogDirs() {
 		u, err := c.o.FS.Usage(dir)
 		if err != nil {
-			d.fault.Failed(c.o.Logger, slog.LevelWarn, "cannot measure how full the disk is", "dir", dir, "err", err)
+			d.measureFault.Failed(c.o.Logger, slog.LevelWarn, "cannot measure how full the disk is",
+				"dir", dir, "err", err)
 			continue
 		}
 		if best == nil || u.Ratio() < best.Ratio() {

@@ -121,8 +121,7 @@ func (c *Conn) Go(req *Command, timeout time.Duration, done func(*Command, error
 	}
 }
 
-// Queue is like Conn.Go, but leaves the request in a buffer for Flush to write. So many requests can be written
-// together.
+// Queue is like Conn.Go, but leaves the request in a buffer. One call of Flush can then write many requests together.
 //
 // Call Flush afterwards. You can omit Flush in the connection's request handler, and in a callback that receives a
 // response. Both run on the goroutine that reads the connection, which flushes by itself.

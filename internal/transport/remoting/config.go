@@ -66,8 +66,8 @@ type Config struct {
 	// HTTP2, if set, takes over each accepted connection whose client speaks HTTP/2, such as a gRPC client. The
 	// function is called on a new goroutine, and must close the connection.
 	//
-	// The argument of HTTP2 is an *admission.Conn. If a load balancer has sent a PROXY header, its RemoteAddr returns
-	// the client's address from that header.
+	// The connection has the type *admission.Conn. Its method RemoteAddr returns the client's address. If a load
+	// balancer has sent a PROXY header, the address comes from that header.
 	HTTP2 func(net.Conn)
 	// DialTimeout limits how long a client waits for a new connection.
 	DialTimeout time.Duration
@@ -111,17 +111,13 @@ type Config struct {
 	// FullHold applies only to clients that have sent a request in the last 5 s.
 	FullHold time.Duration
 
-	// callGap is the longest time between two responses at which a client still uses the fast path for sequential
-	// calls. On that path, each caller reads its own response from the socket (see readTurn). If responses are further
-	// apart, the connection's reader goroutine reads them.
+	// callGap is a time limit that decides which goroutine reads a client's responses. Normally, the connection has its
+	// own goroutine for that. But suppose that the client sends one request at a time, and the responses arrive at most
+	// callGap apart. Then the goroutine that sends a request can also read the response, which saves CPU time (see
+	// readTurn).
 	callGap time.Duration
-	// holdLimit lets tests change how long a stopping server may hold back its responses. Zero means 200 ms.
-	//
-	// The server holds them back so that no request is in transit when it closes the connection. This works because a
-	// client thread that waits for a response sends no further request.
-	//
-	// If Config.FullHold is set, the server uses that duration instead for clients that have sent a request in the last
-	// 5 s.
+	// holdLimit lets tests replace the constant of the same name, which limits how long a stopping server delays its
+	// responses (see Conn.drain). Zero means that the constant applies.
 	holdLimit time.Duration
 }
 

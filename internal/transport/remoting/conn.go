@@ -88,13 +88,13 @@ type Conn struct {
 type remoteAddr struct {
 	text string
 	port netip.AddrPort
-	// origin identifies the real client of a connection whose requests are forwarded between servers (see package
-	// listener). It is nil on all other connections.
+	// origin holds the address and identity of a client that has connected through a listener, which is Goddard's proxy
+	// port (package listener). It is nil for all other clients.
 	//
-	// For example, a client connects to a listener on server A, and needs a broker on server B. A opens a connection to
-	// B for this client alone. Two connections then have an origin:
-	//   - on A, the connection from the client
-	//   - on B, the connection from A, so that the broker sees the client instead of A
+	// For example, a client connects to the listener on server A, and needs a broker on server B:
+	//  1. A stores the origin on the client's connection.
+	//  2. A opens a connection to B for this client alone, and sends B the stored origin.
+	//  3. B stores the origin on that connection, so that the broker sees the client instead of A.
 	origin *Origin
 }
 

@@ -79,15 +79,15 @@ func (c *Conn) framesAndFlush() (peerSlow bool, err error) {
 	return peerSlow, err
 }
 
-// frames decodes and handles each complete frame in the read buffer, without blocking. handled is true if there was at
-// least one frame.
+// frames is the method that decodes and handles each complete frame in the read buffer. It does not block. handled is
+// true if there was at least one frame.
 //
-// If the unsent responses exceed Config.OutgoingLimit, frames leaves the remaining input in the buffer and sets
+// If the unsent responses exceed Config.OutgoingLimit, the method leaves the remaining input in the buffer and sets
 // peerSlow.
 //
-// On the client side, frames may run on an application's goroutine that reads its own response (see readTurn). Request
-// handlers must not run there. So frames then stops at the first request from the server, and leaves that request to
-// the connection's reader goroutine.
+// On a client, a goroutine that waits in Conn.Call may run this method to get its response (see readTurn). That
+// goroutine belongs to the application, and must not run request handlers. So if it finds a request from the server, it
+// stops and leaves the request to the connection's reader goroutine.
 func (c *Conn) frames() (handled, peerSlow bool, err error) {
 	c.x.Arrived = time.Now()
 	c.memory.setAwaitsInput(false)
@@ -220,13 +220,8 @@ const (
 	// lingerTime is how long a stopping server waits, after its last response, for the client to close the connection.
 	// After that time, the server closes the connection itself.
 	lingerTime = 200 * time.Millisecond
-	// activeTime is how long a client counts as active after its last request. An active client may send one more
-	// request just as a stopping server closes the connection. So Conn.drain takes two extra steps for such a client:
-	//   - If the client does not support the response code GO_AWAY, the server keeps the connection open longer, so
-	//     that it can still receive and answer a late request. Config.FullHold sets how long, and zero turns this step
-	//     off.
-	//   - If it is a Java client, the server sends it an invalid frame. The client cannot decode the frame, so it
-	//     closes the connection and repeats its unanswered requests at another broker.
+	// activeTime is how long a client counts as active after its last request. A stopping server closes the connection
+	// of an active client more carefully, because another request may be on its way. Conn.drain has the details.
 	activeTime = 5 * time.Second
 )
 
@@ -300,17 +295,14 @@ func (c *Conn) drain() error {
 	}
 }
 
-// readUntilQuiet lets a stopping server handle requests until the client has stopped sending. It returns when all
-// requests are answered and the client has sent nothing for the duration quiet. It also returns if the connection ends.
+// readUntilQuiet handles a client's last requests while the server stops. It returns when the server has produced all
+// responses and the client has sent nothing for the duration quiet. It also returns if the connection ends.
 //
-// A busy client may never pause that long. So the rule changes once readUntilQuiet has run for longer than limit:
-//   - If holdsResponses is false, readUntilQuiet goes on, but no longer needs a pause. It returns as soon as all
-//     requests are answered and a read finds the socket empty.
-//   - If holdsResponses is true, readUntilQuiet returns even if requests are unanswered or still arriving.
+// holdsResponses is true if the responses stay in a buffer until the method returns. Conn.drain explains why.
 //
-// Pass holdsResponses = true if the server keeps its responses in a buffer until readUntilQuiet returns. The server
-// does this to stop the client: a client thread that waits for a response sends no further request. A request counts as
-// answered once its response is in that buffer.
+// A busy client may never pause. So the parameter limit sets how long the method waits for a pause. After that time:
+//   - If the responses stay in the buffer, the method returns, so that they can be sent.
+//   - Otherwise it returns as soon as all responses are produced and the socket has nothing to read.
 func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holdsResponses bool) error {
 	began := time.Now()
 	for {
