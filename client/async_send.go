@@ -99,7 +99,7 @@ type asyncSend struct {
 	out     outgoing
 	request remoting.Command
 	route   *route.Route
-	// selected is the queue that the sharding key has selected. It is zero if any queue will do.
+	// selected is the queue that the sharding key has selected. It is zero if the message may go to any queue.
 	selected Queue
 	deadline time.Time
 	// attemptDeadline is when the first attempt times out. To leave time for a retry, it can be earlier than the

@@ -393,9 +393,10 @@ func (p *Producer) sendWithRetries(
 		}
 		tried = append(tried, q.Broker)
 		maybeStored = maybeStored || err.MaybeStored
-		// Choose the error to return if all attempts fail. That is normally the newest one. But a timeout before the
-		// request was sent only means that no time was left to connect. An earlier error shows the real cause, so keep
-		// that one.
+		// Remember the newest error, to return it if all attempts fail.
+		//
+		// The exception is a timeout before the request was sent (CodeTimeout with MaybeStored false). It only shows
+		// that the send ran out of time. It must not replace an earlier error, which shows the real cause.
 		if last == nil || err.Code != CodeTimeout || err.MaybeStored {
 			last = err
 		}
