@@ -79,8 +79,9 @@ func (a *Admin) Close() error {
 	return nil
 }
 
-// oneCluster selects the cluster for all changes, and for reading settings and users. It is the cluster that the option
-// Cluster names. Without that option, the name servers must know exactly one cluster.
+// oneCluster selects the cluster for calls that work on a single cluster, such as CreateTopic and ResetOffsets. The
+// application names that cluster by passing Cluster(name) to NewAdmin. If it does not, the name servers must know
+// exactly one cluster.
 func (a *Admin) oneCluster() admin.Target { return admin.Target{Cluster: a.cfg.target} }
 
 // lookupClusters selects the clusters for lookups, such as the search for a message. By default, it selects all

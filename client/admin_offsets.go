@@ -63,8 +63,8 @@ func (a *Admin) resetOffsets(
 	case to.kind == startLatest:
 		position.Latest = true
 	case to.kind == startTime && to.at.UnixMilli() > 0:
-		// A time at or before the Unix epoch is not sent, because brokers would read -1 ms as Latest. For such a time,
-		// no field of position is set, which means Beginning.
+		// Use the time only if it is after the Unix epoch. Brokers receive it as Unix milliseconds, and they treat the
+		// value -1 as Latest. For any time up to the epoch, position keeps its zero value, which means Beginning.
 		position.At = to.at
 	}
 	full := a.cfg.cluster.fullName

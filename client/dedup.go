@@ -140,9 +140,10 @@ func (p *Producer) splitByHome(r *route.Route, part batchPart, batch []*Message)
 	var parts []batchPart
 	index := map[string]int{}
 	for _, i := range part.messages {
-		// home is the broker group that must receive the message. It is computed from the message's keys, so that a
-		// duplicate reaches the group that has the original. A message without keys is recognized by its id, which does
-		// not exist yet. Its home stays "" and is chosen later.
+		// home is the broker group that must receive the message. Equal keys give the same home, so that one group sees
+		// both a message and its duplicate.
+		//
+		// For a message without keys, home stays "". Its broker group is chosen later, when it is sent.
 		home := ""
 		if len(batch[i].Keys) > 0 {
 			home = p.homeOf(r, batch[i].Keys, "")
@@ -165,12 +166,12 @@ func (r *SendResult) setPlace(p protocol.SentPlace) {
 	r.ID, r.Queue.ID, r.Offset, r.Duplicate = cmp.Or(p.FirstID, r.ID), int(p.QueueID), p.QueueOffset, p.Duplicate
 }
 
-// setPlaces corrects the queues and offsets in the results of a batch that contained duplicates. It applies places[i],
-// the place of the request's message i, to results[indexes[i]].
+// setPlaces corrects the results of a batch request that contained duplicates. places[i] holds the queue id and the
+// offset that the broker has reported for one message, and results[indexes[i]] is the result of that message.
 //
-// Normally the messages of a request get consecutive offsets, and the broker reports only the first. places is then
-// empty, and setPlaces does nothing. But a duplicate has the queue and the offset of the message that was stored first,
-// so the broker lists the place of every message.
+// Without duplicates, the messages get consecutive offsets, so the broker reports only the first offset. places is then
+// empty, and setPlaces does nothing. A duplicate breaks that sequence, because it gets the queue id and the offset of
+// the original message.
 func setPlaces(results []SendResult, indexes []int, places []protocol.SentPlace) {
 	if len(places) != len(indexes) {
 		return

@@ -64,7 +64,7 @@ type groupQueue struct {
 	blocked         bool  // whether pulling has paused because too many messages wait
 	dropped         bool
 	handOverClaimed bool
-	// offsetFrozen is true once handlers that finish no longer advance the consumer offset. It is set in two cases:
+	// offsetFrozen is true if handlers must not advance the consumer offset any more. It is set in two cases:
 	//   - Another member of the group may have taken over the queue, and that member now advances the offset.
 	//   - The offset was reset, and handlers of messages from the old position must not change the new offset.
 	offsetFrozen bool
@@ -145,7 +145,8 @@ func (q *groupQueue) drop() bool {
 // dropAfterLockLoss stops consuming the queue after the consumer has lost the queue's lock at the broker. It also
 // cancels the running handlers, because another member may now consume the queue.
 //
-// If the result is true, the caller must call Consumer.handOver, which makes the consumer forget the queue.
+// It returns true if the caller must now call Consumer.handOver, which makes the consumer forget the queue. It returns
+// false if another goroutine is responsible for that, such as the goroutine of a handler that is still running.
 func (q *groupQueue) dropAfterLockLoss() bool {
 	q.mu.Lock()
 	q.lockLost = true
@@ -158,7 +159,8 @@ func (q *groupQueue) dropAfterLockLoss() bool {
 // dropAt is the first step of an offset reset. It stops consuming the queue, and sets the progress (the consumer
 // offset) to the given offset. Handlers that return later do not change the progress any more.
 //
-// If dropAt returns true, the caller must call Consumer.handOver, which stores the progress and forgets the queue.
+// dropAt returns true if the caller must now call Consumer.handOver, which stores the progress and forgets the queue.
+// It returns false if another goroutine is responsible for that.
 func (q *groupQueue) dropAt(offset int64) bool {
 	q.committing.Lock()
 	q.awaitsPreviousOwner = false

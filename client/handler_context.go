@@ -79,12 +79,9 @@ func (c *handlerContext) Err() error {
 
 // Value returns the value that c.parent has for key.
 //
-// Once c.timed exists, the lookup goes through c.timed, which is a child of c.parent and inherits its values. This
-// saves a goroutine when a handler calls context.WithCancel(c) or a similar function:
-//  1. WithCancel calls c.Done, which creates c.timed.
-//  2. WithCancel calls c.Value with a private key of package context, and so finds c.timed.
-//  3. WithCancel attaches the new context directly to c.timed. If it had not found c.timed, it would start a goroutine
-//     to wait for c.Done.
+// After the first call of Done, Value asks c.timed, the standard context that Done has derived from c.parent. This
+// saves a goroutine when a handler calls context.WithCancel(c) or a similar function. WithCancel uses Value to look for
+// the standard context behind c. If it finds none, it has to start a goroutine that waits for c.Done.
 func (c *handlerContext) Value(key any) any {
 	ctx, _ := c.current()
 	return ctx.Value(key)

@@ -20,8 +20,9 @@ var ErrUnreadable = errors.New("message body cannot be decompressed")
 // readRecords decodes the messages in the body of a pull response. The messages are copies, so the caller may reuse the
 // buffer. At the first record that cannot be decoded, readRecords stops, and returns the earlier messages and an error.
 //
-// readRecords leaves compressed message bodies to Received.unpacked. It decompresses only records that hold a whole
-// batch, because it must separate their messages. maxBatchBytes limits the decompressed size of such a record.
+// Compressed bodies normally stay compressed until the method Received.unpacked is called. The exception is a record
+// that holds a whole batch: readRecords must decompress it to separate its messages. maxBatchBytes limits the
+// decompressed size of such a record.
 func readRecords(body []byte, broker string, maxBatchBytes int) ([]*Received, error) {
 	messages := make([]*Received, 0, 32)
 	topic := "" // reused from record to record, because all messages usually have the same topic

@@ -62,8 +62,8 @@ type outbox struct {
 // maxOutboxes limits the number of topics for which the merger keeps an outbox (a list of messages that wait to be
 // merged). Without a limit, a producer that keeps sending to new topics would use more and more memory.
 //
-// At the limit, noteOffer deletes all outboxes and starts afresh. It does so only while merger.run is not running, so a
-// busy producer can exceed the limit for a while.
+// When a new topic would exceed the limit, the merger deletes all outboxes. It does not do so while it has messages to
+// send, so a busy producer can exceed the limit for a while.
 const maxOutboxes = 4096
 
 // noteOffer turns on merging for a topic and a broker, if the broker's response resp announces that it accepts merged
@@ -83,11 +83,10 @@ func (m *merger) noteOffer(topic string, q Queue, conn *remoting.Conn, resp *rem
 	box := m.outboxes[topic]
 	if box == nil {
 		if len(m.outboxes) >= maxOutboxes && !m.running {
-			// The map has too many topics, so empty it to limit memory use. A topic that is still in use is added again
-			// after its next send.
+			// Forget all topics, to limit memory use. A topic that is still in use is added again after its next send.
 			//
-			// Each entry (an outbox) holds the messages of one topic that wait to be sent. No message is lost here,
-			// because messages wait only while m.running is true.
+			// No unsent message is lost. m.running is false here, which means that the merger has already written all
+			// its messages to their connections.
 			clear(m.outboxes)
 		}
 		box = &outbox{offers: map[string]uint64{}}

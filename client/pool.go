@@ -387,9 +387,8 @@ func (p *pool) reserved(l *taskQueue) int {
 		// even the last free worker.
 		return 0
 	case 1:
-		// Another queue of this topic already has a worker. Leave one free worker for each topic that has none, up to
-		// 1/8 of the pool. For example, if 2 such topics exist in a pool of 20, l gets a worker only while at least 3
-		// workers are free.
+		// The topic of l already has a worker, on another queue. Keep one worker free for each topic that has no worker
+		// yet, but keep at most 1/8 of all workers free.
 		return min(p.size/8, p.idleTopics)
 	}
 	// The queue l already has a worker. Leave one worker for each queue that has no worker, up to 1/4 of the pool.

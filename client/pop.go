@@ -125,12 +125,12 @@ func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visib
 	for _, m := range messages {
 		lists, stored := head, m.Property(message.PropPopCK)
 		_, mark := protocol.SplitPopRetryTopic(c.group, m.Topic)
-		// Normally the broker changes a retried message in two ways: it restores the original topic, and adds the
-		// receipt handle as a property. It leaves the message unchanged if the properties would then exceed their limit
-		// of 32,767 bytes.
+		// A retried message normally arrives with its original topic, and with its receipt handle in a property. If the
+		// handle would push the properties over their limit of 32,767 bytes, the broker sends the message unchanged:
+		// with the name of the retry topic, and without that handle.
 		//
-		// An unchanged message needs a new receipt handle. Clearing the three values below makes lists.Handle build one
-		// from the message's own queue id and offset.
+		// The client must then build the handle itself. lists.Handle builds it from just the message's queue id and
+		// offset if the three strings below are empty.
 		unchanged := m.Topic != c.topic && mark != protocol.NotRetried
 		if unchanged {
 			lists.StartOffsetInfo, lists.OrderCountInfo, stored = "", "", ""

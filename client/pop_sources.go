@@ -105,7 +105,9 @@ func (s *popSources) next(ctx context.Context, r *route.Route) (*popTurn, <-chan
 	return t, nil
 }
 
-// watch waits for new messages at the given broker. If the broker responds, Receive can send POP requests to it again.
+// watch waits for new messages at a broker whose last POP request found nothing or failed. The consumer sends no POP
+// requests to that broker in the meantime. It resumes them after any response from the broker, even a response that
+// reports no messages.
 func (s *popSources) watch(ctx context.Context, broker string, misses int, attempt string) {
 	began := time.Now()
 	found := s.await(ctx, broker, attempt)
@@ -171,8 +173,8 @@ func (s *popSources) signalLocked() {
 // close blocks until the goroutines that wait for messages at the brokers have returned. The caller must first cancel
 // the context that it has passed to popSources.next.
 func (s *popSources) close() {
-	// Wait for a running call of popSources.next, which may be about to start one more goroutine in s.watchers. That
-	// call holds s.mu, so any method that locks s.mu waits for it. Here routeChanged serves as that method.
+	// The route has not changed: routeChanged is called only because it locks and unlocks s.mu. That waits for a
+	// running call of s.next, which holds s.mu and may still add a goroutine to s.watchers.
 	s.routeChanged(nil)
 	s.watchers.Wait()
 }

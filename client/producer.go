@@ -401,8 +401,9 @@ func (p *Producer) sendWithRetries(
 			last = err
 		}
 		if err.Result != nil {
-			// The broker has stored the message, but not durably. Retry only if the option RetryNotDurable is set. A
-			// retry can store a duplicate, so do not retry if this copy is already the second one.
+			// The broker has stored the message, but not durably. A retry can store a duplicate, so it needs the option
+			// RetryNotDurable. If notDurable is set, an earlier attempt has stored the message too, so stop rather than
+			// store it a third time.
 			if !p.cfg.retryNotDurable || o.half || notDurable != nil {
 				return res, err
 			}

@@ -65,9 +65,10 @@ type pullRequest struct {
 	inline       bool
 	subscription *protocol.SubscriptionData
 	// largeBatchSize is the number of messages to ask for while the queue has a backlog, so that the consumer catches
-	// up in fewer round trips. pullRequest.sizeNextPull sets this field after each pull.
+	// up in fewer round trips. After each pull, sizeNextPull computes it from the size of the backlog.
 	//
-	// The pull asks for the usual batch size instead if that is larger, or if the application has set PullBatch.
+	// With little or no backlog, the number can be below the default of 32, and the pull then asks for 32. If the
+	// application has set PullBatch(n), the pull always asks for n.
 	largeBatchSize int
 	// brokerID selects the master or the slave to pull from. Each pull response suggests the broker for the next
 	// pull.
@@ -98,12 +99,11 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	deadline := time.Now().Add(cfg.hold + pullExtraTimeout)
 	req := &remoting.Command{Code: protocol.PullMessage, Header: cfg.header(r, slave)}
 	t := trip{addr: addr}
-	// Normally finishTrip sends the request and waits for the response. Several requests can then share one system
-	// call.
+	// If the queue has a backlog, the response will be big. Try pullInto first, which saves an allocation by copying
+	// the response into a reused buffer. finishTrip then checks the outcome. It sends the request itself only if
+	// pullInto could not, or if a retry is needed.
 	//
-	// If the queue has a backlog, the response will be big, and saving an allocation matters more. So pullInto sends
-	// the request, and copies the response into a reused buffer. finishTrip then only returns that response, unless the
-	// request still has to be sent or repeated.
+	// Without a backlog, finishTrip does all the work, because it lets several requests share one system call.
 	if r.largeBatchSize > cfg.batchSize {
 		var buffer *pullBuffer
 		t, buffer = s.pullInto(ctx, deadline, addr, req)

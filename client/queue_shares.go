@@ -17,8 +17,8 @@ type queueShares struct {
 	// For example, three messages were meant for the queues A, B and C, but all go to A so that they can be sent
 	// together. The counts are then -2 for A, and 1 for B and C. The next messages preferably go to B or C.
 	behind map[queueOfTopic]int
-	// burst holds the messages that the method gather is about to move to one message queue. gather adds messages until
-	// no more fit into one send request, or none are left.
+	// burst holds unsent messages that will all be sent to the same queue of a broker. The method gather adds messages
+	// until no more fit into one send request, or none are left.
 	burst []*asyncSend
 }
 

@@ -191,9 +191,9 @@ func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	limit, bytes := q.r.cfg.pull.maxBody, 0
 	pulled, most := d.msgs, q.r.cfg.pull.batchSize
 	if q.r.cfg.pull.fixedBatch {
-		// By default, one call of Poll returns at most 32 messages. With the option PullBatch(n), the application has
-		// chosen the size of a pull itself, so Poll may return the whole pull. A pull can have more than n messages if
-		// the broker has stored a producer's batch as one record.
+		// The application has set PullBatch(n), so one call of Poll may return all messages of a pull. A limit of n
+		// would not be enough for that: a pull can return more than n messages if the broker has stored several
+		// messages as one record.
 		most = len(pulled)
 	}
 	part := delivery{q: d.q, epoch: d.epoch}

@@ -366,8 +366,9 @@ func (c *Consumer) addQueue(
 //
 // Otherwise the option StartAt decides, with two exceptions:
 //   - A queue of the retry topic is read from its first message.
-//   - A queue may have appeared after the consumer started. The consumer must not skip the messages sent since its
-//     start, so Start.ofLaterQueues may choose an earlier position.
+//   - If q appeared after the consumer started, the consumer must not skip the messages that q has received since then.
+//     So for such a queue, Latest becomes a time before the consumer started, and AtOffset becomes Beginning (see
+//     Start.ofLaterQueues).
 func (c *Consumer) groupStart(ctx context.Context, q Queue) (offset int64, found bool, err error) {
 	offset, found, err = c.progress.load(ctx, q)
 	if err != nil || found {

@@ -34,7 +34,9 @@ type recentQueues struct {
 type topicQueues struct {
 	route *route.Route // the topic's most recent route
 	all   []protocol.MessageQueue
-	lost  map[string]time.Time // for each missing broker whose queues are still kept, when it left the route
+	// lost maps a broker's name to the time at which the broker disappeared from the route. The client keeps using that
+	// broker's queues for a while, in case it is only restarting. After that, the entry is removed.
+	lost map[string]time.Time
 }
 
 func newRecentQueues(keep time.Duration) *recentQueues {

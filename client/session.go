@@ -334,7 +334,8 @@ func newBrokerRequest(code int32, broker string, h header.Encoder) *remoting.Com
 	return req
 }
 
-// limiterGap is the shortest time between two actions that a limiter allows for the same key.
+// limiterGap is the shortest time between two repeats of the same reaction to a failure. For example, if requests for a
+// topic keep failing, these failures trigger a refresh of its route at most once in this time.
 const limiterGap = time.Second
 
 // limiter limits the rate of an action that follows a failure, such as logging a warning or refreshing a route. Each

@@ -156,9 +156,10 @@ func (p *Producer) endTransaction(ctx context.Context, o *outgoing, res *SendRes
 		// Give up without an error. If the broker has not stored the outcome, it will ask for it with a transaction
 		// check.
 		//
-		// IllegalOperation means that the outcome came too late, and the broker now accepts it only as the answer to
-		// such a check. As in RocketMQ, only a message with the property CHECK_IMMUNITY_TIME_IN_SECONDS has this time
-		// limit. The limit is the property's value or the broker's transactionTimeOut, whichever is longer.
+		// IllegalOperation means that the producer has missed the deadline to commit or roll back, and must wait for
+		// that check. As in RocketMQ, a message has a deadline only if it has the property
+		// CHECK_IMMUNITY_TIME_IN_SECONDS. The time allowed is the property's value or the broker's transactionTimeOut,
+		// whichever is longer.
 		case failed.isNetwork(), failed.unavailable(), int32(failed.Code) == protocol.IllegalOperation:
 			p.s.cfg.logger.Warn("outcome of a transaction not confirmed by the broker, the transaction check will decide",
 				"topic", o.topic, "group", p.cfg.group, "id", res.ID, "err", failed)

@@ -14,8 +14,8 @@ type entry struct {
 	// fields lists the request's header fields that contain topic or group names. The map key is the key of the header
 	// field, such as "consumerGroup".
 	fields map[string]fieldKind
-	// request adds the namespace to the names that are not in the header fields above, such as names in the body. It
-	// may be nil.
+	// request adds the namespace to topic and group names that need special handling, such as those in the body of a
+	// request. It is nil if this kind of request has no such names.
 	request func(*translation, *remoting.Exchange) error
 	// response removes the namespace from the names in the body of a successful response. It is nil if the body has no
 	// names to change. It is also nil if the body consists of messages, because those are translated separately.
@@ -38,9 +38,11 @@ const (
 	topicOrTemplate
 	groupName
 	producerGroupName
-	topicList  // separated by semicolons
-	groupList  // separated by commas
-	properties // the encoded properties of a message
+	topicList // a header field with topic names, separated by semicolons
+	groupList // a header field with group names, separated by commas
+	// properties stands for a header field that holds all properties of a message. Some properties, such as
+	// RETRY_TOPIC, contain topic or group names. The namespace is added only to those.
+	properties
 )
 
 // usualFields lists the header fields that hold names of topics and groups.
