@@ -31,8 +31,9 @@ type Decision struct {
 	Executed map[string]*remoting.Command
 }
 
-// Covers reports whether the given broker group is in d.Groups. Such a group learns of an admin change, such as a new
-// topic, from the controllers. It applies the change even if the admin tool never contacts it.
+// Covers reports whether the controllers deliver an admin change, such as a new topic, to the given broker group. d is
+// the result of asking them to record that change. If Covers is true, the group applies the change even if the admin
+// tool never contacts it.
 func (d *Decision) Covers(group string) bool { return slices.Contains(d.Groups, group) }
 
 // withScope returns a copy of an admin request with extra header fields, which protocol.Scope defines. A tool uses
@@ -63,17 +64,18 @@ func (d *Decision) Request(req *remoting.Command) *remoting.Command {
 	return withScope(req, &protocol.Scope{Decided: d.Position})
 }
 
-// Decide asks the controllers to record the admin request req, such as the creation of a topic. The change applies to
-// the broker groups of the given brokers. With includeAbsent, it also applies to broker groups that the name servers do
-// not list at the moment.
+// Decide asks the controllers to record an admin request, such as the creation of a topic. The broker groups of the
+// given brokers then apply the change by themselves. With includeAbsent, so do the broker groups that the name servers
+// do not list at the moment.
 //
-// Decide reaches the controllers through a broker. It tries one broker after another, until one reports that the change
-// is recorded. If a broker refuses the change, Decide returns that error.
+// Decide sends req to one broker after another, until one has passed it on to the controllers. If a broker refuses the
+// change, Decide returns that error.
 //
-// If the controllers do not answer and mustRecord is true, Decide returns an error. If mustRecord is false, it returns
-// an empty Decision.Position instead, and the caller must send the change to each broker itself.
-//
-// Decide does nothing unless Conn.Shared is true. Fetch the list of brokers first, because that updates Conn.Shared.
+// The result's field Position is set if the controllers have confirmed the change. If that field is empty and there is
+// no error, the caller must send req to each broker itself. That happens, for example, in these cases:
+//   - The controllers do not answer. Set mustRecord to get an error instead.
+//   - The cluster has no controllers that store its topics and consumer groups. Conn learns whether it has any when it
+//     fetches the list of brokers, so fetch that list before calling Decide.
 func (a *Conn) Decide(
 	ctx context.Context, brokers []Broker, includeAbsent, mustRecord bool, req *remoting.Command,
 ) (*Decision, error) {
@@ -94,9 +96,9 @@ func (a *Conn) Decide(
 	})
 	hasMaster := slices.ContainsFunc(brokers, func(b Broker) bool { return b.Addr != "" })
 	if req.Code == protocol.UpdateAndCreateTopic && len(brokers) > 0 && !hasMaster {
-		// The controllers record new topics for the whole cluster, and only a master can pass a request on to them.
-		// Suppose that the topic is for broker-a, which has no master now. Then send the request through the master of
-		// broker-b. The topic is not created on broker-b, because the request names only broker-a (in Scope.Groups).
+		// The request creates or changes a topic, but none of the topic's broker groups has a master now. Only a master
+		// can pass the request on to the controllers, so use the master of some other broker group. That group does not
+		// get the topic as a result, because the request lists the broker groups that it is for.
 		masters, _ := a.Masters(ctx, AllClusters)
 		if _, other := a.topicDefinition(ctx, masters, scoped.Fields.Text("topic")); other != nil {
 			brokers = []Broker{*other}
@@ -109,9 +111,9 @@ func (a *Conn) Decide(
 			if !mustRecord || answered || i < len(brokers)-1 {
 				continue
 			}
-			// Only a master can pass the change on to the controllers, but every broker in the list was unreachable,
-			// stopping or not a master. With mustRecord, do not give up yet. ChangeMaster waits for the broker group of
-			// b to get a master, and sends the change to that master.
+			// The caller requires the controllers to record the change (mustRecord), and only a master can pass it on
+			// to them. No broker has answered as a master, and b is the last one to try. So wait until the broker group
+			// of b has a master, and send the change there.
 			resp, err = a.ChangeMaster(ctx, &b, scoped)
 		}
 		answered = true
@@ -175,8 +177,9 @@ const applyGap = 10 * time.Millisecond
 func (a *Conn) ChangeAll(
 	ctx context.Context, op string, masters []Broker, includeAbsent bool, req *remoting.Command,
 ) ([]Broker, *Decision, error) {
-	// A deletion must also reach the broker groups that have no master now, or they would keep what was deleted. If
-	// there are such broker groups, require the controllers to record the deletion. Their next masters then apply it.
+	// A broker group that has no master now cannot delete a topic or consumer group, and would keep it. In that case,
+	// require the controllers to record the deletion in the cluster's metadata. When the broker group has a master
+	// again, that master finds the deletion there and applies it.
 	deletes := req.Code == protocol.DeleteTopicInBroker || req.Code == protocol.DeleteSubscriptionGroup
 	incomplete := slices.ContainsFunc(masters, func(b Broker) bool { return b.Addr == "" }) ||
 		(includeAbsent && len(a.Absent(AllClusters)) > 0)

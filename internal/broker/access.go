@@ -144,10 +144,9 @@ func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(n
 // topicAndGroup checks the caller's rights on a topic and on a consumer group. Use it only for a request that cannot
 // return another group's retry messages. An acknowledgement is safe, for example, because it returns no messages.
 //
-// The reason for this limit is that two groups can share a retry topic:
-//  1. The topic %RETRY%a_b holds the retries of group "a_b", and also the POP retries of group "a" in topic "b".
-//  2. topicAndGroup("%RETRY%a_b", "a") calls AsMember, which declares that the request returns only retries of "a".
-//  3. The access check trusts this declaration, so it can succeed although the caller has no right for group "a_b".
+// This limit exists because two groups can share a retry topic. For example, %RETRY%a_b holds the retries of group
+// "a_b", and also the POP retries of group "a" in topic "b". Reading that topic normally takes rights on both groups.
+// But topicAndGroup("%RETRY%a_b", "a") calls AsMember, which lets access control skip the check for group "a_b".
 func (n needs) topicAndGroup(topic, group string) {
 	n.check.AsMember([]byte(group))
 	n.topic(topic)

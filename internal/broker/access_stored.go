@@ -23,7 +23,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// storedAccess describes how a request refers to a stored message.
+// storedAccess describes the permission check for a request that names a stored message by its physical offset, such as
+// a request to view that message.
 type storedAccess struct {
 	// actions is the right that the caller needs on the topic of the stored message. For example, a request that
 	// returns or copies the message needs auth.Sub, the right to consume.

@@ -126,15 +126,13 @@
 //  2. The topic is created again, the offsets are reset, or the group is deleted. The generation rises, say to 250.
 //  3. The slave passes the offset on to the master, with generation 100. The master ignores it, as 100 is below 250.
 //
-// Generations are based on the position at which the commit log ends, because that position grows over time. But a
-// reset or the deletion of a group must raise the generation even if the log has not grown. So these two events get a
-// number above the end of the log, and above the numbers of all earlier resets and deletions. For example, while the
-// log ends at 500:
-//  1. A topic is created again. The broker saves the generation 500 in the topic's settings.
-//  2. A group's offsets in that topic are reset. The broker saves the generation 501 in offset.Table.
-//  3. The offsets are reset again. The broker saves 502 in offset.Table.
-//
-// The current generation is the larger of the two values in the topic's settings and in offset.Table.
+// The generation is the larger of two stored numbers. Both come from the position at which the commit log ends, because
+// that position grows over time:
+//   - The topic's settings hold the end of the log at the topic's creation, for example 500. If the topic gets
+//     messages, the log grows. So a later topic of the same name has a higher number.
+//   - offset.Table holds a number for the last reset of the offsets or deletion of the group. These can happen without
+//     any new message, so the end of the log alone is not enough. Each gets a number above the end of the log, and
+//     above those of all earlier resets and deletions. While the log ends at 500, two resets get 501 and 502.
 //
 // The broker registers with each name server on a separate goroutine (package registration), so that a slow name server
 // does not delay the others. Changes that happen during a registration are sent together in the next one. After a

@@ -62,8 +62,8 @@ func (s *Server) Drain() {
 // The result is false if shutdownWaitTimeSeconds is 0, or if this broker has not been the master since it was opened.
 func (s *Server) HasSlowClients() (found bool) {
 	b := s.Broker()
-	// IsMaster is true for a former master too. Drain relies on that, because it gives up the master role before it
-	// calls HasSlowClients.
+	// Despite its name, IsMaster reports whether this broker has been the master at any time since it was opened. So it
+	// is still true when Drain calls HasSlowClients, after handing the master role to another broker.
 	if b.cfg.Load().Stop.Wait == 0 || !b.role.IsMaster() {
 		return false
 	}

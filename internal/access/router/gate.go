@@ -70,13 +70,13 @@ type Gate struct {
 	OnRefusal func(auth.Refusal)
 }
 
-// Check returns an error if an already authenticated caller lacks the given permission. The last argument is the name
-// of the request, for the error text.
+// Check returns an error if the caller c, who is already authenticated, lacks the permission a. The string what names
+// the attempted operation in the error text.
 //
-// Check does not know which topics or groups the request names. So it requires the permission on all topics, or on all
-// groups. To check individual names, use Route.Rights.
+// Check takes no topic or group name. A permission such as "send to a topic" therefore passes only if c has it for all
+// topics. To check the permission for particular topics or groups, use Route.Rights.
 //
-// Check does not block. It allocates memory only if it refuses the request.
+// Check does not block. It allocates memory only if it returns an error.
 func (g Gate) Check(c Caller, a Access, what string) error {
 	if err := g.checkKey(c, a, what); err != nil || !g.needsGuard(a) {
 		return err
@@ -104,13 +104,14 @@ func (g Gate) reportRefusal(c Caller, what string, err error) error {
 	return err
 }
 
-// CheckSecretKeys returns an error unless the caller c may read or change the secret keys of users:
-//   - If access control is on or log-only, c needs the role admin, the cluster key or a trusted address.
-//   - If access control is off, c needs the cluster key, unless both g.AllowLocalAdmin and fromServerMachine are true.
-//     fromServerMachine means that the request comes from a machine that runs a server of the cluster.
+// CheckSecretKeys returns an error unless the caller c may read or change the secret keys of users. It protects these
+// keys even while access control is not enforced. Otherwise anybody could read or set a key during that time, and use
+// it after an operator has turned access control on.
 //
-// Secret keys need this protection even while access control is off or log-only. Otherwise anybody could read or set a
-// secret key during that time, and use it after an operator has turned access control on.
+// A caller with the cluster key passes. What other callers need depends on access control:
+//   - If it is on, or only logs violations, they need the role admin or a trusted address.
+//   - If it is off, there are no roles or trusted addresses. Callers then pass only from a machine that runs a server
+//     of the cluster (fromServerMachine), and only if g.AllowLocalAdmin is set.
 func (g Gate) CheckSecretKeys(c Caller, fromServerMachine bool, what string) error {
 	switch {
 	case g.Guard != nil:
@@ -177,17 +178,17 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 			return err
 		}
 	}
-	// fromReplica is true if a replica (a slave broker) appears to have forwarded this request for a client.
+	// fromReplica is true if a slave broker seems to have forwarded this request for a client.
 	//
-	// Any client can make the variable forwarded true, by setting the remark of its request. So ignore that variable
-	// for the requests that replicas always serve themselves (AnyServer), such as heartbeats.
+	// A client can fake that by setting the remark of its request, to keep the request in effect after it has lost its
+	// permissions. A pull gains little from this, because with that remark it waits for at most one second. A heartbeat
+	// has no such limit. So ignore the remark on requests that slaves never forward (AnyServer), such as heartbeats.
 	fromReplica := identityInHeader || (forwarded && r.Access.ServedBy != AnyServer)
-	// Some requests stay in effect after this permission check, such as a long-polling pull. k.Lasts makes the server
-	// close the connection if the user later loses a permission that the request needs.
+	// Some requests stay in effect after this permission check, such as a long-polling pull. Tell access control to
+	// close the connection if the user later loses a permission that such a request needs.
 	//
-	// A replica can forward a client's pull to its master. Such a pull needs no k.Lasts, because it ends soon anyway:
-	// it waits for at most one second. A client that only pretends that its pull was forwarded gets the same time
-	// limit.
+	// Skip this for a request that a slave has forwarded. A forwarded pull, for example, ends soon anyway, because it
+	// waits for at most one second.
 	if r.Rights.Lasts && !fromReplica {
 		k.Lasts(x.Conn)
 	}

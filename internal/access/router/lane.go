@@ -46,7 +46,7 @@ type Lane struct {
 	idle []chan struct{}
 }
 
-// job is a request that waits or runs on a lane.
+// job is a request that has been passed to a worker pool (a Lane). It is either waiting for a worker or running.
 type job struct {
 	router *Router
 	route  *route

@@ -215,11 +215,11 @@ func answerOf(err error) *remoting.Command {
 // has this behaviour with the setting enableShutdownGracefully.
 func (r *Router) GoAway() { r.state.CompareAndSwap(open, shuttingDown) }
 
-// Close makes the router refuse further requests. It then waits up to d until the router's lanes have no waiting or
-// running request.
+// Close makes the router refuse further requests. It then waits up to d for the router's worker pools (see Lane) to
+// finish their waiting and running requests.
 //
-// If a lane is shared with a router that is still open, that router keeps adding requests to the lane. Close may then
-// wait for the whole of d.
+// Routers can share a worker pool. If another router keeps adding requests to such a pool, Close may wait for the whole
+// of d.
 func (r *Router) Close(d time.Duration) {
 	r.state.Store(closed)
 	timer := time.NewTimer(d)

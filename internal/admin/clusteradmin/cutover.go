@@ -168,11 +168,11 @@ func (c *Cutover) Run(ctx context.Context) error {
 	return c.save(ctx, func(r *protocol.Redirect) { r.Complete = true })
 }
 
-// checkNotUndone returns an error if an operator has run 'goddard mirror promote --undo' since this command began to
-// move clients to the new cluster (the mirror). The command must then stop changing the old cluster.
+// checkNotUndone returns an error if an operator has canceled this move to a new cluster, by running 'goddard mirror
+// promote --undo'. The caller must then stop changing the old cluster.
 //
-// If the new cluster does not respond, checkNotUndone returns nil, and may miss an undo. The danger would be that both
-// clusters store new messages. That cannot happen, because after an undo the new cluster refuses to take over.
+// checkNotUndone asks the new cluster, and returns nil if it gets no answer. Even then, a canceled move cannot
+// complete, because the new cluster makes the same check before it starts to store messages.
 func (c *Cutover) checkNotUndone(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -288,8 +288,9 @@ func (c *Cutover) setPhase(ctx context.Context, phase string) error {
 	})
 }
 
-// promote makes a broker group stop storing messages at the source, which is called fencing. It then makes the mirror
-// of that broker group elect a master.
+// promote moves the broker group g from the old cluster (the source) to the new one (the mirror). First it makes the
+// group in the old cluster stop storing messages, which is called fencing. Then it makes the group in the new cluster
+// elect a master.
 func (c *Cutover) promote(ctx context.Context, g protocol.MirrorGroup) error {
 	err := c.checkNotUndone(ctx)
 	// Ignore a cancellation of ctx while fencing the source and promoting the mirror. If the command stopped between
@@ -383,13 +384,12 @@ func (c *Cutover) Undo(ctx context.Context) error {
 //  4. Run A continues. It must not remove the new fence.
 func (c *Cutover) unfence(ctx context.Context) error {
 	var token int64
-	// Ask the mirror for the fencing token of this run of 'goddard mirror promote --undo'. The token is a number that
-	// grows with each cut-over and each undo. The source cluster refuses a request whose token is lower than one it has
-	// stored, so an outdated run cannot change that cluster.
+	// Get this command's sequence number (its fencing token) from the new cluster, c.Mirror. The old cluster refuses a
+	// request with a lower number than one it has already stored. So an outdated command cannot change the old cluster.
 	//
-	// The mirror reports the id and the token of the latest undo that it knows. If the id is not c.undoID, retry for a
-	// while, because the server that answers may not know of this run yet. If the id never matches, a later undo has
-	// started, and this run gives up.
+	// The new cluster reports only the number of the latest undo command. If that is not this command (c.undoID), retry
+	// for a while, because the server that answers may be out of date. If the retries fail too, a later command has
+	// replaced this one.
 	if err := persist(ctx, func() error {
 		status, err := askMirrorStatus(ctx, c.Mirror.conn, "")
 		if err != nil {

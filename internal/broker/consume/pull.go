@@ -302,8 +302,8 @@ func (h *Reader) setPulled(p *attempt) {
 	h.d.Offsets.SetPulled(p.req.Topic, p.req.Group, p.req.QueueID, h.pullAt(p, p.result.Next))
 }
 
-// pullAt describes p for offset.Table, which remembers each group's last pull of a queue. nextOffset is the queue
-// offset at which the consumer will continue.
+// pullAt converts the pull p into an offset.Pull, the record that the broker keeps of a group's last pull from a queue.
+// nextOffset is the queue offset at which the consumer will continue.
 func (h *Reader) pullAt(p *attempt, nextOffset int64) offset.Pull {
 	return offset.Pull{
 		Next:    nextOffset,
@@ -345,6 +345,7 @@ func (h *Reader) keepOffset(p *attempt) {
 	//  1. This broker has stored message 7, but hides it until it learns that the message is committed.
 	//  2. Another replica learns that first, and delivers message 7 to the consumer.
 	//  3. The consumer asks this broker for offset 8.
+	//  4. This broker answers "no new message" instead of "offset moved", so the consumer stays at offset 8.
 	unconfirmed := p.read.Offset > p.result.Max && p.read.Offset <= h.d.Store.NextOffset(p.read.Topic, p.read.QueueID)
 	mayLag := !h.d.Role.IsMaster() && !p.cfg.CheckOffsets
 	if unconfirmed || mayLag || h.d.Role.Settling() || h.d.Role.Isolation() != nil {

@@ -33,9 +33,10 @@ type heldPull struct {
 	group    string
 	filter   Filter
 	maxCount int32
-	// largeCount is the field LargeMessages of the request. Goddard's clients set it to get more messages per pull than
-	// the broker normally returns. If largeCount is greater than maxCount, the pull uses largeCount as its limit.
-	largeCount int32
+	// raisedMaxCount is a higher limit for the number of messages in the response, from the request's field
+	// LargeMessages. Goddard's clients set it to get more messages per pull than the broker normally returns. It is
+	// ignored unless it exceeds the ordinary limit of the request, maxCount.
+	raisedMaxCount int32
 	// client is the consumer's client id. It is set only in broadcasting mode.
 	client  string
 	proxied bool
@@ -49,8 +50,9 @@ type heldPull struct {
 	// pull is resumed, may be earlier, for example to check a rate limit again.
 	timeoutAt  int64
 	maySuspend bool
-	// waitedForMessages is true once the pull has waited for new messages. A wait for memory, or for a goroutine that
-	// runs slow filters, does not count.
+	// waitedForMessages is true once the pull has waited for new messages (long polling). A pull can also be held
+	// because the broker is short of memory, or because its filter is slow and must run on another goroutine. Neither
+	// sets this field.
 	waitedForMessages bool
 }
 
@@ -62,19 +64,19 @@ func (h *Reader) newHeld(p *attempt) *heldPull {
 		timeout = p.cfg.ShortPolling
 	}
 	held := &heldPull{
-		reader:      h,
-		peer:        p.req.Peer,
-		account:     p.req.Account,
-		reply:       p.reply,
-		group:       p.group.GroupName,
-		filter:      p.filter,
-		maxCount:    p.req.MaxMessages,
-		largeCount:  p.req.LargeMessages,
-		client:      p.puller.Client,
-		proxied:     p.req.RequestSource == protocol.SourceProxyBroadcast,
-		proxyClient: p.proxyClient(),
-		requested:   p.req.QueueOffset,
-		maySuspend:  p.req.SysFlag&protocol.PullSuspend != 0,
+		reader:         h,
+		peer:           p.req.Peer,
+		account:        p.req.Account,
+		reply:          p.reply,
+		group:          p.group.GroupName,
+		filter:         p.filter,
+		maxCount:       p.req.MaxMessages,
+		raisedMaxCount: p.req.LargeMessages,
+		client:         p.puller.Client,
+		proxied:        p.req.RequestSource == protocol.SourceProxyBroadcast,
+		proxyClient:    p.proxyClient(),
+		requested:      p.req.QueueOffset,
+		maySuspend:     p.req.SysFlag&protocol.PullSuspend != 0,
 	}
 	held.Pull = longpoll.Pull{
 		Topic:        p.topic.TopicName,
@@ -117,14 +119,11 @@ func (h *Reader) hold(p *attempt, wantsWait bool) (ok bool, err error) {
 		// makes the pull wait again.
 	case held == nil || !p.wasRead || !p.filtersRecords() || longpoll.Now() >= held.Deadline:
 		// Answer the pull now. Either it is new and need not wait, or it was held and its wait is over.
-		//
-		// A held pull with an SQL92 filter or in a canary release can be woken by messages that are not for it. If such
-		// a pull has read the queue and still has time left, the cases below decide whether it waits again.
 		return false, nil
 	case held.waitedForMessages && p.result.Status == store.NoMatchedMessage:
-		// New messages have arrived, but none of them is for this consumer. Either its SQL92 filter has rejected them,
-		// or its group splits the messages with a second group for a canary release (see package canary). Keep waiting,
-		// and continue after these messages, so that each is checked only once.
+		// New messages have woken the pull before its deadline, but none of them is for this consumer. Either its SQL92
+		// filter has rejected them, or they go to another group that shares the work with its group (see package
+		// canary). Keep waiting, and continue after these messages, so that each is checked only once.
 		//
 		// The skipped messages count as lag until the client gets a response and moves its offset past them. So the
 		// first time that messages are skipped, shorten the remaining wait to at most DefaultMissDelay.
@@ -198,7 +197,7 @@ func (held *heldPull) Resume() {
 		QueueID:       held.QueueID,
 		QueueOffset:   held.Offset,
 		MaxMessages:   held.maxCount,
-		LargeMessages: held.largeCount,
+		LargeMessages: held.raisedMaxCount,
 	}}
 	if held.maySuspend {
 		p.req.SysFlag = protocol.PullSuspend

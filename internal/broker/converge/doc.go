@@ -4,14 +4,21 @@
 // Package converge keeps a broker's topics, consumer groups and configuration equal to their cluster-wide definitions.
 // The controllers store these definitions, which are part of the cluster's metadata.
 //
-// Topics and consumer groups are recorded both in a broker's own tables and in the cluster's metadata. Either copy can
-// change without the other:
+// A topic or consumer group is recorded twice: in a broker's own table, and as a definition in the cluster's metadata
+// (see metadata.Definition). Either copy can change without the other:
 //   - The controllers can change the metadata, even while a broker group has no master.
 //   - A master can change its own tables. It auto-creates topics and consumer groups, and it accepts admin requests
 //     that are meant for this master alone.
 //
-// When the master's table differs from a definition (an entry in the metadata), the master must find out which of the
-// two has changed. So it compares both with the agreement, a saved copy of their state when they were last equal:
+// When the two copies differ, the master must find out which of them has changed. For that, it makes a note whenever
+// they are equal. This note is called an agreement, and records:
+//   - the settings that both copies had,
+//   - for a topic, the log position at which the master created it,
+//   - the last deletion of that name that the master has carried out,
+//   - the id of the cluster ("source" in the code).
+//
+// Every broker of the broker group stores the agreements. The master compares both copies with the settings in the
+// agreement:
 //   - If only the definition has changed, the master copies the definition into its table. The slaves then copy the
 //     table as usual.
 //   - If only the table has changed, the master reports the change to the controllers, which update the definition.
@@ -19,24 +26,17 @@
 //     succeeded. The master reports its version of the topic or consumer group, and the controllers make that version
 //     the definition.
 //
-// # Terms
+// # Joining a cluster
 //
-//   - A definition is the entry of a topic or consumer group in the cluster's metadata. See metadata.Definition.
-//   - An agreement is a saved copy of the settings of a topic or consumer group, from the last time when the master and
-//     the cluster's metadata had the same settings. It also has values that tell a deleted topic from a new one of the
-//     same name (see below). Every broker of the broker group stores the agreements.
-//   - In an import, the controllers take a broker group's existing topics and consumer groups into the metadata. The
-//     master starts an import when its broker group first joins a cluster with controllers. It starts another whenever
-//     the cluster's id changes. If the metadata already has different settings under the same name, the import does not
-//     overwrite the broker group's own settings.
-//   - A marker is a log position that tells the master which messages of a deleted topic it can safely remove (see
-//     below). Markers are stored with the agreements.
+// When a broker group first joins a cluster with controllers, its master asks them to add the group's existing topics
+// and consumer groups to the metadata. This is called an import. The master repeats it whenever the cluster's id
+// changes. If the metadata already has different settings under the same name, the broker group keeps its own.
 //
 // # Deleted topics
 //
 // A master may learn late that a topic was deleted and created again, for example after a network failure. Its log can
-// then hold messages of both the old and the new topic, and it must remove only the old ones. A marker shows which
-// messages are certainly old (see freshness.go). For example:
+// then hold messages of both the old and the new topic, and it must remove only the old ones. To know which messages
+// are certainly old, it saves a log position in advance, called a marker (see freshness.go). For example:
 //  1. At 10:00, the master notes that its log ends at position 500.
 //  2. It then asks the controllers, which confirm that its copy of the metadata is up to date. So any deletion that the
 //     master has not seen yet happens after 10:00. The master saves 500 as a marker.
@@ -44,7 +44,7 @@
 //  4. The master removes the topic's messages before 500, because they were stored before the deletion. It keeps the
 //     later ones, because they may belong to the new topic.
 //
-// The master repeats steps 1 and 2 regularly.
+// The master repeats steps 1 and 2 regularly. It stores the markers together with the agreements.
 //
 // # When a master deletes its topic
 //
@@ -59,7 +59,7 @@
 //   - The master has created "orders" again by itself. For example, the agreement says that "orders" was created at log
 //     position 200, but the master's current "orders" was created at position 700.
 //   - The broker has moved from cluster A to an unrelated cluster B, and has brought its "orders" along. B has deleted
-//     its own "orders". The master can tell the two apart, because the agreement has A's id ("source" in the code).
+//     its own "orders". The master can tell the two apart, because the agreement has A's id.
 //
 // A cluster that was restored with "goddard cluster recover" has a new id too. But its metadata remembers the former
 // id, so the master does not treat it as an unrelated cluster.
