@@ -43,18 +43,18 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	if !req.Resume {
-		// Pausing is allowed only after the whole cluster has been upgraded to a release that supports it. To find out,
-		// build example group settings with one paused member, and pass them to h.check. It returns an error for
-		// settings that need an upgrade that is not finished. The example settings are not stored.
+		// An older release would ignore the pause, so refuse the request until the whole cluster has been upgraded.
+		//
+		// Until then, h.check refuses all group settings that list a paused member. So the group's real settings are
+		// not needed here: pass the default settings with this member added.
 		if err := h.check(protocol.NewSubscriptionGroupConfig(req.Group).WithPausedList(req.Member)); err != nil {
 			return nil, err
 		}
 	}
-	// pause takes the consumer group's old settings, and returns them with the member paused or resumed.
+	// pause takes the consumer group's settings, and returns them with the member paused or resumed. It stores nothing.
 	//
-	// One request can change the consumer group on several brokers, so this broker may call pause once for each broker.
-	// For a broker that does not have the group yet, the argument is nil. pause then uses this broker's settings of the
-	// group (h.groups).
+	// The request can apply to several brokers, and the argument holds the group's settings on one of them. If the
+	// group does not exist there, the argument is nil, and pause starts from the local settings (h.groups).
 	pause := func(before *group.Config) (*group.Config, error) {
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}

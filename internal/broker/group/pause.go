@@ -45,7 +45,7 @@ func (m *Members) Notify(group string) { m.notify.add(group) }
 // Active returns the consumer group without its paused members. The group's settings g say which members are paused. If
 // all are, the result has an empty list of members. Active does not modify c.
 //
-// c and g may be nil. The result is nil only if c is nil.
+// The receiver and g may be nil. The result is nil only if the receiver is nil.
 func (c *Consumers) Active(g *Config) *Consumers {
 	if c == nil || !g.HasPausedMembers() {
 		return c
@@ -56,7 +56,9 @@ func (c *Consumers) Active(g *Config) *Consumers {
 }
 
 // Paused reports whether the client is listed as paused in g, the settings of its consumer group. The list may name the
-// client by its id, by the host in that id, or by the IP address of its newest connection. c and g may be nil.
+// client by its id, by the host in that id, or by the IP address of its newest connection.
+//
+// The receiver and g may be nil.
 func (c *Consumers) Paused(g *Config, clientID string) bool {
 	if !g.HasPausedMembers() {
 		return false
@@ -70,7 +72,8 @@ func (c *Consumers) Paused(g *Config, clientID string) bool {
 	return g.Pauses(clientID, addr)
 }
 
-// OnConn returns the client id of the member that has sent heartbeats on a connection, or "". c may be nil.
+// OnConn returns the client id of the member that has sent heartbeats on the connection with the id conn. It returns ""
+// if there is no such member, or if the receiver is nil.
 //
 // OnConn ignores clients behind a proxy. A proxy uses one connection for many clients, so that connection does not
 // identify a client.

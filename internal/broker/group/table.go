@@ -136,7 +136,10 @@ func (t *Table) addPredefined() (added bool) {
 	return added
 }
 
-// Get returns the settings of a consumer group, or nil if it does not exist. It never creates a group.
+// Get returns the settings of a consumer group, or nil if it does not exist. It never adds a group to the table.
+//
+// If light message queues are enabled, every valid group name that starts with "%LMQ%" counts as existing. Such groups
+// are not stored, so Get returns the default settings for them.
 func (t *Table) Get(name string) *Config {
 	if t.isLMQ(name) {
 		return protocol.NewSubscriptionGroupConfig(name)

@@ -48,13 +48,12 @@
 //
 // A storage limit (config.StorageLimits) is a setting that makes a broker delete old messages, such as
 // fileReservedTime. An operator who sets a low limit on the master may not want to delete messages on the replicas too.
-// So a replica never lowers an inherited limit to a value below the default.
+// So when a replica inherits a lower limit, it goes down only as far as the default.
 //
 // For example, the default of fileReservedTime is 72 hours. An operator sets 24 hours on the master, and sets nothing
 // on the other brokers:
-//   - A replica whose current value is 100 hours lowers it, but only to the default of 72 hours.
-//   - A replica whose current value is 48 hours keeps it. Such a value below the default can be left over from a flag
-//     that an operator has removed (see "Removed settings").
-//
-// The rule applies only within a broker group. A mirror in another cluster inherits the 24 hours.
+//   - A replica that has used 100 hours so far goes down to 72 hours.
+//   - A replica that is already below the default, say at 48 hours, does not change its value. The 48 hours can be left
+//     over from a flag that an operator has removed.
+//   - A mirror is not a replica, so it inherits the 24 hours like any other setting.
 package inherit

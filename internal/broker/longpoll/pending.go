@@ -40,7 +40,9 @@ type Config struct {
 	// SlowWorkers is the maximum number of pulls with slow filters that are resumed at the same time. These pulls run
 	// on separate goroutines, and do not count against Config.Workers.
 	SlowWorkers int
-	MissDelay   time.Duration // replaces DefaultMissDelay, unless it is 0
+	// MissDelay is the longest time for which a pull stays held after its tag filter has rejected a new message. The
+	// value 0 means DefaultMissDelay.
+	MissDelay time.Duration
 }
 
 // PendingPulls is the set of held pulls: the pull requests that are waiting for new messages. Its methods may be called

@@ -103,11 +103,11 @@ type Table struct {
 
 	mu               vsync.RWMutex // guards the fields below, and adding and removing entries
 	byTopic, byGroup index
-	deleted          deletedTopics
-	// unsavedMarks holds the topics whose entry in t.deleted was added, changed or removed since the last save.
-	//
-	// For each deleted topic, t.deleted lists the consumer groups that have read it. If the topic is created again,
+	// deleted lists, for each deleted topic, the consumer groups that have read it. If the topic is created again,
 	// these groups start at offset 0 instead of their old offsets.
+	deleted deletedTopics
+	// unsavedMarks holds the topics whose deletion mark was added, changed or removed since the table was last saved. A
+	// deletion mark is an entry in Table.deleted. It records that a topic was deleted, and which groups had read it.
 	unsavedMarks map[string]struct{}
 	version      protocol.DataVersion
 
@@ -135,10 +135,10 @@ type Table struct {
 	file    *statefile.Table
 	// saving holds the changed entries that are being written to the offset file at this moment.
 	saving atomic.Pointer[[]*entry]
-	// savingAt is the commit log position up to which the offset file will be current after the running write.
+	// savingAt is the commit log position that is being written to the offset file, together with the offsets.
 	//
-	// Unlike RocketMQ, Goddard can record offset changes in the commit log too. The file stores this position, so that
-	// a restarted broker replays only the changes after it.
+	// Unlike RocketMQ, Goddard can also record offset changes in the commit log. After a restart, the broker loads the
+	// offset file, and replays the changes from this position on.
 	savingAt int64
 	// logOffset is the position in the commit log up to which the offset file on disk is current. The file contains
 	// every change of this table that was logged before this position.
@@ -213,12 +213,12 @@ func (e *entry) commitStray(t *Table, queue, queueCount int32, offset int64) (ke
 	return kept, gone
 }
 
-// strayLocked counts the committed offsets of queues that do not exist. For example, if queueCount is 4, an offset for
-// the queue id 7 is counted.
+// strayLocked counts the committed offsets in e that belong to queues that do not exist. For example, if queueCount is
+// 4, an offset for the queue id 7 is counted. If the count is below MaxStray, strayLocked may return 0 instead.
 func (e *entry) strayLocked(queueCount int32) (n int) {
 	if len(e.queues) < MaxStray {
-		// The caller only checks whether the group has reached MaxStray, the limit on offsets for queues that do not
-		// exist. The group has fewer offsets than that in this whole topic, so there is no need to count.
+		// Skip the counting. The caller only asks whether the result reaches MaxStray. That is impossible here, because
+		// e has fewer than MaxStray queues in total.
 		return 0
 	}
 	for i := range e.queues {
@@ -335,11 +335,12 @@ func (t *Table) Clone(topic, fromGroup, toGroup string) (changed bool) {
 // TopicsOf returns the topics in which a consumer group has committed offsets, sorted by name.
 func (t *Table) TopicsOf(group string) []string { return t.TopicsWithout(group, "") }
 
-// TopicsWithout returns the topics in which a consumer group has committed offsets, sorted by name, except for the lite
-// topics of parent. If parent is "", it returns all of the group's topics.
+// TopicsWithout returns the topics in which a consumer group has committed offsets, sorted by name. The argument parent
+// can shorten that list.
 //
-// Lite topics are small streams inside an ordinary topic, their parent. A group that reads lite topics has one parent,
-// but can have offsets in very many lite topics. So a caller that lists the group's topics shows the parent instead.
+// An ordinary topic can contain very many small streams, called lite topics, and a group can have offsets in each of
+// them. If parent is "chats", the result leaves out all lite topics inside the topic "chats". If parent is "", nothing
+// is left out.
 //
 // The number of lite topics does not slow the call down. Their names share a prefix, so they are skipped as one range.
 func (t *Table) TopicsWithout(group, parent string) (names []string) {
@@ -367,12 +368,12 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 // RemoveGroup removes all offsets of a consumer group, and reports whether there were any. The removal is on disk after
 // the next Flush.
 //
-// Set hasMembers if consumers of the group are still connected. If a topic that they have read is deleted and created
-// again, the table then still makes them start at offset 0. For example:
+// Pass true for hasMembers if consumers of the group are still connected. The table then remembers which deleted topics
+// the group has read. This example shows why:
 //  1. A consumer reads the topic "orders" up to offset 500, and keeps that offset in memory.
-//  2. An operator deletes the topic and the group. The consumer keeps running, and so auto-creates the group again.
-//  3. The operator creates "orders" again.
-//  4. The table makes the consumer start at offset 0. Otherwise the consumer would skip the first 500 new messages.
+//  2. An operator deletes "orders", and then the group. The consumer keeps running, and auto-creates the group again.
+//  3. The operator creates a new topic "orders". The consumer would continue at offset 500, and skip 500 messages.
+//  4. The table knows that the group has read the old "orders", so it moves the consumer to offset 0.
 func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 	t.mu.Lock()
 	// Connected consumers keep pulling after their group is removed. If one of their topics was deleted and created

@@ -73,17 +73,18 @@ func (s *Service) cancelStalePolls(ctx context.Context) error {
 //  2. When the copy is in the log, it removes the lease.
 type expirer struct {
 	*Service
-	// earlierCopies caches what copiedBefore has found in each retry or dead-letter queue: the messages that an earlier
-	// master has already copied there.
+	// earlierCopies caches the retries and dead letters that an earlier master has already stored, so that this master
+	// does not store them again. The method copiedBefore fills the cache.
 	//
-	// The inner map leads from a copy's PreparedOffset, which identifies the original message, to the time at which the
-	// copy was stored.
+	// For each retry or dead-letter queue, there is one inner map:
+	//   - The key is the physical offset of the original message, plus 1.
+	//   - The value is the time at which the retry or dead letter was stored.
 	earlierCopies map[copyQueue]map[int64]int64
-	// wasReset holds the queues of the topic %RETRY%GROUP in which an operator has reset the group's offset. It turns
-	// off the check for duplicates in these queues, because the operator wants the messages delivered again.
+	// wasReset holds the queues of the topic %RETRY%GROUP in which an operator has reset the group's offset.
 	//
-	// That check is part of expirer.forward, which copies messages from %RETRY%GROUP to the group's POP retry topics.
-	// Normally it skips a message that an earlier master has already copied.
+	// The expirer copies messages from %RETRY%GROUP to the group's POP retry topics (expirer.forward). Normally it
+	// skips a message that an earlier master has already copied. In these queues it does not, because the operator
+	// wants the messages delivered again.
 	wasReset map[key]bool
 	// unconfirmed prevents duplicates when messages are copied from %RETRY%GROUP to the group's POP retry topics (see
 	// forward.go). For example:
@@ -146,8 +147,10 @@ func (s *Service) levelOf(err error) slog.Level {
 	return slog.LevelError
 }
 
-// sleep blocks until it is time to look for messages whose invisible time has ended. It returns earlier if the expirer
-// has other work that is due, or if ctx ends.
+// sleep blocks until ctx ends, or until it is time for one of the expirer's three jobs:
+//   - Retry the messages whose invisible time has ended (round).
+//   - Move a group's retries out of a retry topic that another group uses too (moveRetries).
+//   - Copy messages from %RETRY%GROUP to the group's POP retry topics (forwardRetries).
 func (e *expirer) sleep(ctx context.Context) {
 	for ctx.Err() == nil {
 		e.mu.Lock()
@@ -317,8 +320,10 @@ func (s *Service) isDue(x *expiry) bool {
 	defer s.unlock()
 	q := x.queue
 	if s.currentLocked(q.key) == q && (s.d.Topics.Get(q.topic) == nil || !s.groupExists(q.name)) {
-		// The topic or the group was deleted, so discard the cursor and the leases of this queue. Leave the committed
-		// offset as it is, because nobody has acknowledged the leased messages.
+		// The topic or the group was deleted, so discard the group's POP state for this queue.
+		//
+		// Do not commit an offset past the unacknowledged messages. An operator can delete a group but keep its
+		// offsets. If the group is created again, it should still get these messages.
 		s.table.do(q, change{op: opDrop})
 		s.ready.forget(q.topic)
 	}
@@ -363,12 +368,10 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		limit -= maxMemberProperty
 	}
 	if len(m.Properties) > limit {
-		// This message's properties exceed the size limit, so drop the two that were just added: PropFirstPopTime and
-		// PropOriginGroup.
+		// The properties are too large. Remove the two that were just added, PropFirstPopTime and PropOriginGroup.
 		//
-		// Also drop PropRetryTopic, the name of the message's first topic, or POP consumers would never get this retry.
-		// A pop skips the retries of pull consumers, and recognizes them by their properties: they have PropRetryTopic,
-		// but no PropOriginGroup (see retry.Filter).
+		// Remove PropRetryTopic too. Otherwise retry.Filter would mistake the message for the retry of a pull consumer,
+		// and POP consumers would never get it.
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	deadLetter := x.deadLetter

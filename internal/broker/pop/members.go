@@ -122,13 +122,13 @@ func (s *Service) admitMember(p *poll, c settings) error {
 }
 
 // startMember sets the offsets at which a new member of a broadcasting group (deliver.to=all) starts to read a topic
-// and its retry topics. The call blocks until the offsets are committed.
+// and its retry topics. The call blocks until these offsets are saved in the commit log.
 //
-// Normally the member starts at the first message that was stored at or after the Unix time sinceMillis.
+// A member starts at the first message that was stored at or after the Unix time sinceMillis.
 //
-// A group that an operator has switched to broadcasting may still have the offsets that its members shared before the
-// switch. The first member to read the topic starts at these offsets, so that the group's unread messages are not
-// skipped.
+// There is one exception, for a group that had offsets before an operator switched it to broadcasting. The first member
+// that reads the topic continues at those offsets, so that the group's unread messages are not skipped. All later
+// members start at sinceMillis.
 func (s *Service) startMember(n name, sinceMillis int64) error {
 	continues := !s.d.Broadcast.HasReader(n.base(), n.topic)
 	starts := map[key]int64{}

@@ -33,14 +33,18 @@ type Pending struct {
 	// isSendBack is true if a consumer has sent the message, after it failed to process the original. The message goes
 	// to the group's retry topic or dead-letter topic.
 	isSendBack bool
-	// many is true if the store wrote this message together with many others. One goroutine would take too long to send
-	// all their responses, so other goroutines send them. See Pending.Many.
+	// many is true if the store wrote at least manyAnswers messages at once, including this one. The method Many
+	// returns this value, and explains what it is for.
 	many bool
 	// uniqueID is the message's property UNIQ_KEY, which the response returns as the transaction id.
 	uniqueID []byte
 	// handle is the recall handle, with which the client can cancel a timed message.
-	handle     []byte
-	duplicates *duplicates // nil unless the send contains duplicates
+	handle []byte
+	// duplicates holds the positions of messages that this send repeats, for the response. It is nil if there are none.
+	//
+	// A topic with deduplication does not store a message twice. The first copy may have come in an earlier send, or
+	// earlier in the same batch.
+	duplicates *duplicates
 }
 
 // set fills p with the details of the send s that are needed later to build the response and to update the statistics.

@@ -117,8 +117,9 @@ var errNoKey = &protocol.Error{Code: protocol.MessageIllegal, Remark: "Required 
 // topic. The broker refuses all other messages without a body.
 func (h *Sender) isTombstone(s *sending, t *topic.Config) bool {
 	if t.IsRetry() || s.dead {
-		// The retry or dead letter of a tombstone has no body either, and must be accepted too. For these, check the
-		// topic to which the original message was sent.
+		// A message without a body is allowed in a compacted topic, where it deletes its key. A consumer may fail to
+		// process such a message, and send it to a retry topic. To accept that send too, check whether the message's
+		// original topic is compacted.
 		origin, _ := message.FindProperty(s.req.Properties, message.PropRetryTopic)
 		t = h.d.Topics.GetBytes(origin)
 	}
@@ -131,11 +132,13 @@ func (h *Sender) deadLettered(group, topic string) {
 	h.d.Stats.Dead(group, topic)
 }
 
-// checkLimits returns an error if a single message (not a batch) is too large or malformed:
+// checkLimits validates a message that was sent alone, not in a batch. It returns an error in these cases:
 //   - The body is larger than maxMessageSize.
-//   - The message claims to be an inner batch, which is a whole batch stored as one record.
-//   - The message fails checkLMQs. This check applies only if light message queues are enabled and the message names at
-//     least one.
+//   - The message is marked as an inner batch (several messages in one record), although it is a single message.
+//   - The message lists light message queues (LMQs), and that list is invalid.
+//   - The message lists LMQs, and its body and properties together are larger than maxMessageSize.
+//
+// The last two checks apply only if LMQs are enabled.
 func (h *Sender) checkLimits(s *sending) error {
 	m := &s.message
 	if len(m.Body) > int(s.cfg.Store.MaxMessageBytes) || s.sent.innerNum || m.SysFlag&message.FlagInnerBatch != 0 {

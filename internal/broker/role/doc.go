@@ -6,11 +6,16 @@
 //   - from which broker it copies the log,
 //   - what it does with requests that only a master can serve.
 //
+// Most sections below describe what happens when the master changes. The last two are for reference: they list design
+// decisions and their reasons.
+//
 // # Terms
 //
 //   - A replica is any broker of the group, whether it is the master or a slave.
-//   - A slave, also called a follower, is a broker that copies the master's log.
-//   - A record in the log is confirmed when the master knows that enough slaves have copied it.
+//   - A slave is a broker that copies the master's log. The code also calls it a follower.
+//   - The old master is the broker that was the master before the latest election.
+//   - A slave confirms a record of the log by telling the master that it has copied the record. The record counts as
+//     confirmed once enough slaves have done so.
 //   - The status says whether a broker is the master. It is "following" (not the master), "promoting" (becoming the
 //     master), "leading" (the master) or "resigned" (no longer the master). All other parts of the broker ask Role for
 //     the status.
@@ -47,11 +52,11 @@
 // To deliver a delayed message, the master appends a copy of it to the log. A file outside the log records which
 // delayed messages are delivered. The master updates that file only after the slaves have confirmed the copy. Updating
 // it earlier could lose the message:
-//  1. The master appends the copy, and records in the file that the message is delivered.
-//  2. Another broker is elected before the slaves have the copy.
-//  3. The former master truncates the unconfirmed end of its log, which removes the copy.
-//  4. The former master's file still counts the message as delivered. If that broker becomes the master again with this
-//     file, it skips the message.
+//  1. Broker A is the master. It appends the copy, and records in its file that the message is delivered.
+//  2. Broker B is elected before it has the copy.
+//  3. A truncates the unconfirmed end of its log, which removes the copy.
+//  4. A's file still counts the message as delivered. If A becomes the master again with this file, it skips the
+//     message.
 //
 // For timed messages and transactions, too, the master saves only the progress that the slaves have confirmed. The code
 // is in State.Tasks and redelivery.Deliverer.
@@ -65,12 +70,9 @@
 // Only a master can serve some requests, such as sends. Another broker that receives such a request can forward it to
 // the master. The code is in forward.go.
 //
-// After an election, the replaced master keeps running for a moment before it is closed and opened again as a slave. If
-// it is still in the in-sync set, it forwards only oneway requests during that time. A request that needs a response
-// would hang:
-//  1. The replaced master forwards a send to the new master.
-//  2. The new master waits until all in-sync replicas have copied the message.
-//  3. The replaced master is one of these replicas, but it copies nothing until it has become a slave.
+// After an election, the old master keeps running for a moment before it is closed and opened again as a slave. If it
+// is still in the in-sync set, it forwards only oneway requests during that time. A forwarded send would get no
+// response, because the new master would wait for the old master to copy the message (see failover.delaysMaster).
 //
 // # Decisions about damaged logs
 //
@@ -87,9 +89,9 @@
 //     An epoch is the term of one master. Reason: two logs that were written by different masters may hold different
 //     messages at the same offset.
 //
-//   - When a follower receives damaged bytes, it asks the master whether the master's own log is damaged there
-//     (damaged_log.go). If so, the follower stores the bytes unchanged, because the two logs must stay identical. If
-//     not, the bytes were damaged in the network, and the follower must not store them.
+//   - When a slave receives damaged bytes, it asks the master whether the master's own log is damaged there
+//     (damaged_log.go). If so, the slave stores the bytes unchanged, because the two logs must stay identical. If not,
+//     the bytes were damaged in the network, and the slave must not store them.
 //
 //   - A damaged part of the log counts as lost once every other broker of the group has answered that it has no intact
 //     copy (failover.copyRecords). Until then, consumers and slaves wait at the damaged part. Reason: a message must
@@ -101,13 +103,13 @@
 //
 // # Other decisions
 //
-//   - A replaced master closes its store and opens it again (broker/reopen.go). Reason: it must remove the records that
+//   - The old master closes its store and opens it again (broker/reopen.go). Reason: it must remove the records that
 //     the new master lacks. It must also undo their effects on its tables, such as a committed offset. Opening the
-//     store runs the recovery code, which does that. A follower that becomes the master removes no records, so its
-//     store stays open.
+//     store runs the recovery code, which does that. A slave that becomes the master removes no records, so its store
+//     stays open.
 //
-//   - A follower whose log shares no messages with the master's log must start again with an empty log. It renames its
-//     old files instead of deleting them (setAside). Reason: those files may hold the only copy of their messages.
+//   - A slave whose log shares no messages with the master's log must start again with an empty log. It renames its old
+//     files instead of deleting them (setAside). Reason: those files may hold the only copy of their messages.
 //
 //   - A broker sends each controller request to all controllers at once, and uses the first response
 //     (failover.callControllers). Reason: a frozen controller then delays nothing. Every controller passes the request

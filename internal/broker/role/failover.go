@@ -78,8 +78,9 @@ type failover struct {
 	foreign faultlog.Fault
 	// disk limits how often a master logs the error that its disk does not work.
 	disk faultlog.Fault
-	// kept limits how often a master logs that the controllers have kept slow followers in the in-sync set, although it
-	// asked to remove them all. The controllers do that so that each message gets a second copy.
+	// kept is the rate limiter for the master's log message "no follower keeps up". The message appears in this case:
+	//  1. All followers are slow, so the master asks the controllers to remove them from the in-sync set.
+	//  2. The controllers keep at least one follower in the set, so that each message is still stored on two brokers.
 	kept faultlog.Fault
 	// unelected limits how often a master logs the warning that it has tried to resign, but no new master was elected.
 	unelected faultlog.Fault
@@ -123,10 +124,7 @@ type failover struct {
 	// wasMaster is true if the broker has been the master at any time since it was opened. It stays true after the
 	// broker has lost the master role.
 	wasMaster bool
-	// leaving is true if the broker must not switch to a new role, because it is about to stop.
-	//
-	// The field stops, in contrast, only announces the stop to the controllers, and is set earlier in some cases. For
-	// example, Role.HandOver at a follower sets only stops, so that follower can still become the master.
+	// leaving is true if the broker is about to stop, and must no longer switch to a new role.
 	leaving bool
 	// failed is the error that failover.run has to return, or nil.
 	failed error
@@ -146,7 +144,10 @@ type failover struct {
 	registrations map[int64]int64
 
 	// stops is true once the broker has begun a planned stop. The broker's heartbeats pass this flag to the
-	// controllers. Unlike the field leaving, it does not prevent the broker from switching to a new role.
+	// controllers.
+	//
+	// The flag does not prevent a change of role. Only failover.leaving does that, and it may be set later. For
+	// example, a follower that has announced its stop with Role.HandOver can still become the master.
 	stops atomic.Bool
 	// stopsSent counts the heartbeats that have announced the planned stop, whether they succeeded or failed. The
 	// method leave waits briefly until the count reaches the number of controllers. Without that wait, a controller
@@ -243,12 +244,12 @@ func (f *failover) open(
 	return nil
 }
 
-// saveReopening writes two facts from e to config/replica.json, so that they survive a crash:
+// saveReopening is called when the error e has made the broker restart within the same process. It runs before the
+// store is opened again.
+//
+// It copies two facts from e to config/replica.json, so that they survive a crash:
 //   - the offset at which the log must be truncated, if e asks for a truncation,
 //   - the reason why messages may have been lost, such as a damaged log, if e has such a reason.
-//
-// The error e has made the broker restart within the same process. saveReopening is called during that restart, before
-// the store is opened and the log is truncated.
 func (f *failover) saveReopening(e *ReopenError) error {
 	change := func(s *replication.Saved) {
 		s.Suspect = cmp.Or(e.suspect, s.Suspect)
@@ -296,12 +297,11 @@ func (f *failover) logOpened() error {
 		return err
 	}
 	newest := f.identity.Epoch
-	// If a Java broker has run on this store, report a possible loss of messages, so that the controllers avoid
-	// electing this broker. Goddard notes in config/replica.json when it may have lost messages, for example through a
-	// damaged log. A Java broker keeps no such note, so Goddard cannot tell whether the log is complete.
+	// A Java broker does not record whether it has lost messages. So if a Java broker has used this store, assume that
+	// messages may be missing. The controllers then avoid electing this broker.
 	//
-	// A Java broker has run here if the epoch file has a newer epoch than config/replica.json. Goddard writes each new
-	// epoch to config/replica.json first, while a Java broker writes only the epoch file.
+	// Goddard writes each new epoch first to config/replica.json, and then to the epoch file. A Java broker writes only
+	// the epoch file. So if the epoch file has the newer epoch, a Java broker has used the store.
 	if e := f.epochs.All(); len(e) > 0 && e[len(e)-1].Number > newest {
 		newest = e[len(e)-1].Number
 		f.suspect = cmp.Or(f.suspect, "its newest epoch is not known to it")
@@ -552,9 +552,11 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	// Do not become the master if this broker's tables (topics, offsets and so on) lack a change. The slaves would copy
 	// these tables, and the whole group would lose the change.
 	//
-	// The exception is a loss that the controllers have accepted: this broker warned them of missing data (f.suspect),
-	// and was still elected, for example because an operator forced it. If the tables have been complete since that
-	// warning (WasComplete), the loss is a new one, and the exception does not apply.
+	// The exception is a broker that the controllers have knowingly elected with missing data, for example because an
+	// operator forced them to. That is the case if both of these are true:
+	//   - The broker warned the controllers of missing data when it registered (f.suspect is set).
+	//   - The warning is still current: the broker has not made a complete copy of a master's tables since then
+	//     (WasComplete is false).
 	if err := f.state.Unapplied(); err != nil && (f.suspect == "" || f.state.WasComplete()) {
 		return nil, lacksChange(err)
 	}
