@@ -364,12 +364,11 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 // startRole brings the broker's tables (topics, offsets and so on) up to date, by replaying the changes that are
 // recorded in the log. It then starts the broker in its initial replication role, such as master or slave.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// b.state.Open replays the log, which may record that a deleted topic was created again. Consumer groups must read
-	// the new topic from its start, so TopicCreated has to reset their offsets. The hook that normally calls
-	// TopicCreated is not set yet, so set a temporary one.
+	// Set a temporary hook for the time in which b.state.Open replays the log. The log may record that a deleted topic
+	// was created again. The hook then resets the consumer offsets, so that groups read the new topic from its start.
 	//
-	// Without this hook, the offsets would be reset only at the broker's next start (b.offsets.CheckDeleted). The
-	// groups may have consumed messages of the new topic by that time, and would get them a second time.
+	// The reset must happen now. Otherwise b.offsets.CheckDeleted would do it at the broker's next start, and the
+	// groups would receive again what they have consumed in the meantime.
 	b.topics.SetHooks(topic.Hooks{
 		Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) },
 	})

@@ -14,15 +14,15 @@ import (
 	"unicode"
 )
 
-// Target is a Config struct that Load fills.
+// Target points to a struct that Load fills with settings.
 type Target struct {
 	Config any // a pointer to the Config of a package, which holds the default values
-	// Except lists the keys that Load skips for this Config struct. For example, a broker and a name server in one
-	// process cannot share a port. So the name server's Target has listenPort in Except, and only the broker gets that
-	// setting.
+	// Except lists the keys that Load skips for this target. For example, a broker and a name server in one process
+	// cannot share a port. So the name server's Target has listenPort in Except, and only the broker gets that setting.
 	Except []string
-	// Extra is true if this Config struct holds settings of the whole process, such as those for TLS, and not of one
-	// role such as the broker. Of such a struct, Loaded.Print prints only the settings that the user has set.
+	// Extra is true if the target holds settings of the whole process, such as those for TLS. It is false for the
+	// settings of one role, such as the broker. If Extra is true, Loaded.Print omits the settings that the user has not
+	// set.
 	Extra bool
 }
 
@@ -149,13 +149,13 @@ func (l *Loaded) Lay(layers ...Layer) error {
 		}
 		for _, s := range layer.Settings {
 			hasField, processWide, err := l.applySetting(layer, s)
-			// trackUnsupported notes a setting that asks for a safety feature that Goddard lacks, such as DLedger. The
-			// server then refuses to start, unless the operator accepts the risk, for example with --ignore-setting.
+			// Check whether s asks for a safety feature that this server would not provide, such as DLedger. The server
+			// then refuses to start, unless the operator accepts the risk, for example with --ignore-setting.
 			//
-			// Two kinds of settings must never prevent a start in this way, so trackUnsupported is not called for them:
-			//   - Settings that an admin request has changed while the server was running.
-			//   - Settings of the whole process (processWide), such as TLS options. Goddard supports these, and
-			//     applySetting has just applied them.
+			// Skip the check in two cases:
+			//   - s was saved by an admin request. Such a setting must never prevent a start.
+			//   - s has just been applied to the whole process. For example, trackUnsupported assumes that
+			//     tls.enable=true has no effect, which is wrong once applySetting has stored it.
 			isSafetyKey := layer.Source != FromRequest && !processWide && l.trackUnsupported(layer.Source, s)
 			if err == nil && !isSafetyKey && !hasField && !l.warned[s.Key] {
 				l.warned[s.Key] = true

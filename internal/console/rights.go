@@ -36,16 +36,13 @@ type names struct {
 	// ToTopic is true if the operation resends dead letters to their original topics.
 	ToTopic bool `json:"toTopic"`
 
-	// everyTopic says on which topics the user needs a right if an operation can reach any topic, such as a lookup by
-	// offset message id. It has one of two forms:
-	//   - "" means all topics of the cluster. This is the normal value.
-	//   - A prefix such as "test%" means all topics of the namespace "test". It is used for a user who is confined to
-	//     that namespace, whose ACL entry allows all names that begin with "test%".
+	// everyTopic is the name that stands for "all topics" in the ACL check. For example, a lookup by offset message id
+	// needs the permission to read all topics. The name is normally "", which covers the whole cluster.
 	//
-	// In two cases, even a confined user needs the right on all topics of the cluster, and is refused without it:
+	// For a user who is confined to the namespace "test", the name is "test%", which covers only that namespace. But
+	// such a user gets "" too if a check of "test%" would not be enough:
 	//   - The operation resends messages to their original topics, which may be in other namespaces.
-	//   - The user has a "deny" ACL entry that might cover a topic in the namespace, such as "test%secret". Checking
-	//     only the name "test%" would overlook that entry.
+	//   - A "deny" entry may forbid the user a topic such as "test%secret". A check of "test%" would miss that entry.
 	everyTopic string
 	confinedTo string // the namespace to which the user is confined, or ""
 }
@@ -71,7 +68,8 @@ func (o *operation) require(k *auth.Check, n names) {
 		"POST /messages/{topic}/{place}/decode":
 		topic(auth.Sub, n.Topic)
 	case "GET /messages/search":
-		if n.Topic != "" { // without a topic, the page shows only an empty search form, which needs no right
+		// Check the permission only if the user searches a topic. The empty search form shows no messages.
+		if n.Topic != "" {
 			topic(auth.Sub, n.Topic)
 		}
 	case "GET /messages":

@@ -81,12 +81,12 @@
 //     counters are out of date. Reason: a delayed duplicate of a request must not change the set. If the original was
 //     accepted, the version has increased, so the duplicate is out of date. If the original was out of date, the
 //     duplicate is too.
-//   - If a master asks to remove all its followers, the controllers normally remove only those that have failed
-//     (registry.proposeSet, Liveness.Keep). The response tells the master which brokers are in the set. Reason: new
-//     messages should get a second copy.
-//   - If a master asks to remove all its followers and none has failed, the set keeps its members, but still gets a new
-//     version. Reason: the network may deliver the same request again later. Without the new version, that duplicate
-//     could remove the followers while the master believes that they are still in the set.
+//   - A master that cannot reach any follower asks to remove them all from the set. The controllers normally remove
+//     only those that have really failed, and tell the master the resulting set (registry.proposeSet). Reason: the
+//     fault may be in the master's own network link, and messages that only this master stores would be at risk.
+//   - If the controllers keep all followers in the set against the master's request, they still increase the set's
+//     version. Reason: a delayed duplicate of the request is then out of date. Otherwise it could remove the followers
+//     later, without the master's knowledge.
 //
 // These decisions concern the election of masters:
 //

@@ -25,9 +25,10 @@ type State struct {
 	// this name as the default of the setting brokerName.
 	DefaultGroup string `json:"defaultGroup"`
 	// GroupCount is the number of broker groups that each server runs. For example, with the value 2, each server runs
-	// one broker of broker-a and one of broker-b (see ServerGroups). It applies only while Placement is nil.
+	// one broker of broker-a and one of broker-b (see ServerGroups). The value 0 means that the number is not known
+	// yet. Brokers report it when they register.
 	//
-	// In a new cluster, the value is 0 until a server with a broker has reported the number.
+	// GroupCount does not apply to a cluster that assigns each group to only some of its servers (see Placement).
 	GroupCount int `json:"groupCount"`
 	// Groups lists the broker groups, sorted by name.
 	Groups []*Group `json:"groups"`
@@ -42,8 +43,9 @@ type State struct {
 
 	// Placement assigns the broker groups to servers. If it is nil, every server has every group.
 	Placement *Placement `json:"placement,omitempty"`
-	// Released tells servers which broker stores they may delete. When a replica has been moved to another server, the
-	// broker on the old server is removed from its group, and its Replica.Instance is appended to this list.
+	// Released lists the broker stores that servers may delete, because their replicas have moved to other servers.
+	// Each entry is a random id that the old broker generated at its start (Replica.Instance). The broker also saved
+	// that id in its store, so a server can use the id to find the store.
 	Released []string `json:"released,omitempty"`
 
 	// Mirror is set if this cluster was created as a mirror, a cluster that copies another one. It holds the state of
@@ -61,12 +63,12 @@ type State struct {
 	// key "groupCount". It expects an int, finds a string, and fails.
 	RefuseOlder string `json:"GroupCount,omitempty"`
 
-	// Format limits which data formats the servers of the cluster may write. Formats are numbered:
-	//   - If Format is 0 (not set yet), the servers may write the formats up to 4 (dataformat.LastAutomatic). A server
-	//     begins to write one of these formats as soon as a feature needs it.
-	//   - Otherwise they may write the formats up to Format.
+	// Format is the number of the highest data format that the servers may write. If it is not set (0), a default limit
+	// applies: dataformat.LastAutomatic, which is 4. Up to that default, a server moves to a newer format as soon as a
+	// feature needs it.
 	//
-	// Finishing an upgrade sets Format to the newest format. An operator can finish an upgrade, or it finishes
+	// Installing a new version of Goddard does not raise Format at once, so the operator can still return to the
+	// previous version. Format rises to the newest format when the operator declares the upgrade finished, or
 	// automatically after a delay.
 	//
 	// A new cluster normally has the newest format from the start. But it starts with 0 if it is a mirror of another
@@ -108,9 +110,9 @@ type Group struct {
 	//
 	// The field Holders does the same for several servers, but earlier releases read only Origin.
 	Origin string `json:"origin,omitempty"`
-	// Holders lists the ids of the servers (Goddard processes) that brought messages of this broker group into the
-	// cluster when it was created. For example, a server ran broker-a alone, and then formed a cluster with two empty
-	// servers.
+	// Holders lists the ids of the servers that already had messages of this broker group before the cluster was
+	// created. For example, a server ran broker-a alone, and then formed a cluster with two empty servers. Only the
+	// first server is listed.
 	//
 	// The group's first election waits until a broker has registered from each listed server. Otherwise an empty broker
 	// could register first and become the master.
@@ -376,8 +378,8 @@ func (s *State) hasRoom() error {
 // may report any epoch up to the group's present one.
 const maxEpoch = 1 << 30
 
-// Register is the event that a broker process has started (request CONTROLLER_REGISTER_BROKER, 1003). Most fields
-// without a comment have the same meaning as in the type Replica.
+// Register is the event that records the start of a broker process (request CONTROLLER_REGISTER_BROKER, 1003). For
+// Addr, Suspect, Epoch, LogEnd and Lease, see the fields with the same names in the type Replica.
 type Register struct {
 	Cluster, Group string
 	// ID is the id of the broker. It is 0 for a new broker, to which the controller assigns an id.
@@ -455,15 +457,15 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	case r.Instance == e.Instance: // This process is already registered, and has only repeated its request.
 		return g, r, nil
 	case r.Registration > 0 && !slices.Contains(e.Previous, r.Instance):
-		// Refuse the request, because it comes from an old state of the broker.
+		// Refuse the request, because the broker does not know of its own latest registration. Each start of a broker
+		// has a random id. r.Instance is the id that was registered last, so e.Previous should contain it. The id can
+		// be missing for two reasons:
+		//   - The request is from an earlier start, and the network has delayed it.
+		//   - The broker runs on a copy or an old backup of its store.
 		//
-		// At each start, a broker saves a new random id in its store. Suppose that it has registered with "A", and
-		// after a restart with "B" (r.Instance). Its next request must list "B" in e.Previous. This one does not, for
-		// one of two reasons:
-		//   - The request is from the start "A", and the network delayed it. It must not overwrite "B".
-		//   - The broker runs on a copy or an old backup of its store. If the process "B" is no longer alive, the
-		//     response names "B", so that the broker can list it and try again. That is safe because the broker then
-		//     also reports that it may have lost messages, which normally prevents its election.
+		// A broker with an old store can still register when the process that registered last is no longer alive. The
+		// response then contains the missing id, and the broker retries with that id. The retry also reports that the
+		// broker may have lost messages, so the broker is normally not elected with its old data.
 		return g, r, protocol.Errorf(protocol.ControllerBrokerIDInvalid, "broker %d has an old copy of its data", r.ID)
 	}
 	r.Registration++
@@ -476,10 +478,11 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	r.Suspect = cmp.Or(r.Suspect, e.Suspect)
 	for _, old := range g.Replicas {
 		if old.Addr == r.Addr {
-			// Brokers with the same address run on the same server, so give them the same server id. For example:
+			// The group may still list an old broker at this address. Give it the server's present id, so that removing
+			// the server also removes the old broker. For example:
 			//  1. Broker 1 runs on a server with the id X.
-			//  2. The disk is replaced. The server gets the id Y, and registers broker 4 at the same address.
-			//  3. An operator removes server Y. This must also remove broker 1, which the group still lists.
+			//  2. The server's disk is replaced. The server gets the id Y, and its broker registers as broker 4.
+			//  3. Broker 1 no longer exists, but is still listed. The line below changes its server id from X to Y.
 			old.Server = r.Server
 		}
 	}
@@ -578,12 +581,14 @@ type Alter struct {
 	Registrations map[int64]int64
 }
 
-// alter replaces the in-sync set of a broker group. The request must come from the present master, and must name the
-// present version of the set.
+// alter replaces the in-sync set of a broker group, at the request of its master. It refuses the request as outdated if
+// one of these things has happened in the meantime:
+//   - The sender has lost the master role, or a new election has taken place.
+//   - The set has got a new version.
+//   - A broker that the request adds to the set has restarted.
 //
-// If alter refuses a request as outdated, it also refuses any duplicate that the network delivers later. The reason is
-// that the numbers that it checks only grow: the master's epoch, the version of the set, and how often each joining
-// broker has started. So a master that gets this refusal can be sure that its request will never change the set.
+// An outdated request never becomes valid again. So after such a refusal, the master can be sure that a delayed
+// duplicate of its request will not change the set either.
 func (s *State) alter(e *Alter) (*Group, error) {
 	g := s.Group(e.Group)
 	if g == nil {
@@ -633,7 +638,7 @@ func (g *Group) clearSuspects() {
 	}
 }
 
-// Elect is the event that a master is elected.
+// Elect is the event that records the election of a master.
 type Elect struct {
 	Group string
 	// Epoch is the epoch that the group had when the leader of the controllers chose the new master. If the group has

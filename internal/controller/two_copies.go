@@ -38,10 +38,11 @@ const (
 	// unreachableAfter limits how long producers wait for followers that send heartbeats, but copy nothing. After this
 	// time, the controllers let the master remove these followers from the in-sync set.
 	//
-	// The controllers should first try another master, so unreachableAfter is longer than strandedAfter:
-	//  1. At 0 s, the followers stop copying.
-	//  2. At 4 s (strandedAfter), the controllers replace the master.
-	//  3. At 10 s (unreachableAfter), if the followers still copy nothing, the new master continues alone.
+	// unreachableAfter is longer than strandedAfter, so that the controllers first try another master. For example, in
+	// a group with the brokers A, B and C:
+	//  1. At 0 s, B and C stop copying from the master A.
+	//  2. At 4 s (strandedAfter), the controllers make B the master.
+	//  3. At 10 s (unreachableAfter), if neither A nor C copies from B, B may remove them from the in-sync set.
 	unreachableAfter = 10 * time.Second
 )
 
@@ -52,17 +53,14 @@ type loneMaster struct {
 	lastRequest time.Time
 	// epoch is the epoch of the master that last asked to continue without followers.
 	epoch int32
-	// logEnds maps each broker id to the end offset of that broker's log. It is updated at each request of the master.
-	// A higher offset at the next request shows that a follower is still copying.
+	// logEnds maps each broker id to the offset at which that broker's log ended when the master last asked to remove
+	// its followers. If a follower's log is longer when the master asks again, that follower is still copying.
 	logEnds map[int64]int64
-	// copyingUntil is the time from which the followers count as no longer copying the master's log. If they copy
-	// nothing for 4 s after this time (strandedAfter), the controller tries to replace the master.
+	// copyingUntil is when a follower was last seen copying the master's log, plus the time that this follower needs
+	// for two disk syncs. The extra time lets a slow disk finish its next write. Liveness.stalled uses the field to
+	// measure how long ago copying stopped.
 	//
-	// Whenever a follower's log has grown, the controller moves copyingUntil forward to the present time plus the
-	// duration of two disk syncs. The extra time lets a slow disk finish its next write. For example, if the follower
-	// needs 300 ms for a sync, copyingUntil becomes now + 600 ms.
-	//
-	// The controller does the same while an in-sync follower reports a hung disk. That is not the master's fault.
+	// An in-sync follower that reports a hung disk counts as copying, because its delay is not the master's fault.
 	copyingUntil time.Time
 	// replacedEpoch is the epoch of the master that the controller has decided to replace because no follower can copy
 	// from it. It is 0 before that decision.
@@ -83,9 +81,9 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trustTimeouts bool) (
 	if master == nil || e.Epoch != g.Epoch || e.SetEpoch != g.SetEpoch || !slices.Equal(e.InSync, []int64{g.Master}) {
 		return nil
 	}
-	// Let the master remove all followers from the in-sync set if it runs with allAckInSyncStateSet=false
-	// (master.Lease). Such a master does not wait for the whole set, so keeping followers in the set would not protect
-	// the messages.
+	// The field Lease is true for a broker that runs with allAckInSyncStateSet=false. Such a master acknowledges
+	// messages without waiting for the whole in-sync set. Keeping its followers in the set would not protect the
+	// messages, so let the master remove them.
 	if master.Lease {
 		return nil
 	}
@@ -127,12 +125,11 @@ func (l *Liveness) noteLoneRequest(now time.Time, g *Group) {
 	}
 }
 
-// stalled returns how long the followers of a group have copied nothing from their master. The controllers use the
-// result to decide when to replace the master, or to let it continue alone.
+// stalled returns how long ago the followers of a group stopped copying from their master. The controllers use the
+// result to decide when to replace the master, or when to remove the followers from the in-sync set.
 //
-// The time is measured only while the master keeps asking the controllers to let it continue without its followers. At
-// each such request, the controller checks whether the followers' own heartbeats report a longer log than before. If
-// the master has not asked recently, stalled returns 0.
+// A master that has lost contact with its followers repeatedly asks the controllers to remove them. stalled returns 0
+// unless the master has asked recently, because followers also stop copying when there are simply no new messages.
 func (l *Liveness) stalled(now time.Time, g *Group) time.Duration {
 	m := l.lone[g.Name]
 	if m == nil || m.epoch != g.Epoch || now.Sub(m.lastRequest) > loneRequestWait {
@@ -143,9 +140,9 @@ func (l *Liveness) stalled(now time.Time, g *Group) time.Duration {
 
 // stranded reports whether the master of a group should be replaced because its followers cannot copy messages from it.
 //
-// The controllers try only one such replacement. Suppose that they replace master A with B, and the followers cannot
-// copy from B either. The cause is then elsewhere, so stranded returns false for B. A replacement becomes possible
-// again when B has stopped asking to continue without its followers for 3 s (loneRequestGap).
+// The controllers replace only one master per outage. Suppose that they replace master A with B, and the followers
+// cannot copy from B either. The fault is then not at the master, so stranded returns false for B. The constant
+// loneRequestGap defines when an outage is over.
 func (l *Liveness) stranded(now time.Time, g *Group) bool {
 	if l.stalled(now, g) < strandedAfter {
 		return false
@@ -160,8 +157,10 @@ func (l *Liveness) stranded(now time.Time, g *Group) bool {
 // proposeSet handles e, a master's request to change its in-sync set. It submits the change to raft, and calls done
 // with the result.
 //
-// If the master asks to remove all its followers, some of them may stay in the set anyway (see Liveness.Keep). New
-// messages then still get a second copy.
+// A master that cannot reach any follower asks to remove them all, so that it can acknowledge messages alone. But the
+// followers may be healthy, and the fault may be in the master's own network link. So proposeSet normally leaves a
+// follower in the set if it still seems to run (see Liveness.Keep). The master must then keep waiting for that follower
+// before it acknowledges a message.
 func (reg *registry) proposeSet(e *Alter, arrived time.Time, done func(Result)) {
 	now := time.Now()
 	var kept, before []int64

@@ -102,11 +102,12 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// Clear the remark, so that remote.Client signs req (see router.Signer). The other cluster then executes req
-		// with the rights of this cluster's account there.
+		// Send req with the rights of the mirror's own account in the source cluster. That is safe only because the
+		// caller is one of the mirror's servers (HasKey), such as the gRPC endpoint. That server has already checked
+		// the rights of its user.
 		//
-		// That is safe only for a request from one of this cluster's own servers, which HasKey indicates. Such a
-		// server, for example the gRPC endpoint, has already checked the rights of the user.
+		// remote.Client signs requests with the mirror's account, but skips those whose remark is ForwardedMark. So
+		// remove that remark.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

@@ -431,9 +431,10 @@ type ReopenError struct {
 	// UseEdits is true if the broker restarts in order to load state files, such as topics.json, that an operator has
 	// edited. See inventory.Options.UseEdits.
 	//
-	// A changed file may also be damaged, so the broker first asks the other brokers of its group
-	// (failover.decideEdits). It accepts the change if a majority of the group has changed that file, and no broker
-	// reports it as unchanged. The contents are not compared, so each broker loads its own edit.
+	// A changed file may be edited or damaged. An operator edits the file at every broker of the group, while damage
+	// affects only one. So the broker first asks the others (failover.decideEdits). It loads its changed file only if a
+	// majority of the group is reachable, and each reachable broker has changed that file too. The changes need not be
+	// the same.
 	UseEdits bool
 	// truncate is true if the commit log has to be truncated.
 	truncate bool

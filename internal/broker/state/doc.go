@@ -46,10 +46,10 @@
 // Deletions:
 //   - What must be removed with a topic or a consumer group? Set Dependents, RemoveTopic and RemoveGroup. See
 //     State.RemoveTopics and State.RemoveGroup.
-//   - Does the table keep its own copies of messages, as the table of compacted topics does? Set RemoveBefore, which
-//     removes only a topic's older messages. For example, "orders" is deleted and created again while a network failure
-//     cuts the master off from the controllers. When the master learns of the deletion, its newer messages may belong
-//     to the new "orders", so they must stay. See State.RemoveBefore.
+//   - Does the table store messages outside the commit log, as the table of compacted topics does? Set RemoveBefore,
+//     which deletes a topic's older messages from the table. It is called if the broker learns late that a topic was
+//     deleted. The newer messages must stay, because they may belong to a new topic with the same name. See
+//     State.RemoveBefore.
 //
 // The order of the calls of State.Add matters. If table B depends on table A, add A first. A is then copied before B,
 // and closed before B. When the broker becomes the master, A is also prepared before B.

@@ -7,22 +7,32 @@
 // Data formats are numbered. Until its upgrade is finished, a group writes no format above 4
 // (dataformat.LastAutomatic), so that the previous version of Goddard can still read its data.
 //
-// If a broker group or cluster has run the previous version, an operator can finish the upgrade with the request
-// FINISH_UPGRADE. Without that request, the upgrade finishes automatically when all servers have run the new version
-// for Config.Delay. A delay of 0 turns the automatic finish off.
+// # Finishing an upgrade
 //
-// A new installation has no previous version to return to, so its upgrade is finished from the beginning:
-//   - For a new cluster with controllers, see package controller.
-//   - A broker group without controllers is new if its master starts on an unused data directory. So that Java slaves
-//     can copy its log, this master writes the oldest format until a record needs a newer one.
-//
-// Existing data keeps its upgrade status (finished or unfinished) when it is copied or reused:
-//   - A slave gets the status from its master, a mirror from its source cluster, and a restored store from the backup.
-//   - If an operator makes a cluster by adding controllers to the group broker-a, the cluster gets the status of
-//     broker-a. Groups that join later do not change that status.
+// An operator can finish an upgrade with the request FINISH_UPGRADE. Otherwise it finishes automatically when all
+// servers have run the new version for Config.Delay. A delay of 0 turns the automatic finish off.
 //
 // In a cluster with controllers, the controllers finish the upgrade for all broker groups at once, including groups
 // that join later. Each master then allows its group to write the data format of the new version.
+//
+// # New installations
+//
+// A new installation has no previous version to return to, so it may use all formats from the beginning. For a new
+// cluster with controllers, see package controller.
+//
+// A broker group without controllers is new if its master starts on an unused data directory. This master is allowed to
+// write the newest format. But it uses the oldest one for as long as it can, so that Java slaves can copy its log.
+//
+// # Copied data
+//
+// Whether an upgrade is finished is passed on together with the data:
+//   - from a master to its slaves
+//   - from a cluster to its mirror
+//   - from a backup to the restored store
+//   - from a broker group to the cluster that an operator makes by adding controllers to it (groups that join later
+//     have no effect)
+//
+// # Counting the delay
 //
 // Each broker counts how much of Config.Delay has passed. It counts only while it runs. It uses the monotonic clock, so
 // a wrong time of day cannot shorten the delay. The count restarts from zero in three cases:

@@ -418,9 +418,9 @@ func (f *serverFlags) layersAbove(
 	}
 	layers := []config.Layer{listen, env, namedByEnv, set, named}
 	if r.nameServer && r.broker {
-		// The name server needs another port than the broker in the same process. So it ignores the general settings
-		// bindAddress and listenPort, and gets its own values here. Its port comes from --nameserver-listen. Its host
-		// comes from that flag too, or from --listen if that flag names no host.
+		// The name server and the broker run in one process, and cannot share a port. So the settings bindAddress and
+		// listenPort apply only to the broker, and the name server uses the address in --nameserver-listen. If that
+		// address has no host, as in ":9876", the host comes from --listen.
 		listen.Only = s.node.NameServer
 		nameServer := config.Layer{Source: config.FromDefault, Only: s.node.NameServer}
 		if flags.Changed("nameserver-listen") {
@@ -488,9 +488,9 @@ func (s *settings) checkReach() error {
 		return nil
 	}
 	source, where := s.loaded.Source(target, "namesrvAddr")
-	// FromRequest means that an admin request set namesrvAddr in an earlier run, and the broker saved the value. The
-	// broker accepted the value then, so it must not refuse to start now, even if the name server is on another
-	// machine.
+	// The loop below refuses to start the broker if a name server is on another machine, because remote clients could
+	// not reach this broker at 127.0.0.1. Skip that check if an admin request set namesrvAddr in an earlier run. The
+	// broker accepted and saved the value then, so it must be able to start with it.
 	if source == config.FromRequest {
 		return nil
 	}

@@ -110,14 +110,13 @@ func (t *Table) accepts(e *Entry) bool {
 	return sameSource && old.Origin.Revision < e.Origin.Revision
 }
 
-// SetOrigin stores two values in each entry's field Origin: the entry's present revision, and source, which is the id
-// of the table's cluster. If keep is true, entries that already have an Origin stay unchanged.
+// SetOrigin records in each entry's field Origin which cluster the entry comes from, and which revision it has there.
+// source is the id of that cluster. If keep is true, entries that already have an Origin stay unchanged.
 //
-// The command 'goddard cluster recover' needs this. It makes a new cluster from one server of an old cluster that has
-// lost its other controllers. That server's table may be out of date, and Origin lets newer entries replace its own:
-//  1. Server A is recovered. SetOrigin notes that a topic had the revision 7 in the old cluster.
-//  2. Server B joins the new cluster. It still has the same topic from the old cluster, with the revision 9.
-//  3. Because 9 is higher than 7, B's version of the topic replaces A's.
+// The command 'goddard cluster recover' uses Origin to find the newest version of each entry. For example:
+//  1. A cluster loses most of its controllers. The command makes a new cluster from server A.
+//  2. A's table is out of date. SetOrigin records that a topic in it had the revision 7 in the old cluster.
+//  3. Server B joins, and has the revision 9 of that topic from the old cluster. B's version replaces A's.
 //
 // Each Origin makes the table larger. So SetOrigin handles topics and consumer groups last, and skips the remaining
 // ones once the table exceeds MaxTable. A skipped topic has no revision to compare in step 3, so A's version stays.
