@@ -56,10 +56,10 @@ func (l *Liveness) Judge(now time.Time, s *State) bool {
 			}
 			b := health.Broker{ID: r.ID, Server: serverOf(r), Master: r.ID == g.Master, Report: new(c.Health)}
 			if b.Master {
-				// A master that has lost contact with its followers can still report a low replication lag, because it
-				// measures the lag only on new messages. So count the time for which the followers have been stalled as
-				// lag too. That time is 0 in a group that is only idle: it is measured only while the master asks to
-				// continue without its followers.
+				// A master measures the replication lag only on new messages, so it can report a low lag although it
+				// has lost contact with its followers. In that case, count the time for which the followers have copied
+				// nothing as lag. This does not affect a group that merely has nothing to copy: stalled is 0 unless the
+				// master has told the controllers that it has lost its followers.
 				stalled := l.stalled(now, g).Milliseconds()
 				b.LagMillis = max(b.LagMillis, stalled)
 				b.LagFloorMillis = max(b.LagFloorMillis, stalled)
@@ -112,9 +112,9 @@ func (l *Liveness) healthier(now time.Time, g *Group, a, b *Replica) bool {
 	if ratingA != ratingB || ratingA == disabled {
 		return ratingA < ratingB
 	}
-	// Compare the disk usage directly, because a broker with a nearly full disk can still be rated healthy. The reason
-	// is a limit in health.Judge: it may rate only fewer than half of the servers as impaired. For example, if two of
-	// three servers lack space, at least one of the two is rated healthy.
+	// Equal ratings can hide a nearly full disk, so compare the disk usage too. health.Judge never rates half or more
+	// of the servers as impaired. For example, if two of three servers lack space, at least one of those two is still
+	// rated healthy.
 	return health.LacksRoom(&l.contactOf(now, g, b).Health) && health.HasRoom(&l.contactOf(now, g, a).Health)
 }
 

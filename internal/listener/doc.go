@@ -9,10 +9,12 @@
 //
 //   - A listener has a name, a main port and an advertised address. In the routes that the listener returns, the
 //     advertised address replaces the address of every broker (names.go). So clients send their requests for all
-//     brokers to the listener.
-//   - A group port is an additional port that leads to one broker group. It serves old clients, whose requests do not
-//     name the broker.
+//     brokers to the listener. The broker name in a request's header says which broker group the request is for.
+//   - A group port is an additional port that leads to only one broker group. It serves old clients, which do not send
+//     the broker name.
 //   - The directory holds the current master of each broker group (directory.go).
+//
+// # The path of a request
 //
 // A client's request passes through a session, a link and a peer, in this order:
 //
@@ -25,9 +27,7 @@
 // A tunnel is a session that leads to one particular server (tunnel.go). The goddard commands use tunnels, because they
 // also send requests to replicas and controllers.
 //
-// # Rules
-//
-// These rules concern access control:
+// # Access control
 //
 //   - The client's rights are checked by the server that executes a request. The listener relays the request with all
 //     of its fields, so the client's signature stays valid.
@@ -35,17 +35,25 @@
 //     request DECLARE_ORIGIN. From then on, the connection has only the rights of that client. Without this step, the
 //     requests would seem to come from the server that runs the listener.
 //
-// These rules concern the relaying of requests and responses:
+// # Requests without a broker name
+//
+// If the cluster has several broker groups, a request at the main port needs a broker name in its header. Without one,
+// the request code decides what happens:
+//
+//   - Heartbeats, changes of topics and similar requests go to all broker groups (all_groups.go).
+//   - For a few other requests, the listener finds the broker name elsewhere, for example in the body.
+//   - The rest are refused.
+//
+// # Broker addresses in responses
+//
+// A message contains the address of the broker that stored it, and so does its offsetMsgId. RocketMQ's tools connect to
+// that address, and would bypass the listener. So the listener normally puts its own address there when it relays a
+// response (store_host.go). It uses the broker's group port if there is one, and otherwise the main port. The message
+// on disk is not changed.
+//
+// # Other rules
 //
 //   - A request that may have reached a broker is never sent again, because the broker might execute it twice.
 //     Heartbeats are the exception, since repeating them is harmless (presence.go).
-//   - Some requests name no broker, although their port leads to several broker groups. Their request code then decides
-//     what happens. Heartbeats, changes of topics and similar requests go to all broker groups (all_groups.go). For a
-//     few others, the listener finds the broker group elsewhere, for example in the request's body. The rest are
-//     refused.
-//   - In responses, the listener replaces the broker's address in messages and in offset ids, which are the message ids
-//     that a broker assigns (store_host.go). Otherwise RocketMQ's tools would connect to that address and bypass the
-//     listener. The new address is the listener's, with the broker's group port if there is one, or else the main port.
-//     The message on disk is not changed.
 //   - The listener holds no lock while it calls a method of a peer or of a network connection.
 package listener

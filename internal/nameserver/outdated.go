@@ -266,8 +266,11 @@ func (m *masterCheck) isClient(c *remoting.Conn) bool {
 	return ok
 }
 
-// watchRoutes runs until ctx ends. While the routes are outdated, it closes the connections of clients, so that they
-// ask another name server.
+// watchRoutes disconnects clients while this name server's routes may be wrong, so that they ask another name server.
+// It runs until ctx ends.
+//
+// The routes may be wrong if they lack a master that the controllers have elected, or if this server's controller
+// cannot reach the raft leader. masterCheck.compare makes that decision.
 func (s *Server) watchRoutes(ctx context.Context) {
 	select {
 	case <-s.masterCheck.mastersSet:
@@ -307,9 +310,9 @@ func (s *Server) watchRoutes(ctx context.Context) {
 // answered. So call closeClients repeatedly while the routes are outdated, and pass each result to the next call as
 // firstSeen. That map holds the time at which each connection's 500 ms began.
 //
-// If closeUnused is true, closeClients also closes connections that have never sent anything. This is for Java clients
-// of version 5, which reconnect every 3 s to a name server that has disconnected them. Such a client could otherwise
-// send its next query over the new connection, and get the outdated routes again.
+// A Java client of version 5 does not stay away after it is disconnected. It reconnects within 3 s, and could later
+// send a query over the new connection. Until that query, the new connection is silent. So if closeUnused is true,
+// closeClients also closes connections that have never sent anything.
 func (s *Server) closeClients(firstSeen map[uint64]time.Time, closeUnused bool) map[uint64]time.Time {
 	now := time.Now()
 	open := map[uint64]time.Time{}

@@ -29,8 +29,8 @@ import (
 type routeTable struct {
 	// changeMu lets only one change of the table run at a time. It is locked before mu.
 	changeMu vsync.Mutex
-	// steps counts the topics that changes of the table have processed. A change holds mu, which blocks route queries.
-	// So pauseLocked releases mu for a moment after every 256 topics. changeMu guards steps.
+	// steps counts the calls of pauseLocked, which releases mu at every 256th call so that route queries can run.
+	// changeMu guards steps.
 	steps int
 
 	// mu guards all following fields.
@@ -105,13 +105,12 @@ type brokerGroup struct {
 	// group is outdated if it was cached at a lower value.
 	changed  uint64
 	replaced replacementLog
-	// complete is true once a registration has replaced the group's whole list of topics. Such a registration also
-	// removes deleted topics from the routes, because it no longer lists them.
+	// complete is true if a deleted topic disappears from this group's routes by itself, when the master registers
+	// without it. deleteTopic can then ignore a delete request that may be outdated.
 	//
-	// A registration replaces the list only if both conditions hold:
-	//   - An elected Goddard master has marked it as listing all topics, or the name server has the setting
-	//     deleteTopicWithBrokerRegistration.
-	//   - It contains no static topic.
+	// The field is set by the first registration that the name server treats as the full list of the group's topics. An
+	// elected Goddard master marks such registrations. With the setting deleteTopicWithBrokerRegistration, no mark is
+	// needed. As in RocketMQ, a registration that contains a static topic never counts as a full list.
 	complete bool
 }
 
@@ -287,13 +286,10 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 // deleteTopic removes a topic's queues in the given cluster from the route table. The cluster name "" means all
 // clusters. If a broker still has the topic, the broker's next registration adds it again.
 //
-// abandoned is true if the sender of the request has already disconnected. The request may then be outdated: while it
-// waited to be handled, somebody may have created the topic again. What deleteTopic does with such a request depends on
-// the broker group:
-//   - Some groups replace their whole list of topics when they register (brokerGroup.complete). deleteTopic skips them.
-//     If the topic is really gone, a later registration removes it.
-//   - Other groups, such as Java brokers by default, do not remove topics when they register. deleteTopic removes their
-//     queues anyway, because a deleted topic would otherwise stay in the routes.
+// abandoned is true if the sender of the delete request has already disconnected. Such a request may be old, and
+// somebody may have created the topic again since then. So deleteTopic ignores it where that is safe: in broker groups
+// whose registrations remove deleted topics anyway (brokerGroup.complete). For other groups, such as Java brokers by
+// default, it executes the request, because a deleted topic would otherwise stay in the routes.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()

@@ -97,7 +97,7 @@ type Addresses struct {
 	ConsolePassword string
 }
 
-// role is a server within this process, such as a broker or the name server. The node starts and stops it.
+// role is one of the services that a node runs, such as a broker or the name server. The node starts and stops it.
 type role interface {
 	// Serve accepts connections on a port, and blocks until Shutdown is called.
 	Serve(net.Listener) error
@@ -151,10 +151,11 @@ type node struct {
 	// joinRequests carries the requests of other servers that want to join this server while it runs alone. The node's
 	// main loop, followChanges, receives such a request and turns this server into a member of a cluster.
 	joinRequests chan protocol.ControllerJoinRequest
-	// controllerHandlers lets a server that has started alone add a controller later, when a second server asks to
-	// join. The name server is already running by then, with a placeholder for each controller request (see
-	// growRoutes). The placeholders look up the real handlers here, by request code. The pointer is nil until the
-	// controller starts.
+	// controllerHandlers holds the controller's request handlers, by request code. It is used only on a server that
+	// starts alone, and is nil until a second server asks to join. Only then does such a server start its controller.
+	//
+	// A controller receives its requests through the name server's port, and a running name server cannot add handlers.
+	// So the name server starts with placeholders, which look up the real handlers in this field (see growRoutes).
 	controllerHandlers atomic.Pointer[map[int32]router.HandlerFunc]
 	// ownID identifies this server to the other servers. It is the id of the server's controller. If the server runs no
 	// controller, it is a random number.
@@ -203,7 +204,8 @@ type node struct {
 	mu vsync.Mutex // guards faults
 	// faults holds the errors with which roles or other goroutines of the node have failed, oldest first.
 	faults []error
-	failed chan struct{} // closed when the first part fails
+	// failed is closed when the first error is added to faults. The node then stops.
+	failed chan struct{}
 }
 
 // MinFiles is the number of open files that the operating system must allow the process. If the limit is lower, the
@@ -514,8 +516,8 @@ func (n *node) startNameServer(context.Context) (err error) {
 	return nil
 }
 
-// start runs r, which is a server within this process, such as the name server. r accepts connections on the given
-// listeners. The node stops r when the node itself stops.
+// start starts a role, such as the name server, and lets it accept connections on the given listeners. The role is
+// stopped when the node stops.
 func (n *node) start(name string, r role, listeners ...net.Listener) {
 	p := n.run(name, r, listeners...)
 	n.stops = append(n.stops, func() error { return n.stopParts(p) })

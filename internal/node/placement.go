@@ -70,22 +70,25 @@ func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 // serverReport returns a description of this server, which the controllers need to decide where brokers run. It
 // includes the server's rack, and an id for each message store on its disk (see storedBrokers).
 //
-// For group, pass the value of the setting brokerName, or protocol.AnyGroup if that is not set. The controllers assign
-// no brokers to a server whose brokerName differs from that of the cluster (see node.assigned).
+// For group, pass this server's setting brokerName, or protocol.AnyGroup if that is not set. The controllers assign
+// broker groups to the server only if group is AnyGroup or the name of the cluster's first broker group, usually
+// "broker-a".
 func (n *node) serverReport(group string) protocol.ServerReport {
-	var admitted []string
-	for _, instances := range storedBrokers(n.cfg.Env.FS(), n.cfg.Broker) {
-		admitted = append(admitted, instances[0]) // the id that was last registered with the controllers
+	var storeIDs []string
+	for _, ids := range storedBrokers(n.cfg.Env.FS(), n.cfg.Broker) {
+		// A store gets a new id at each start of its broker. Report the first id in the list, which is the last one
+		// that the controllers have accepted.
+		storeIDs = append(storeIDs, ids[0])
 	}
-	return protocol.ServerReport{Group: group, Rack: n.cfg.Rack, Stores: strings.Join(admitted, ",")}
+	return protocol.ServerReport{Group: group, Rack: n.cfg.Rack, Stores: strings.Join(storeIDs, ",")}
 }
 
 // assigned reports whether the controllers choose the brokers that this server runs. That is the normal case for a
 // server with a controller and a broker.
 //
-// The exception is a server whose setting brokerName differs from that of the cluster. For example, the cluster was
-// created with brokerName=broker-a, and this server has brokerName=payments. The server then runs only a broker of the
-// group "payments", and assigned returns false.
+// An operator can instead give a server a broker group of its own, with the setting brokerName. Any name other than
+// that of the cluster's first broker group has this effect. For example, the first group is broker-a, and this server
+// has brokerName=payments. The server then runs only a broker of the group "payments", and assigned returns false.
 func (n *node) assigned() bool {
 	return n.controller != nil && n.cfg.Broker != nil && n.inServerGroup()
 }
@@ -162,11 +165,12 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 		return groups
 	}
-	// Stop each broker whose store will be deleted, even if its broker group is assigned to this server. That happens
-	// when a group moves away, and moves back before its old store here is deleted.
-	//
-	// The move away has removed this server's broker from the group. So the broker must join as a new member, which
-	// needs an empty log. followAssignment starts it again after the store is deleted.
+	// Stop each broker whose store will be deleted, even if this server should run a broker of that group. For example:
+	//  1. The controllers move a replica of broker-b from this server to another one. The broker here is no longer a
+	//     member of broker-b.
+	//  2. Before its store is deleted, the controllers assign broker-b to this server again.
+	//  3. The broker must join as a new member, which needs an empty log. So its store is still deleted, and
+	//     followAssignment then starts the broker again.
 	toDelete := deletableGroups()
 	for _, b := range slices.Clone(n.brokers) {
 		assigned := slices.ContainsFunc(a.Groups, func(g controller.AssignedGroup) bool { return g.Name == b.group })
@@ -179,16 +183,9 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 	}
 	undeleted := map[string]error{}
-	// Check again which stores may be deleted, now that their brokers are stopped. A broker may have rejoined its group
-	// since the first check, and must then keep its store.
-	//
-	// The controllers identify a store by the random ids that are saved in it. A broker adds a new id at each start,
-	// and deletes the older ids once it has registered with the controllers. For example:
-	//  1. A store has the id X. Its broker restarts, and adds the id Y.
-	//  2. The controllers remove the broker from its group, and list X in a.Released. So the first check, above,
-	//     selects the store for deletion.
-	//  3. Before the loop above stops the broker, the broker registers and joins its group again. It deletes X.
-	//  4. This second check finds only Y, so the store is kept.
+	// Call deletableGroups again instead of using toDelete. A broker may have rejoined its group just before the loop
+	// above stopped it, and must then keep its store. When a broker rejoins, it replaces the ids in its store with a
+	// new one. The new id is not in a.Released, so this second call no longer returns that group.
 	for _, group := range deletableGroups() {
 		// Load the broker's settings to find its store. The first argument of ownSettings only selects the broker's
 		// ports, which do not matter here, so pass 0.
@@ -263,8 +260,9 @@ func (n *node) copying(group string) func() (moving bool, rate int64) {
 
 // wasRemoved reports whether 'goddard cluster remove' has finished removing this server from the cluster.
 //
-// A removal first moves this server's brokers to other servers, and is complete some time later. During that time,
-// wasRemoved returns false and sets a timer, so that it is called again after removalPoll.
+// The node's main loop, followChanges, calls wasRemoved whenever it is woken by a change of the cluster. If this
+// server's brokers are gone but the removal is not complete yet, wasRemoved sets a timer that wakes the loop again
+// after removalPoll.
 func (n *node) wasRemoved(ctx context.Context) bool {
 	if !n.assigned() || len(n.brokers) > 0 {
 		return false

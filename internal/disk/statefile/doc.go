@@ -4,32 +4,30 @@
 // Package statefile stores small state, such as topics, consumer groups, offsets and key-value settings, in files that
 // survive a crash at any moment.
 //
-// Write replaces a file completely, and keeps the previous content as a backup, <file>.bak. Load reads the file. If the
-// file is missing or damaged, Load reads the backup.
+// Write replaces a file completely, and keeps the previous content as a backup, <file>.bak. Load reads the file, or the
+// backup if the file is missing or damaged. RocketMQ writes the same two files (MixAll.string2File, ConfigManager).
 //
-// A Journal is an append-only log of changes to a state file. It makes each change durable without rewriting the whole
-// state file.
+// # Journals
 //
-// A JournaledFile combines a file and a journal. Changes go to the journal, and a goroutine writes the complete file
-// from time to time. Each change in the journal is stored with a version number of the content (the data version).
+// Rewriting a large file for each small change is slow. A Journal avoids that: it is an append-only log of the changes
+// to a state file.
 //
-// A Table also combines a file and a journal. It differs from a JournaledFile in two ways: it stores no version number
-// with its content, and the caller decides when it is saved. New code should use Table.
+// Table and JournaledFile each manage a state file together with its journal. New code should use Table. They differ as
+// follows:
+//   - A Table saves changes when the caller asks for it. If the file is smaller than 64 KiB (SmallBytes), the Table
+//     simply rewrites it.
+//   - A JournaledFile appends every change to the journal, with a version number of the content (the data version). If
+//     the file is smaller than 64 KiB, a goroutine rewrites it about 200 ms later.
 //
-// JournaledFile and Table use the same format for their journals. Both write the complete file through a small buffer,
-// so they need not hold its whole encoded content in memory.
+// Both types normally rewrite a larger file only when its journal has become as large as the file, or at a clean stop.
+// They write it through a small buffer, so they need not hold its whole encoded content in memory. Their journals use
+// the same record format.
 //
-// JournaledFile and Table both avoid a large write for a small change. How often they rewrite the state file depends on
-// its size:
-//   - A file below 64 KiB (SmallBytes) is rewritten often. A JournaledFile rewrites it about 200 ms after a change. A
-//     Table rewrites it whenever the caller saves changes.
-//   - A larger file is normally rewritten only when its journal has become as large as the file, or at a clean stop.
+// # Checksums
 //
 // A Sealed file contains its own checksum, so damage is noticed. Its backup is a second copy of the current content, so
 // one damaged copy loses nothing. Sealed is used outside the message store, for example for the controller's state and
 // the name server's key-value settings. A SealedJournal is the journal of a Sealed file.
-//
-// The state files and their .bak backups are the same files that RocketMQ writes (MixAll.string2File, ConfigManager).
 //
 // # Decisions
 //

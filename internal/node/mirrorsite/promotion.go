@@ -90,12 +90,11 @@ func (p *promotion) leads(ctx context.Context) bool {
 }
 
 // lastServerWait keeps a slow server from delaying a promotion, in which a mirror takes over from the cluster that it
-// copies. The promotion asks all servers of the mirror to finish copying. When the first one has finished, the others
-// get this much time to finish too. The master is then chosen from the servers that have finished.
-//
-// The server that runs the promotion is the preferred master (see chooseFirst). If another server was chosen, the
-// preferred server is asked again. It becomes the master instead if it reports within lastServerWait that it has
-// finished.
+// copies. The promotion chooses a master among the mirror's servers that have finished copying. lastServerWait limits
+// two waits in chooseFirst:
+//  1. When the first server has finished, chooseFirst waits for the others.
+//  2. chooseFirst prefers the local server as the master. If step 1 has led to another server, chooseFirst waits once
+//     more for the local server to finish.
 //
 // 'goddard mirror promote --force' does not use this limit. It waits up to 3 s (reportTimeout) for all servers.
 const lastServerWait = 300 * time.Millisecond
@@ -154,15 +153,14 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 			rank[a.Server == self]-rank[b.Server == self],
 		)
 	})
-	// Prefer this server as the master, because clients are already connected to it. A mirror can serve clients before
-	// its promotion, and its routes send them to the leader of its controllers, which is this server. So ask this
-	// server once more to finish copying (the request FinishMirror), and choose it if that succeeds.
+	// Prefer the local server as the master, because clients may already be connected to it. It leads the controllers,
+	// and until the promotion, the mirror's routes list that leader as the master.
 	//
-	// Choosing this server loses no data. The source cluster no longer accepts messages, so a server that has finished
-	// copying has all of them. It also has the source's current state, such as consumer offsets. Another server's log
-	// may be longer, but the extra records only describe state that this server already has.
+	// So if another server was chosen above, repeat the request FinishMirror at the local server. Success means that it
+	// has all messages and consumer offsets, because the source cluster no longer accepts messages. Its log may still
+	// be shorter than another server's, but it lacks only internal records, whose changes it already has.
 	//
-	// With --force, FinishMirror succeeds even if data is missing. So in that case, keep the choice made above.
+	// With --force, skip this step, because FinishMirror then succeeds even if data is missing.
 	if first.Server != self && !p.request.Force {
 		again, cancel := context.WithTimeout(ctx, lastServerWait)
 		defer cancel()
