@@ -342,7 +342,8 @@ func (c caller) forGuard() auth.Caller { return auth.Caller{Addr: c.addr, User: 
 func (s *service) checkStored(
 	ctx context.Context, from caller, b *remote, offset int64, actions auth.Actions, notFound error,
 ) error {
-	// A caller who has the right on all topics needs no lookup.
+	// If the caller may perform one of the actions on every topic, the message's topic does not matter. There is then
+	// no need to read the message from the broker.
 	if s.guard.May(from.forGuard(), actions, auth.Topic, "") {
 		return nil
 	}

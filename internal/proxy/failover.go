@@ -71,8 +71,10 @@ func (m *masterCalls) begin(r *remote) (closesBefore uint32) {
 	return m.closeCount.Load()
 }
 
-// end records that a request to this master has finished. Pass it the number that m.begin returned. It returns true if
-// checkMaster has given up on the master during the request, and closed the connections to it. m may be nil.
+// end records that a request to this master has finished. It reports whether the proxy has closed its connections to
+// the master during the request, because the master hung and was replaced.
+//
+// closesBefore is the result of m.begin for the same request. m may be nil.
 func (m *masterCalls) end(closesBefore uint32) bool {
 	if m == nil {
 		return false

@@ -239,15 +239,12 @@ func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d deliver
 	if err != nil {
 		return err
 	}
-	// Accept the message if it passes one of two tests:
-	//   - It is in the topic that the handle refers to. That is the topic that the client consumes, or its retry topic.
-	//   - It belongs to the client's namespace (namespace.Holds).
+	// Accept the message if it is in the topic that the handle refers to: the topic that the client consumes, or its
+	// retry topic. Any other message must belong to the client's namespace.
 	//
-	// The second test alone could reject a valid handle, because the name of a retry topic is ambiguous. For example:
-	//  1. The group "a" consumes the topic "b%c", which is in the namespace "b". Its retry topic is "%RETRY%a_b%c".
-	//  2. A message in that retry topic lacks the property ORIGIN_GROUP, which would name the group.
-	//  3. namespace.Holds then assumes that all of "a_b%c" is the group's name. So it finds the namespace "a_b" instead
-	//     of "b", and rejects the message.
+	// Checking only the namespace could reject a valid handle. If a retried message lacks the property ORIGIN_GROUP,
+	// namespace.Holds takes the namespace from the retry topic's name, and can get it wrong. The documentation of
+	// namespace.OfName has an example.
 	if string(record.Topic) != d.StoredTopic(d.group, d.topic) && !namespace.Holds(name, record) {
 		return errHandleSyntax
 	}

@@ -103,8 +103,8 @@ func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {
 // This proxy has no receipt handles for inherited messages. So it sends the ids of its clients to the brokers, and each
 // broker looks up these clients' messages and extends their invisible time.
 //
-// The brokers should skip messages that a proxy still renews with their receipt handles. By default, such a proxy
-// renews a message's invisible time when 30 s are left. So the brokers wait longer, until only 20 s are left.
+// Another proxy may still be renewing some of these messages, by default whenever 30 s of their invisible time are
+// left. To leave those messages to that proxy, the brokers extend only messages that have at most 20 s left.
 //
 // Errors are ignored, because this method is called again periodically.
 func (s *service) renewInherited(ctx context.Context) {

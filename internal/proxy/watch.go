@@ -24,9 +24,8 @@ import (
 const (
 	maxWatches = 100_000
 	maxCredit  = 256
-	// watchUnused is how long the proxy keeps a watch, the state that ReceiveMessage calls for the same messages share.
-	// The time counts from the start of the latest such call. A call waits at most 50 s (the upper limit of
-	// Timings.MaxPoll), so a watch is not removed while a call waits on it.
+	// watchUnused is how long the proxy keeps a watch after the last ReceiveMessage call has begun to use it. A call
+	// waits at most 50 s (the upper limit of Timings.MaxPoll), so no watch is removed while a call is waiting.
 	watchUnused = time.Minute
 )
 
@@ -79,15 +78,10 @@ type watch struct {
 }
 
 // notifier is a function that asks a master whether it has messages. It sends a notification request in the background,
-// and calls w.notified when the request has ended. There are two kinds of requests:
-//   - With longPoll, the master holds the request until it has a message or the poll times out.
-//   - Without longPoll, the master responds at once.
+// and calls w.notified when the request has ended.
 //
-// A request without longPoll has one of two purposes:
-//   - After an error, the request tests whether the master is alive.
-//   - The request introduces a new consumer group to a master, which then sets the offsets at which the group starts to
-//     read. For example, a topic is on broker-a and broker-b, and the group's first ReceiveMessage call pops only from
-//     broker-a. broker-a learns of the group from that pop, and broker-b learns of it from this request.
+// If longPoll is true, the master holds the request until it has a message or the poll times out. Otherwise the master
+// responds at once.
 //
 // The notifier lets at least minDuration pass before it calls w.notified, even if the master responds sooner. This
 // slows down retries.
@@ -218,8 +212,8 @@ func (w *watch) followLocked(route *topicRoute) {
 // claim returns nil if no master seems to have messages. It returns an error if the topic has no readable queue, or if
 // all masters have rejected the call.
 //
-// claim also starts a long poll (a notification request) at each master that seems to have no messages and has no
-// request in progress.
+// If a master seems to have no messages, claim also asks it to report new ones, normally with a long poll. claim does
+// not ask while this watch still waits for that master to answer a pop or an earlier poll.
 func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) {
 	if !slices.ContainsFunc(route.groups, func(g brokerGroup) bool { return g.read > 0 }) {
 		return nil, errNotReadable
@@ -246,8 +240,8 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 			}
 		}
 		// Contact every master at least once, even if this call gets its messages from another master. A broker learns
-		// of a consumer group only when it gets a request for that group. Until then, the broker does not report the
-		// group's lag.
+		// of a new consumer group only from a request for that group. Only then does the broker set the offsets at
+		// which the group starts to read, and report the group's lag.
 		if !s.contacted && s != claimed {
 			s.polling = true
 			w.notify(w, s, false, 0)
@@ -257,6 +251,8 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 			w.signal()
 		} else if s.pops == 0 && !s.polling {
 			s.polling = true
+			// After an error, ask for an immediate response instead of a long poll, to test whether the master is
+			// alive.
 			w.notify(w, s, s.err == nil, w.pause(s))
 		}
 	}

@@ -66,12 +66,12 @@ func (c *Copier) Cut(offset int64) error {
 // larger.
 const replayBytes = 1 << 20
 
-// appendAgain reads the records at the physical offsets [from, end) from the log files, and appends them a second time.
-// A store with replication does this after a restart, because the followers may lack its newest records. The log treats
-// the records as new, and so hides them from consumers until the followers confirm them.
+// appendAgain hides the newest records from consumers until the followers confirm them. A store with replication calls
+// it after a restart, because the followers may lack these records.
 //
-// The caller has moved the log's write position back to the first of these records. So each record overwrites itself
-// with the same bytes. This creates no duplicates, and a crash during the call does no harm.
+// The records are at the physical offsets [from, end), and the caller has moved the log's write position back to from.
+// appendAgain reads each record and writes it to the same place, so that the log treats it as new and unconfirmed. The
+// bytes in the files do not change, so a crash during the call does no harm.
 //
 // damagedOffsets lists the records that recovery has found damaged, in ascending order. They stay in the log, but are
 // added to no queue.

@@ -91,8 +91,8 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	p.end = end
 	// Remember the position and the store time of the newest record, for the next checkpoint.
 	//
-	// Ignore an entry without a store time. It has no real record, and only keeps the queue offset of a lost message
-	// from being used again (see DamagedPart.Last).
+	// An entry without a store time has no record, so ignore it. A follower creates such an entry for a message that is
+	// damaged in the master's log, so that no new message gets the same queue offset (see Copier.AppendDamaged).
 	if n := len(entries); n > 0 && entries[n-1].StoreTimestamp > 0 {
 		p.lastRecord = entries[n-1].PhysicalOffset
 		p.lastTime = entries[n-1].StoreTimestamp
@@ -130,14 +130,17 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 	}
 }
 
-// findSuperseded finds the new messages that need not wake waiting consumers. Element i of the result is true if the
-// next message in the queue of entries[i] has the same tag, because that message wakes the same consumers.
+// findSuperseded reports, for each of the entries, whether its message can skip waking the waiting consumers. A message
+// can skip that if the next message of its queue has the same tag, and so wakes the same consumers. For example, if the
+// entries belong to one queue and have the tags A, A, B, the result is true, false, false.
 //
-// For example, if four messages of a queue have the tags A, A, B, A, only the first is superseded. The second also
-// needs no wake-up, but findSuperseded does not look that far ahead. Such a missed case costs only an extra wake-up.
+// findSuperseded does not find every unnecessary wake-up. An extra wake-up does no harm.
 func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 	d.superseded = slices.Grow(d.superseded[:0], len(entries))[:len(entries)]
-	var following [32]*commitlog.Entry // holds the nearest later entry of each queue, indexed by queue ID % 32
+	// The loop runs backwards, and stores each entry in following[queue ID % 32]. So when it reaches a message, it
+	// finds the next message of the same queue there, unless another queue has used the same slot. Comparing the
+	// Counter fields detects that case, because each queue has its own Counter.
+	var following [32]*commitlog.Entry
 	for i := len(entries) - 1; i >= 0; i-- {
 		e := &entries[i]
 		if !e.Queued {

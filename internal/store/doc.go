@@ -93,8 +93,8 @@
 // In step 1, an empty log also counts as missing if queues exist. The likely cause of missing files is a disk that is
 // not mounted. The broker must not run without the messages on that disk.
 //
-// In step 5, a sync alone is not enough after a crash. An earlier sync may have failed, and the kernel then skips that
-// data in later syncs until it is written again. So recovery writes the newest records again before it syncs them.
+// After a crash, step 5 rewrites the newest records before it syncs them, because a sync may have failed before the
+// crash. The kernel treats the data of a failed sync as saved, so another sync alone would not bring it to the disk.
 //
 // # Restart with replication
 //
@@ -148,12 +148,12 @@
 // the newest file, package keyindex keeps the slots in memory, and writes them to disk only after the entries. So a
 // slot on disk never points to a missing entry.
 //
-// The store syncs the entries more often than the slots. It syncs the file in pieces of 256 KiB, and each piece costs a
-// system call, even if it has not changed. So there are two methods:
+// The store syncs the entries more often than the slots, so there are two methods to sync a key index file:
 //
-//   - keyindex.Index.SyncEntries makes these calls only for the pieces with new entries.
-//   - keyindex.Index.Sync also makes them for the pieces with the slots. The store uses it after it has written the
-//     slots.
+//   - keyindex.Index.Sync is used after the slots were written. It goes through the file from the start, and makes one
+//     system call for every 256 KiB, even where nothing has changed.
+//   - keyindex.Index.SyncEntries is used if only entries were written. It starts at the first new entry, and so needs
+//     far fewer system calls.
 //
 // # Rules for callers
 //

@@ -223,8 +223,8 @@ func (x *reading) readUnits(n int64, units []byte) (done int, stop bool) {
 		}
 		offset, next := u.Offsets(n + int64(done))
 		if next <= x.r.Offset {
-			// The read has started too early, so skip this entry. In a batch queue, a read first searches for the entry
-			// with the requested offset. If that search fails, the read starts at the queue's first entry.
+			// Skip this entry, because its messages come before the requested offset. This can happen in a batch queue:
+			// if a read error keeps UnitNumber from finding the right entry, it returns the queue's first entry.
 			done++
 			continue
 		}
@@ -331,11 +331,12 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, remainingUnits []byte
 			err = checkFromFile(log, x.dst[had:], u)
 		}
 	}
-	// The queue entry u may be damaged and point to the wrong place in the log. There are two signs of that: the record
-	// cannot be read, or it is not message n of this queue.
+	// Check whether the queue entry u is damaged and points to the wrong place in the log. One sign of that is a read
+	// error. Another is a record with the wrong queue ID or queue offset, but only in a queue whose entry n always
+	// points to the record with queue offset n (numbersRecords).
 	//
-	// repairUnit checks the entry. If it corrects the entry, or if it fails with an error (x.fault), it returns true,
-	// and the record must be discarded. Otherwise the code below looks for damage in the record itself.
+	// Discard the record if repairUnit has corrected the entry or has failed. Otherwise the code below looks for damage
+	// in the record itself.
 	if (err != nil || (!x.q.isAt(x.dst[had:], n) && x.q.numbersRecords())) && x.repairUnit(u, n) {
 		x.dst = x.dst[:had]
 		return true

@@ -54,9 +54,11 @@ type releaser struct {
 	//   - The Release policy is the zero value, under which nothing waits for followers.
 	//   - No batch is still waiting because of an earlier policy. A new batch must not become readable before older
 	//     ones.
-	direct   atomic.Bool
-	bytes    atomic.Int64 // is the total size in bytes of the waiting batches
-	requests atomic.Int32 // is the number of requests whose records are in the waiting batches
+	direct atomic.Bool
+	// bytes is the total size of the records that are written, but still wait for the followers to confirm them.
+	bytes atomic.Int64
+	// requests is the number of send requests whose records still wait for the followers to confirm them.
+	requests atomic.Int32
 
 	// releasing is held by the goroutine that makes waiting batches of records readable and notifies their senders.
 	releasing vsync.Mutex
@@ -374,8 +376,11 @@ func (l *Log) releaseAll() {
 	l.notifyUnconfirmed(0, ServiceNotAvailable, ErrClosed)
 }
 
-// Cut truncates the log at the given physical offset, which must be the start of a record that is not readable yet. A
-// follower uses Cut to remove records that its master does not have. Nothing may be appended during the call.
+// Cut truncates the log at the given physical offset. A follower uses Cut to remove records that its master does not
+// have.
+//
+// The offset must be the start of a record. Cut cannot remove records that consumers can already read, so the offset
+// must not be below Log.Confirmed. Nothing may be appended during the call.
 func (l *Log) Cut(off int64) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()

@@ -158,8 +158,9 @@ type round struct {
 	// earlyEnd is the physical offset up to which log files may be removed before they expire. It caches the result of
 	// Options.MayRemoveEarly, and is nil until this round has called that function.
 	earlyEnd *int64
-	// earlyCause is the cause for which the cached value in earlyEnd is valid: CauseSize (the store is too large) or
-	// CauseDisk (the disk is too full). If the cause changes, the cleaner computes earlyEnd again.
+	// earlyCause is the reason why this round last wanted to remove log files before they expire: CauseSize (the store
+	// is too large) or CauseDisk (the disk is too full). Options.MayRemoveEarly may answer differently for the two
+	// reasons, so the round calls it again when the reason changes.
 	earlyCause Cause
 }
 

@@ -24,11 +24,11 @@ type callTable struct {
 
 	retired bool // new calls are refused, and the connection closes when the pending calls have ended
 
-	// sequential counts the calls in a row that have ended while no other call was pending. It is written under mu, and
-	// read without the lock.
+	// sequential shows whether the client sends one request at a time. It grows by 1 when a call ends and no other call
+	// is pending. It returns to 0 when calls overlap. It is written under mu, and read without the lock.
 	//
-	// A count of 8 (callsBeforePause) shows that the client sends one request at a time. Each caller may then read its
-	// own response from the socket (see readTurn). That saves the CPU time for waking the reader goroutine.
+	// Once sequential has reached 8, each caller may read its own response from the socket. That saves CPU time,
+	// because no other goroutine has to wake up (see readTurn).
 	sequential atomic.Int64
 }
 

@@ -97,24 +97,23 @@ type Config struct {
 	Silent      func(*Conn)
 	SilentAfter time.Duration
 
-	// FullHold makes a stopping server wait longer before it closes the connection of an old client, one that does not
-	// support the response code GO_AWAY. Set it to prevent failed sends in clients that pause between their sends.
+	// FullHold is how long a stopping server delays its responses to a client that does not support the response code
+	// GO_AWAY. The delay makes the client stop sending, because each of its threads waits for a response before it
+	// sends again. The server can then respond and close the connection with no request in transit.
 	//
-	// To make an old client stop sending, the server holds back its responses. When all threads of the client wait for
-	// a response, the server can respond and close the connection with no request in transit.
-	//
-	// Without FullHold, the server assumes that all threads wait once no request has arrived for 30 ms. That is wrong
-	// for a thread that sleeps for 100 ms between its sends. This thread may send just as the connection closes, and
-	// its send then fails. With a FullHold of 1 s, the server holds back the responses for the whole second. The
-	// thread's request arrives within that time, and succeeds.
+	// Set FullHold if client threads sleep between their sends, and make it longer than that sleep. If it is zero, the
+	// delay can end after only 30 ms without a request. A thread that sleeps longer may then send just as the
+	// connection closes, and that send fails.
 	//
 	// FullHold applies only to clients that have sent a request in the last 5 s.
 	FullHold time.Duration
 
-	// callGap is a time limit that decides which goroutine reads a client's responses. Normally, the connection has its
-	// own goroutine for that. But suppose that the client sends one request at a time, and the responses arrive at most
-	// callGap apart. Then the goroutine that sends a request can also read the response, which saves CPU time (see
-	// readTurn).
+	// callGap controls an optimization for a client that sends one request at a time: each caller reads its own
+	// response from the socket, which saves CPU time (see readTurn).
+	//
+	// The drawback is that nobody reads the socket between two calls, so requests from the server have to wait. To keep
+	// that wait short, the optimization starts only if responses arrive at most callGap apart. It ends when nothing has
+	// arrived for callGap.
 	callGap time.Duration
 	// holdLimit lets tests replace the constant of the same name, which limits how long a stopping server delays its
 	// responses (see Conn.drain). Zero means that the constant applies.

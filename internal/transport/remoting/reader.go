@@ -209,10 +209,7 @@ const (
 	//  2. The client's threads wait for the responses, and so stop sending.
 	//  3. The server sends the responses and closes the connection, with no request in transit.
 	//
-	// A client thread might sleep for longer than holdLimit between two sends. Its next request could then arrive just
-	// as the connection closes. To wait for such threads, set Config.FullHold to a longer duration. The server uses
-	// FullHold only for clients that have sent a request in the last 5 s (activeTime). Other clients are unlikely to
-	// send again, so the server uses holdLimit for them.
+	// If Config.FullHold is set, it replaces holdLimit for clients that have sent a request in the last 5 s.
 	holdLimit = 200 * time.Millisecond
 	// leaveLimit is how long a stopping server waits for a client to stop sending. It applies to clients that support
 	// the response code GO_AWAY, which tells them to use another connection.
@@ -263,17 +260,14 @@ func (c *Conn) drain() error {
 	if err := c.unreadBatch(); err != nil {
 		return err
 	}
-	// Send an active Java client an invalid frame, on purpose. The Java client reacts to such a frame by closing the
-	// connection and repeating its unanswered requests at another broker.
+	// A Java client that has sent a request in the last 5 s (activeTime) may send one more. For example, it sends
+	// asynchronously, or garbage collection has delayed one of its threads. The server would now discard that request,
+	// and the client would wait for a response until its timeout.
 	//
-	// Without the frame, this could happen:
-	//  1. The client sends one more request. For example, it sends asynchronously, or garbage collection has delayed
-	//     one of its threads.
-	//  2. The server discards the request, because c.ignoring is set.
-	//  3. The client waits for a response until its timeout.
+	// To prevent that, failPending sends an invalid frame on purpose, and waitAnswered waits until it is written. The
+	// client then closes the connection, and repeats its unanswered requests at another broker.
 	//
-	// Do not send the frame to a client that has been idle for activeTime. Such a client is unlikely to have a request
-	// on its way, and the frame would only make it log an error.
+	// An idle client is unlikely to send again, and the frame would only make it log an error.
 	if language == LanguageJava && time.Since(c.x.Arrived) < activeTime {
 		c.out.failPending()
 		c.out.waitAnswered()
@@ -295,14 +289,13 @@ func (c *Conn) drain() error {
 	}
 }
 
-// readUntilQuiet handles a client's last requests while the server stops. It returns when the server has produced all
-// responses and the client has sent nothing for the duration quiet. It also returns if the connection ends.
+// readUntilQuiet handles a client's last requests while the server stops, and waits for the client to pause. For
+// example, if quiet is 30 ms and limit is 400 ms, it waits up to 400 ms for a pause of 30 ms. It returns after such a
+// pause if all responses are ready. It also returns if the connection ends.
 //
-// holdsResponses is true if the responses stay in a buffer until the method returns. Conn.drain explains why.
-//
-// A busy client may never pause. So the parameter limit sets how long the method waits for a pause. After that time:
-//   - If the responses stay in the buffer, the method returns, so that they can be sent.
-//   - Otherwise it returns as soon as all responses are produced and the socket has nothing to read.
+// If limit passes first, the method normally goes on until all responses are ready and the socket is empty. Set
+// holdsResponses if no response is sent before the method returns. It then returns at the limit, so that the client
+// does not wait too long.
 func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holdsResponses bool) error {
 	began := time.Now()
 	for {

@@ -14,9 +14,7 @@
 //  2. For about a minute, the run injects faults and performs operations.
 //  3. The run repairs all faults.
 //
-// If you write a check for the simulation, allow for two things that the brokers do by themselves:
-//   - They create a missing topic or consumer group when a client uses it.
-//   - They may remove unexpired messages when a disk is full.
+// # Guarantees
 //
 // A checker (the model, in model_*_test.go) records the results that the clients and the simulated operator have
 // received. It verifies these guarantees:
@@ -40,14 +38,14 @@
 //     fault_flip_test.go.
 //   - In a rolling restart, no send fails and no delivery takes more than 5 s. The check is in rolling_restart_test.go.
 //
-// The user manual in docs/ allows exceptions to these guarantees. For example, a compaction may remove a message if a
-// later message has the same key. For each exception, model_rules_test.go has a rule that quotes the manual.
+// The user manual in docs/ allows exceptions to these guarantees. For each exception, model_rules_test.go has a rule
+// that quotes the manual. For example, a missing message normally fails the run. But the checker accepts the loss if a
+// compaction can have removed the message, because a later message has the same key.
 //
-// When a guarantee is broken, each rule looks for an event of the run that explains it, such as a compaction or a power
-// cut. If no rule finds one, the run fails.
+// # Running the simulation
 //
-// Each run keeps a log of its events, called the history. The last line of the history shows how many messages each
-// exception rule has explained.
+// Each run keeps a log of its events, called the history. The last line of the history shows, for each exception in the
+// manual, how many messages the checker has accepted because of it.
 //
 // A seed determines the schedule of faults and operations, but not the order of goroutines, so a failure may need
 // several runs to appear again. A failed run prints the history of what happened, and saves the logs of all servers and
@@ -63,9 +61,15 @@
 //
 // A scenario is a test that follows a fixed script instead of random operations and faults; see scenario_*_test.go.
 //
+// # Extending the simulation
+//
 // To add a feature to the simulation, such as a new fault or kind of traffic, write a file that calls the function
 // "register". Give the file no build tag. feature_test.go describes the callbacks that a feature can provide, and
 // traffic_basic_test.go has examples.
+//
+// If you add a check, allow for two things that the brokers do by themselves:
+//   - They create a missing topic or consumer group when a client uses it.
+//   - They may remove unexpired messages when a disk is full.
 //
 // Code that runs in the simulation must not hold a sync.Mutex while it waits for a timer, the disk or the network. If
 // another goroutine waits for that mutex, the simulated clock stops, and the test hangs. Use the locks of package vsync
