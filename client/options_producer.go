@@ -27,9 +27,9 @@ func SendTimeout(d time.Duration) ProducerOption {
 //
 // An attempt may use the rest of the SendTimeout if no retry remains. The other rules depend on whether the topic has a
 // deduplication window, a period in which brokers drop repeated messages:
-//   - Without a window, a retry goes to another broker. So TryTimeout applies only if the topic has another broker that
-//     has not been tried. The first broker may store the message despite the timeout, and the retry then creates a
-//     second copy with the same ID.
+//   - Without a window, TryTimeout applies only if the retry can go to another broker that has not been tried. The
+//     first broker may store the message despite the timeout, and the retry then creates a second copy with the same
+//     ID.
 //   - With a window, a retry goes to the same broker group. So TryTimeout applies even if there is no other broker. If
 //     the group has already stored the message, it drops the retry, and there is no second copy.
 func TryTimeout(d time.Duration) ProducerOption {

@@ -129,8 +129,8 @@ func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visib
 		// handle would push the properties over their limit of 32,767 bytes, the broker sends the message unchanged:
 		// with the name of the retry topic, and without that handle.
 		//
-		// The client must then build the handle itself. lists.Handle builds it from just the message's queue id and
-		// offset if the three strings below are empty.
+		// The client must then build the handle itself. If the three strings below are empty, lists.Handle builds a new
+		// handle that starts at the message's own offset.
 		unchanged := m.Topic != c.topic && mark != protocol.NotRetried
 		if unchanged {
 			lists.StartOffsetInfo, lists.OrderCountInfo, stored = "", "", ""

@@ -387,9 +387,9 @@ func (c *Cutover) unfence(ctx context.Context) error {
 	// Get this command's sequence number (its fencing token) from the new cluster, c.Mirror. The old cluster refuses a
 	// request with a lower number than one it has already stored. So an outdated command cannot change the old cluster.
 	//
-	// The new cluster reports only the number of the latest undo command. If that is not this command (c.undoID), retry
-	// for a while, because the server that answers may be out of date. If the retries fail too, a later command has
-	// replaced this one.
+	// The new cluster reports only the id and the number of the latest undo command. If the id is not c.undoID, retry
+	// for a while, because the server that answers may be out of date. If it keeps reporting another id, a later
+	// command has replaced this one.
 	if err := persist(ctx, func() error {
 		status, err := askMirrorStatus(ctx, c.Mirror.conn, "")
 		if err != nil {
