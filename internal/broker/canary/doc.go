@@ -23,8 +23,8 @@
 //     the master has deleted its offsets and retry topics. If the lane only had no consumers, it is Fallen back, and
 //     becomes Active again when a consumer joins it.
 //
-// In two cases, the master cannot return unread messages. The lane then stays in Returning until one of its consumers
-// reads them, or an operator skips them:
+// In two cases, the master cannot return unread messages. The lane then stays Active until one of its consumers reads
+// them, or an operator skips them:
 //   - The base or one of its lanes consumes in order. The retry topic would deliver the messages out of order.
 //   - The base's consumers read no retry topic, as with lite pull or broadcasting.
 //
@@ -71,7 +71,8 @@
 //
 // # Names in the code
 //
-//   - A family is a base with all its lanes.
+//   - A family is a base with all its lanes. Each consumer group in a family is called a side.
+//   - A message is unfinished if the side that gets it has not read it yet, or has not acknowledged it yet.
 //   - A cut-over is the physical offset at which a period begins or ends. The manual calls it a switch point.
 //
 // The lanes of package router (worker pools) and the cut-over to a mirror cluster have nothing to do with this package.

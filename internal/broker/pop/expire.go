@@ -370,8 +370,8 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	if len(m.Properties) > limit {
 		// The properties are too large. Remove the two that were just added, PropFirstPopTime and PropOriginGroup.
 		//
-		// Remove PropRetryTopic too. Otherwise retry.Filter would mistake the message for the retry of a pull consumer,
-		// and POP consumers would never get it.
+		// Remove PropRetryTopic too. Otherwise retry.Filter would mistake the message for the retry of a pull consumer.
+		// If POP and pull consumers share the retry topic, the POP consumers would then never get the message.
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	deadLetter := x.deadLetter
