@@ -43,7 +43,7 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	if !req.Resume {
-		// An older release would ignore the pause, so refuse the request until the whole cluster has been upgraded.
+		// An older release does not support pausing, so refuse the request until the whole cluster has been upgraded.
 		//
 		// Until then, h.check refuses all group settings that list a paused member. So the group's real settings are
 		// not needed here: pass the default settings with this member added.
