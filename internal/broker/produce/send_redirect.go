@@ -118,8 +118,8 @@ var errNoKey = &protocol.Error{Code: protocol.MessageIllegal, Remark: "Required 
 func (h *Sender) isTombstone(s *sending, t *topic.Config) bool {
 	if t.IsRetry() || s.dead {
 		// A message without a body is allowed in a compacted topic, where it deletes its key. A consumer may fail to
-		// process such a message, and send it to a retry topic. To accept that send too, check whether the message's
-		// original topic is compacted.
+		// process such a message, and send it to a retry or dead-letter topic. To accept that send too, check whether
+		// the message's original topic is compacted.
 		origin, _ := message.FindProperty(s.req.Properties, message.PropRetryTopic)
 		t = h.d.Topics.GetBytes(origin)
 	}

@@ -117,8 +117,8 @@
 //
 //   - A slave that fails to apply a change to its tables reports itself as suspect, although it has lost no messages
 //     (failover.watchTables). The controllers then elect it only if an operator forces the election, or if the group
-//     has no other broker. Reason: controllers of earlier releases would not understand a separate flag for outdated
-//     tables.
+//     has no other broker. Reason for calling it suspect: controllers of earlier releases would not understand a
+//     separate flag for outdated tables.
 //
 //   - A slave keeps track of the pending transactions (transaction/follow.go). Reason: as a new master, it must accept
 //     commits and rollbacks at once.

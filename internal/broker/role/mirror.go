@@ -22,7 +22,8 @@ import (
 //  4. The broker registers with the mirror's controllers, and takes part in elections like any other (failover.go).
 
 // attachMirror prepares this broker for its work in a mirror, a standby cluster that copies another cluster's messages.
-// It passes the open store to Deps.Mirror, which later writes the copied messages into that store.
+// It passes the open store to Deps.Mirror, which later writes the copied messages into that store. It does nothing if
+// Deps.Mirror is nil.
 func (f *failover) attachMirror() {
 	if m := f.d.Mirror; m != nil {
 		m.Attach(mirror.Member{

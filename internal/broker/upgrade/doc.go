@@ -21,7 +21,8 @@
 // cluster with controllers, see package controller.
 //
 // A broker group without controllers is new if its master starts on an unused data directory. This master is allowed to
-// write the newest format. But it uses the oldest one for as long as it can, so that Java slaves can copy its log.
+// write the newest format. But it moves to a higher format only when a record needs it, so that Java slaves can copy
+// its log for as long as possible.
 //
 // # Copied data
 //
