@@ -587,8 +587,9 @@ type Alter struct {
 //   - The set has got a new version.
 //   - A broker that the request adds to the set has restarted.
 //
-// An outdated request never becomes valid again. So after such a refusal, the master can be sure that a delayed
-// duplicate of its request will not change the set either.
+// An outdated request never becomes valid again, because epochs, versions of the set and registration numbers only
+// grow. So after such a refusal, the master can be sure that a delayed duplicate of its request will not change the set
+// either.
 func (s *State) alter(e *Alter) (*Group, error) {
 	g := s.Group(e.Group)
 	if g == nil {

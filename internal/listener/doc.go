@@ -37,8 +37,8 @@
 //
 // # Requests without a broker name
 //
-// If the cluster has several broker groups, a request at the main port needs a broker name in its header. Without one,
-// the request code decides what happens:
+// If the cluster has several broker groups, a broker request at the main port needs a broker name in its header.
+// Without one, the request code decides what happens:
 //
 //   - Heartbeats, changes of topics and similar requests go to all broker groups (all_groups.go).
 //   - For a few other requests, the listener finds the broker name elsewhere, for example in the body.

@@ -266,11 +266,11 @@ func (m *masterCheck) isClient(c *remoting.Conn) bool {
 	return ok
 }
 
-// watchRoutes disconnects clients while this name server's routes may be wrong, so that they ask another name server.
+// watchRoutes disconnects clients while this name server's routes are outdated, so that they ask another name server.
 // It runs until ctx ends.
 //
-// The routes may be wrong if they lack a master that the controllers have elected, or if this server's controller
-// cannot reach the raft leader. masterCheck.compare makes that decision.
+// The routes count as outdated if a broker group in them has a wrong master or none, or if this server's controller
+// cannot reach the raft leader. The problem must have lasted for outdatedTime. masterCheck.compare makes that decision.
 func (s *Server) watchRoutes(ctx context.Context) {
 	select {
 	case <-s.masterCheck.mastersSet:

@@ -23,6 +23,8 @@
 //   - Site A has served clients since site B was promoted. After a real takeover, site A would normally have stopped
 //     serving them.
 //
+// An operator can still demote site A, by adding the flag --mirror-demote with the id of site A.
+//
 // # Conflicts
 //
 // The package also detects conflicts, in which both sites accept messages for the same broker group (see Watch). Only
