@@ -103,8 +103,9 @@ func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {
 // This proxy has no receipt handles for inherited messages. So it sends the ids of its clients to the brokers, and each
 // broker looks up these clients' messages and extends their invisible time.
 //
-// Another proxy may still be renewing some of these messages, by default whenever 30 s of their invisible time are
-// left. To leave those messages to that proxy, the brokers extend only messages that have at most 20 s left.
+// Another proxy may still be renewing some of these messages, whenever half of their invisible time is left (30 s by
+// default). To leave those messages to that proxy, the brokers extend only messages that have at most a third left
+// (20 s by default).
 //
 // Errors are ignored, because this method is called again periodically.
 func (s *service) renewInherited(ctx context.Context) {

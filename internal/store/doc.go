@@ -101,8 +101,8 @@
 // After a restart, a store with replication does not know whether the followers have its newest records. So it hides
 // these records from consumers until the followers confirm them:
 //
-//  1. The store reads from the checkpoint file how much of the log was visible to consumers.
-//  2. It sets the log's write position to the end of that part. The later records stay in the files.
+//  1. The checkpoint file says how much of the log was visible to consumers when that file was last written.
+//  2. The store sets the log's write position to the end of that part. The later records stay in the files.
 //  3. Copier.appendAgain passes these records to the log as if they were new. They keep their bytes and offsets.
 //  4. The log hides them, like all new records, until the followers confirm them.
 //
