@@ -15,19 +15,19 @@ import (
 // consumer share these workers. Each pulled message is one task for a worker.
 //
 // A free worker chooses among the queues that have waiting tasks, in this order of preference:
-//  1. A queue whose whole topic has no worker.
-//  2. A queue that has no worker.
-//  3. A queue that already has workers. The topic with the fewest workers comes first, and within that topic the queue
-//     with the fewest workers.
+//  1. A queue whose whole topic has no running task.
+//  2. A queue that has no running task.
+//  3. A queue that already has running tasks. The topic with the fewest running tasks comes first, and within that
+//     topic the queue with the fewest.
 //
 // The pool keeps some workers free for messages that arrive later. Otherwise one queue with slow handlers could occupy
 // all workers, and other queues would have to wait, because handlers cannot be interrupted. So the chosen queue does
 // not always get the worker:
 //   - In case 1, it always does.
-//   - In case 2, it does only if one worker remains free for each topic that has no worker. At most 1/8 of all workers
-//     are kept free for this.
-//   - In case 3, it does only if one worker remains free for each queue that has no worker. At most 1/4 of all workers
-//     are kept free for this.
+//   - In case 2, it does only if one worker remains free for each topic without a running task. At most 1/8 of all
+//     workers are kept free for this.
+//   - In case 3, it does only if one worker remains free for each queue without a running task. At most 1/4 of all
+//     workers are kept free for this.
 //
 // Sleeping workers are woken one at a time: each worker that takes a task wakes the next. If the handlers are fast, a
 // few workers finish all pulled messages, and the other workers are never woken.

@@ -334,8 +334,8 @@ func newBrokerRequest(code int32, broker string, h header.Encoder) *remoting.Com
 	return req
 }
 
-// limiterGap is the shortest time between two repeats of the same reaction to a failure. For example, if requests for a
-// topic keep failing, these failures trigger a refresh of its route at most once in this time.
+// limiterGap limits how often the client logs the same warning, or refreshes the same route, because of failures. For
+// example, if requests for a topic keep failing, these failures trigger a route refresh at most once in this time.
 const limiterGap = time.Second
 
 // limiter limits the rate of an action that follows a failure, such as logging a warning or refreshing a route. Each

@@ -15,7 +15,7 @@
 // Terms:
 //
 //   - A lane is a pool of goroutines for one kind of request whose handler may block. If all its goroutines are busy,
-//     further requests wait in line.
+//     further requests wait in line. (The consumer lanes of canary releases, in package canary, are something else.)
 //   - A held pull is a pull request that waits for new messages (long polling).
 //   - A send-back is the request of a consumer to deliver a message again later.
 //
@@ -123,8 +123,8 @@
 // The master must ignore outdated consumer offsets from a slave. For that, the offsets of a group in a topic have a
 // version number, called their generation (see offset/generation.go):
 //  1. A consumer commits an offset at a slave. The slave notes the current generation, for example 100.
-//  2. The topic is created again, the offsets are reset, or the group is deleted. The generation rises, say to 250.
-//  3. The slave passes the offset on to the master, with generation 100. The master ignores it, as 100 is below 250.
+//  2. The topic is created again, the offsets are reset, or the group is deleted. The generation rises, say to 500.
+//  3. The slave passes the offset on to the master, with generation 100. The master ignores it, as 100 is below 500.
 //
 // The generation is the larger of two stored numbers. Both come from the position at which the commit log ends, because
 // that position grows over time:

@@ -375,7 +375,7 @@ func (b *Broker) startRole(context.Context, *Deps) error {
 	if err := b.state.Open(b.store); err != nil {
 		return err
 	}
-	// Remove the temporary hook. createParts later sets the hooks for normal operation.
+	// The log has been replayed, so remove the hook set above. createParts later sets the hooks for normal operation.
 	b.topics.SetHooks(topic.Hooks{})
 	return b.role.Start()
 }

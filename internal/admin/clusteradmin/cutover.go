@@ -339,11 +339,11 @@ func (c *Cutover) Undo(ctx context.Context) error {
 		return fmt.Errorf("the mirror leads %s already, and may have messages that the source lacks: "+
 			"finish the cut-over", c.Mirror.Groups[i].Name)
 	}
-	// Record the undo at the mirror's controllers before anything else. A cut-over command may still be running, and
-	// must not promote the mirror now, or both clusters would store messages.
+	// Record the undo at the mirror's controllers before anything else. Otherwise a cut-over command that is still
+	// running could promote the mirror, and both clusters would store messages.
 	//
-	// The controllers accept whichever comes first. After the undo, they refuse that command's requests. After a
-	// promotion, they refuse the undo.
+	// Once the undo is recorded, the controllers refuse the requests of that cut-over command. If the mirror was
+	// promoted first, they refuse the undo instead.
 	c.undoID = rand.Text()
 	request := protocol.LeadMirrorHeader{Group: c.Mirror.Groups[0].Name, Phase: protocol.MirrorUndoing, Undo: c.undoID}
 	if err := c.Mirror.change(ctx, request); err != nil {

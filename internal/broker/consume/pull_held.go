@@ -121,9 +121,9 @@ func (h *Reader) hold(p *attempt, wantsWait bool) (ok bool, err error) {
 		// Answer the pull now. Either it is new and need not wait, or it was held and its wait is over.
 		return false, nil
 	case held.waitedForMessages && p.result.Status == store.NoMatchedMessage:
-		// New messages have woken the pull before its deadline, but none of them is for this consumer. Either its SQL92
-		// filter has rejected them, or they go to another group that shares the work with its group (see package
-		// canary). Keep waiting, and continue after these messages, so that each is checked only once.
+		// New messages have woken the pull before its deadline, but none of them is for this consumer. An SQL92 filter
+		// has rejected the messages, or a canary release sends them to another consumer group (see package canary).
+		// Keep waiting, and continue after these messages, so that each is checked only once.
 		//
 		// The skipped messages count as lag until the client gets a response and moves its offset past them. So the
 		// first time that messages are skipped, shorten the remaining wait to at most DefaultMissDelay.

@@ -132,8 +132,8 @@ func (l *Log) ReleaseTo(offset int64) {
 	l.releaser.releasing.Lock()
 	l.releaseLocked()
 	l.releaser.releasing.Unlock()
-	// Check once more for confirmed messages. Another goroutine may have called Log.Confirm while this goroutine held
-	// l.releaser.releasing. That call could not get the lock, and returned without making its messages readable.
+	// Followers may have confirmed more messages while this goroutine held the lock. Make those readable too, because
+	// Log.Confirm leaves that work to the holder of the lock.
 	l.release()
 }
 
