@@ -180,7 +180,7 @@ func (a *asyncSend) chooseQueue(m *Message, now time.Time) time.Time {
 	r := a.route
 	o := &a.out
 	if m.ShardingKey != "" {
-		a.selected = queueOf(queueByKey(m.ShardingKey, p.recent.add(r, r.Write, now)))
+		a.selected = queueOf(queueByKey(m.ShardingKey, p.recent.extend(r, r.Write, now)))
 		a.queue = a.selected
 	}
 	switch {
@@ -346,7 +346,7 @@ func (a *asyncSend) resumeUnsent() {
 // resume continues a send that SendAsync could not complete in its first attempt. It uses the same retry logic as
 // Producer.Send, and blocks until the send has a result.
 func (a *asyncSend) resume() {
-	a.out.first = &a.firstAttempt
+	a.out.firstAttempt = &a.firstAttempt
 	res, err := result(a.p.sendByRoute(a.call.ctx, a.deadline, &a.out, a.route, a.selected))
 	a.p.complete(a.call, res, err)
 }

@@ -19,22 +19,28 @@ import (
 // SendBatch sends several messages in as few requests as possible, and blocks until brokers have stored them. It
 // returns one result per message, in the same order. It refuses delayed messages.
 //
-// Messages with the same topic and sharding key are sent in one request and stored consecutively in one queue. The
-// messages of a topic that have no sharding key also share a request. A request that would exceed [MaxMessageBytes] is
-// split into several.
+// # Errors
 //
-// If a topic deduplicates by [Message.Keys], the keys of a message determine its broker group. Messages without a
-// sharding key then need a separate request for each broker group.
+// If a request fails, SendBatch returns the error of that request. Other requests may have succeeded, so check each
+// result with [SendResult.Stored]. Messages that were not stored have a zero result. If SendBatch fails before its
+// first request, for example because a message is invalid, the slice of results can be nil.
+//
+// If the error wraps [ErrNotDurable], all messages are stored, but some were not flushed to disk or not replicated in
+// time.
+//
+// # Which messages share a request
+//
+// Messages with the same topic and sharding key share a request, and are stored consecutively in one queue. The
+// messages of a topic that have no sharding key share a request too.
+//
+// A request is split into several in two cases:
+//   - It would exceed [MaxMessageBytes].
+//   - Its messages have no sharding key, and their topic deduplicates by [Message.Keys]. The keys then determine the
+//     broker group of each message, and each broker group needs its own request.
 //
 // If messages without a sharding key need several requests, each request may go to a different queue.
 //
 // [Message.NoWait] takes effect only if all messages of a request set it.
-//
-// If a request fails, SendBatch returns the error of that request. Messages that were not stored have a zero result,
-// see [SendResult.Stored].
-//
-// If the error wraps [ErrNotDurable], all messages are stored, but some were not flushed to disk or not replicated in
-// time.
 func (p *Producer) SendBatch(ctx context.Context, batch []*Message) ([]SendResult, error) {
 	const op = "send batch"
 	if len(batch) == 0 {
@@ -89,14 +95,8 @@ func (p *Producer) sendBatch(ctx context.Context, batch []*Message) ([]SendResul
 	return results, joinBatchErrors(errs)
 }
 
-// joinBatchErrors combines the errors of a batch that was sent in several requests.
-//
-// The result matches ErrNotDurable only if the messages of all requests were stored. An application that sees this
-// error does not resend anything. So if one request returns ErrNotDurable and another request fails, the result
-// contains only the failure.
-//
-// If a failed request may have stored its messages, the application must learn that resending can create duplicates. So
-// errors whose field MaybeStored is true come first in the result, where errors.As finds them.
+// joinBatchErrors combines the errors of a batch that was sent in several requests. The result matches ErrNotDurable
+// only if the messages of all requests were stored.
 func joinBatchErrors(parts []*Error) error {
 	var failed, notDurable []error
 	for _, err := range parts {
@@ -105,12 +105,16 @@ func joinBatchErrors(parts []*Error) error {
 		case err.Result != nil:
 			notDurable = append(notDurable, err)
 		case err.MaybeStored:
+			// This request may have stored its messages, and the application must learn that resending can create
+			// duplicates. So put the error first, where errors.As finds it.
 			failed = slices.Insert(failed, 0, error(err))
 		default:
 			failed = append(failed, err)
 		}
 	}
 	if len(failed) > 0 {
+		// Some requests have failed, so leave out any ErrNotDurable of the other requests. An application that sees
+		// ErrNotDurable does not resend anything.
 		return errors.Join(failed...)
 	}
 	return errors.Join(notDurable...)
@@ -130,11 +134,11 @@ type batchPart struct {
 type batchKey struct {
 	topic string
 	queue Queue // the zero Queue if the messages may go to any queue
-	// noWait is a copy of Message.NoWait. It is set only in the batches that the producer collects itself (option
-	// Linger). Messages with NoWait get a separate batch there, because in a mixed batch they would have to wait for
+	// noWait keeps messages with Message.NoWait in a batch of their own. In a mixed batch, they would have to wait for
 	// the disk too.
 	//
-	// SendBatch leaves noWait false: it does not split the application's batch by NoWait.
+	// Only the batches that the producer collects itself (option Linger) use this field. SendBatch leaves it false, and
+	// so does not split the application's batch by NoWait.
 	noWait bool
 }
 
@@ -174,7 +178,8 @@ func (p *Producer) keyOf(ctx context.Context, deadline time.Time, m *Message) (b
 	return key, err
 }
 
-// sendPart sends those messages of the batch that part.messages lists. It stores the result for batch[i] in results[i].
+// sendPart sends one part of a batch: the message batch[i] for each index i in part.messages. It stores the result for
+// batch[i] in results[i].
 //
 // The messages may need several requests. sendPart stops at the first request that fails, so that later messages do not
 // overtake the failed ones. ErrNotDurable does not stop it, because those messages are stored.
@@ -222,11 +227,10 @@ func (p *Producer) sendRequests(ctx context.Context, deadline time.Time, part ba
 	return notDurable
 }
 
-// outgoingBatch encodes the next request of a batch. The unsent messages are given as indexes into batch. From the
-// front of that list, it takes as many messages as fit into MaxMessageBytes, but at least one. The result n is the
-// number of messages taken.
+// outgoingBatch encodes the next request of a batch. remaining lists the unsent messages, as indexes into batch. The
+// caller must have validated these messages.
 //
-// A single message is encoded as an ordinary send and not as a batch. The caller must have validated the messages.
+// The request contains the first n of the remaining messages: as many as fit into MaxMessageBytes, but at least one.
 func (c *producerConfig) outgoingBatch(batch []*Message, remaining []int, now time.Time) (o *outgoing, n int, err error) {
 	size := 0
 	for _, i := range remaining {
@@ -239,6 +243,7 @@ func (c *producerConfig) outgoingBatch(batch []*Message, remaining []int, now ti
 	}
 	first := batch[remaining[0]]
 	if n == 1 {
+		// Encode a single message as an ordinary send and not as a batch.
 		o, err = c.outgoing(first, now)
 		return o, 1, err
 	}

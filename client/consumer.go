@@ -22,16 +22,21 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Handler processes a message. The message is done when the handler returns nil.
+// Handler processes a message. The message is done when the handler returns nil. A handler must not change the message,
+// because the consumer may pass the same value to a handler again.
+//
+// Up to [Concurrency] handlers run at the same time. They run in no particular order, unless the consumer is [Orderly].
+// A handler's context is canceled after [HandlerTimeout], or when [Consumer.Close] has waited for [DrainTimeout].
+//
+// # Failures
 //
 // If the handler returns an error or panics, the message is delivered again later, to any member of the consumer group.
 // When the message has used up [MaxAttempts], it is moved to the group's dead-letter queue. To choose the delay, or to
-// give up at once, return the error of [RetryAfter] or [DeadLetter]. Goddard brokers store the first 512 bytes of the
-// error text with the message, and the next receiver can read them from [Received.FailureReason].
+// give up at once, return the error of [RetryAfter] or [DeadLetter]. The options [Orderly] and [Broadcast] change these
+// rules.
 //
-// A handler must not change the message, because the consumer may pass the same value to a handler again. Up to
-// [Concurrency] handlers run at the same time. They run in no particular order, unless the consumer is [Orderly]. The
-// context is canceled after [HandlerTimeout], or when Close has waited for [DrainTimeout].
+// Goddard brokers store the first 512 bytes of the error text with the message. The next receiver can read them from
+// [Received.FailureReason].
 type Handler func(ctx context.Context, m *Received) error
 
 // BatchHandler is a [Handler] that processes several messages in one call. If it returns an error, all messages of
@@ -76,12 +81,12 @@ type Consumer struct {
 	startedAt     time.Time
 	queuesAtStart map[Queue]bool // queues that the topics had when Start was called
 
-	// locking is held while an orderly consumer locks or unlocks queues at their brokers. Without it, the periodic
+	// queueLocksMu is held while an orderly consumer locks or unlocks queues at their brokers. Without it, the periodic
 	// renewal could lock a queue again just after the consumer has given it up. The queue's next owner would then have
 	// to wait for that lock to expire.
 	//
 	// Acquire this mutex before Consumer.mu.
-	locking vsync.QueuedMutex
+	queueLocksMu vsync.QueuedMutex
 
 	// mu guards the fields below.
 	mu sync.Mutex
@@ -181,13 +186,12 @@ func (c *Consumer) Run(ctx context.Context) error {
 }
 
 // Start joins the consumer group and starts to consume. It normally blocks until this member has been assigned its
-// share of the queues.
+// share of the queues. If a broker does not respond or ctx ends during that assignment, Start still returns nil, and
+// the remaining queues are assigned in the background.
 //
-// Start also returns nil if that assignment is interrupted, because a broker does not respond or ctx ends. The
-// remaining queues are then assigned in the background.
+// Start also succeeds if a topic does not exist. The consumer begins to consume the topic once it has been created.
 //
-// A topic that does not exist is not an error: the consumer begins to consume it once it has been created. After an
-// error, for example if no name server responds, Start may be called again.
+// After an error, for example if no name server responds, Start may be called again.
 func (c *Consumer) Start(ctx context.Context) error {
 	op := "start consumer of group " + c.cfg.group
 	c.startMu.Lock()
@@ -225,11 +229,9 @@ func (c *Consumer) Start(ctx context.Context) error {
 	return nil
 }
 
-// findQueues records in c.queuesAtStart which queues the subscribed topics have now.
-//
-// The consumer needs this list to recognize a queue that is added later. Such a queue may receive messages before the
-// consumer notices it, and the start position Latest would skip them. So the consumer begins to read such a queue at an
-// earlier position, which Start.ofLaterQueues chooses.
+// findQueues records in c.queuesAtStart which queues the subscribed topics have now. The consumer uses this set to
+// recognize a queue that appears later, because such a queue can need an earlier start position (see
+// Start.ofLaterQueues).
 func (c *Consumer) findQueues(ctx context.Context, op string) error {
 	c.queuesAtStart = map[Queue]bool{}
 	for topic := range c.handlers {
@@ -323,11 +325,11 @@ func (c *Consumer) Close() error {
 		}
 	}
 	if c.locksQueues() {
-		c.locking.Lock()
+		c.queueLocksMu.Lock()
 		// Unlock only the queues that have no running handler. The other queues stay locked, so that no other member
 		// handles their messages at the same time. The brokers let those locks expire after a minute.
 		c.unlockQueuesLocked(unused)
-		c.locking.Unlock()
+		c.queueLocksMu.Unlock()
 	}
 	errs = append(errs, c.progress.close())
 	c.tracer.close()

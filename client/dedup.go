@@ -28,13 +28,12 @@ import (
 var ErrDuplicate = errors.New("the deduplication window of the topic has a message with the same keys")
 
 // refuseDuplicate returns an error that wraps ErrDuplicate if the broker has dropped the message o as a duplicate of
-// another message with the same keys. res.ID is then the id of that other message.
-//
-// If res.ID is the id of o itself, the broker has only dropped a retry. An earlier attempt has stored o, so
-// refuseDuplicate returns nil.
+// another message with the same keys. res is the result of sending o.
 //
 // The text in consequence is appended to the error, for example "this request was not stored, and gets no reply".
 func refuseDuplicate(op string, o *outgoing, res SendResult, consequence string) *Error {
+	// For a duplicate, res.ID is the id of the message that was stored first. If that is the id of o itself, an earlier
+	// attempt has stored o, and the broker has only dropped a retry.
 	if !res.Duplicate || res.ID == o.id {
 		return nil
 	}
@@ -50,10 +49,10 @@ func (p *Producer) homeOf(r *route.Route, keys []string, id string) string {
 }
 
 // homeFor returns the name of the broker group to which all attempts to send o must go, so that this group can
-// recognize duplicates.
-//
-// Normally the message's keys or id determine the group. If SendAsync or a batch has already chosen a group (o.home),
-// homeFor keeps that choice. If homeOf finds no group, homeFor uses the group of the first writable queue.
+// recognize duplicates. It takes the first of these that exists:
+//  1. The group that SendAsync or a batch has already chosen (o.home).
+//  2. The group that the message's keys or id determine.
+//  3. The group of the topic's first writable queue.
 func (p *Producer) homeFor(r *route.Route, o *outgoing) string {
 	return cmp.Or(o.home, p.homeOf(r, o.keys, o.id), r.Write[0].BrokerName)
 }
@@ -72,9 +71,9 @@ func (p *Producer) dedupTryDeadline(deadline time.Time, retries int) time.Time {
 // because only the brokers that have stored a message can recognize a retry as a duplicate.
 func (p *Producer) homeQueue(r *route.Route, home string) Queue {
 	q := p.rotation.next(r.Topic, r.Write, func(broker string) bool { return broker == home })
-	// The chosen queue belongs to the wrong broker group if the requested group has no writable queue in the route, for
-	// example during a failover. Send to the requested group anyway, and let its master choose a queue. If that group
-	// has no master, the attempt fails and can be retried.
+	// The route may list no writable queue of the requested broker group, for example during a failover. Round robin
+	// has then chosen a queue of another group. Send to the requested group anyway, and let its master choose a queue.
+	// If that group has no master, the attempt fails and can be retried.
 	if q.BrokerName != home {
 		q.BrokerName, q.QueueID = home, protocol.AnyQueue
 	}
@@ -113,9 +112,9 @@ func (p *Producer) sendDeduplicated(ctx context.Context, deadline time.Time, o *
 		if !err.retryable() || retries == 0 || !waitForMaster(ctx, deadline) {
 			break
 		}
-		// A network error, a timeout or an unavailable broker does not use up a retry, so the send keeps trying until
-		// its deadline. The master may have failed, and electing a new one can take longer than a few retries.
-		// Switching to another broker group is not possible, because that group would not recognize a duplicate.
+		// The master may have failed, and electing a new one can take longer than a few retries. The send cannot switch
+		// to another broker group, which would not recognize a duplicate. So keep trying until the deadline: a network
+		// error, a timeout or an unavailable broker does not use up a retry.
 		if !err.isNetwork() && !err.unreachable() && int32(err.Code) != protocol.ServiceNotAvailable {
 			retries--
 		}
@@ -127,12 +126,8 @@ func (p *Producer) sendDeduplicated(ctx context.Context, deadline time.Time, o *
 	return SendResult{}, last
 }
 
-// splitByHome splits part into one batchPart for each broker group that must receive some of its messages.
-//
-// In a topic that deduplicates by key, messages with equal keys must go to the same broker group. A broker group
-// recognizes a duplicate only if it has stored the first message itself.
-//
-// The part is not split if the topic does not deduplicate by key, or if the part's queue has already been chosen.
+// splitByHome splits part into one batchPart for each broker group that must receive some of its messages. It does so
+// only if the topic deduplicates by key and the messages may go to any queue. Otherwise it returns the part unchanged.
 func (p *Producer) splitByHome(r *route.Route, part batchPart, batch []*Message) []batchPart {
 	if !r.DedupByKey || part.queue != (Queue{}) {
 		return []batchPart{part}
@@ -166,13 +161,13 @@ func (r *SendResult) setPlace(p protocol.SentPlace) {
 	r.ID, r.Queue.ID, r.Offset, r.Duplicate = cmp.Or(p.FirstID, r.ID), int(p.QueueID), p.QueueOffset, p.Duplicate
 }
 
-// setPlaces corrects the results of a batch request that contained duplicates. places[i] holds the queue id and the
-// offset that the broker has reported for one message, and results[indexes[i]] is the result of that message.
+// setPlaces corrects the results of a batch request that contained duplicates.
 //
-// Without duplicates, the messages get consecutive offsets, so the broker reports only the first offset. places is then
-// empty, and setPlaces does nothing. A duplicate breaks that sequence, because it gets the queue id and the offset of
-// the original message.
+// The messages of a request normally get consecutive offsets. A duplicate breaks that sequence, because it gets the
+// queue id and the offset of the original message. The broker then reports these values for each message: places[i]
+// belongs to results[indexes[i]].
 func setPlaces(results []SendResult, indexes []int, places []protocol.SentPlace) {
+	// Without duplicates, the broker reports only the first offset, and places is empty.
 	if len(places) != len(indexes) {
 		return
 	}

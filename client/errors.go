@@ -21,10 +21,11 @@ var ErrNotWritable = errors.New("the topic exists, but no queue can be written: 
 // ErrClosed is wrapped by the error of a call on a client that was closed before or during the call.
 var ErrClosed = errors.New("client closed")
 
-// ErrNotDurable is wrapped by the error of a send whose message was stored, but was not flushed to disk or not
-// replicated in time. The message will be delivered, unless its broker fails within the next moments. The code of
-// the error is [CodeFlushDiskTimeout], [CodeFlushSlaveTimeout] or [CodeSlaveNotAvailable]. The send returns a valid
-// result together with this error. The result is also in [Error.Result].
+// ErrNotDurable means that a broker has stored a message, but the flush to disk or the replication did not finish in
+// time. The message will be delivered, unless that broker fails within the next moments.
+//
+// The send returns a valid result together with an error that wraps ErrNotDurable. The same result is in
+// [Error.Result]. The code of the error is [CodeFlushDiskTimeout], [CodeFlushSlaveTimeout] or [CodeSlaveNotAvailable].
 var ErrNotDurable = errors.New("the message is stored and will be delivered, but it is lost if the broker fails now")
 
 // Code identifies the reason for a failure. It is either the response code of a broker or name server, or one of

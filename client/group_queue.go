@@ -46,9 +46,9 @@ type groupQueue struct {
 	handlerCtx     context.Context
 	cancelHandlers context.CancelFunc
 
-	// committing lets only one goroutine store the progress at a time. Without it, an older offset could reach the
+	// commitMu lets only one goroutine store the progress at a time. Without it, an older offset could reach the
 	// broker after a newer one, and move the progress backwards. It guards the next two fields.
-	committing vsync.QueuedMutex
+	commitMu vsync.QueuedMutex
 	// awaitsPreviousOwner is true just after a rebalance, while this member waits for the queue's previous owner to
 	// store its progress. During that time, this member neither pulls from the queue nor stores the progress.
 	awaitsPreviousOwner bool
@@ -162,7 +162,7 @@ func (q *groupQueue) dropAfterLockLoss() bool {
 // dropAt returns true if the caller must now call Consumer.handOver, which stores the progress and forgets the queue.
 // It returns false if another goroutine is responsible for that.
 func (q *groupQueue) dropAt(offset int64) bool {
-	q.committing.Lock()
+	q.commitMu.Lock()
 	q.awaitsPreviousOwner = false
 	// Forget which offset was last committed, so that q.commit cannot skip the new offset as unchanged. The broker may
 	// have another value than q.storedOffset, because pull requests store offsets too. For example:
@@ -175,7 +175,7 @@ func (q *groupQueue) dropAt(offset int64) bool {
 	q.pending = nil
 	q.next = offset
 	q.mu.Unlock()
-	q.committing.Unlock()
+	q.commitMu.Unlock()
 	return q.drop()
 }
 
@@ -310,9 +310,9 @@ func (q *groupQueue) pullLoop() {
 //
 // The result is false if this member gives up the queue during the wait.
 func (q *groupQueue) waitForPreviousOwner() bool {
-	q.committing.Lock()
+	q.commitMu.Lock()
 	waiting := q.awaitsPreviousOwner
-	q.committing.Unlock()
+	q.commitMu.Unlock()
 	if !waiting {
 		return true
 	}
@@ -320,8 +320,8 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 		return false
 	}
 	offset, found, err := q.c.progress.load(q.ctx, q.queue)
-	q.committing.Lock()
-	defer q.committing.Unlock()
+	q.commitMu.Lock()
+	defer q.commitMu.Unlock()
 	if q.ctx.Err() != nil {
 		// This member is giving up the queue before its first pull, and must not commit. It would commit the offset
 		// from before the wait, and could overwrite a newer offset that the previous owner has stored.
@@ -341,8 +341,12 @@ func (q *groupQueue) waitForPreviousOwner() bool {
 // skipTo lets a new consumer group start at the oldest message that still exists. It is called if the group pulls from
 // offset 0, but the broker has already deleted the first messages of the queue.
 //
-// skipTo returns false and changes nothing if the group already had a stored offset in this queue, or if this member
-// has moved past offset 0 or given up the queue. The caller must then call groupQueue.reset.
+// skipTo moves to that message, and returns true, only if all of these hold:
+//   - The group had no stored offset in this queue.
+//   - This member is still at offset 0.
+//   - This member is still consuming the queue.
+//
+// Otherwise it changes nothing, and the caller must call groupQueue.reset.
 func (q *groupQueue) skipTo(oldest int64) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -385,11 +389,10 @@ func (q *groupQueue) pullFailed(err *Error) {
 
 // waitForRoom blocks until the handlers have finished enough of this queue's messages to make room for another pull,
 // but at most for pullFullDelay. The caller must then check again whether it may pull.
-//
-// The time limit lets the caller notice two events that send no signal on q.room:
-//   - The application calls Consumer.Resume.
-//   - Handlers finish messages of other queues, so the consumer drops below the total limit of CachedBytes.
 func (q *groupQueue) waitForRoom() {
+	// The time limit lets the caller notice two events that send no signal on q.room:
+	//   - The application calls Consumer.Resume.
+	//   - Handlers finish messages of other queues, so the consumer drops below the total limit of CachedBytes.
 	timer := time.NewTimer(pullFullDelay)
 	defer timer.Stop()
 	select {
@@ -497,8 +500,8 @@ func (q *groupQueue) progress() int64 {
 //   - This member is still waiting for the queue's previous owner to store its offset.
 //   - This member has lost the queue's lock at the broker.
 func (q *groupQueue) commit(ctx context.Context, leaving bool) error {
-	q.committing.Lock()
-	defer q.committing.Unlock()
+	q.commitMu.Lock()
+	defer q.commitMu.Unlock()
 	q.mu.Lock()
 	lost := q.lockLost
 	q.mu.Unlock()

@@ -262,8 +262,8 @@ func (c *Consumer) finishInOrder(q *groupQueue, tasks []*task, perMessageResults
 // isLastAttempt reports whether the message of the failed task t is certain to become a dead letter. That is so if the
 // handler has returned a DeadLetter error, or if the message has used up MaxAttempts.
 //
-// False does not promise a retry. If MaxAttempts is not set and the consumer is not orderly, the broker applies the
-// consumer group's retry limit, which the client does not know.
+// The message can become a dead letter even if the result is false. By default, a consumer that is not orderly lets the
+// broker apply the consumer group's retry limit, and only the broker knows that limit.
 func (c *Consumer) isLastAttempt(t *task) bool {
 	return retryLevel(t.result) < 0 || (c.cfg.maxAttempts > 0 && t.m.Attempt >= c.cfg.maxAttempts)
 }

@@ -78,11 +78,10 @@ func (c *handlerContext) Err() error {
 }
 
 // Value returns the value that c.parent has for key.
-//
-// After the first call of Done, Value asks c.timed, the standard context that Done has derived from c.parent. This
-// saves a goroutine when a handler calls context.WithCancel(c) or a similar function. WithCancel uses Value to look for
-// the standard context behind c. If it finds none, it has to start a goroutine that waits for c.Done.
 func (c *handlerContext) Value(key any) any {
+	// If Done has created c.timed, ask that context and not c.parent. This saves a goroutine when a handler calls
+	// context.WithCancel(c) or a similar function. WithCancel calls Value to look for a context of the standard library
+	// behind c. If it finds none, it has to start a goroutine that waits for c.Done.
 	ctx, _ := c.current()
 	return ctx.Value(key)
 }

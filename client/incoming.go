@@ -20,9 +20,8 @@ var ErrUnreadable = errors.New("message body cannot be decompressed")
 // readRecords decodes the messages in the body of a pull response. The messages are copies, so the caller may reuse the
 // buffer. At the first record that cannot be decoded, readRecords stops, and returns the earlier messages and an error.
 //
-// Compressed bodies normally stay compressed until the method Received.unpacked is called. The exception is a record
-// that holds a whole batch: readRecords must decompress it to separate its messages. maxBatchBytes limits the
-// decompressed size of such a record.
+// Compressed bodies stay compressed until the method Received.unpacked is called, except in a record that holds a whole
+// batch. maxBatchBytes limits the decompressed size of such a record.
 func readRecords(body []byte, broker string, maxBatchBytes int) ([]*Received, error) {
 	messages := make([]*Received, 0, 32)
 	topic := "" // reused from record to record, because all messages usually have the same topic
@@ -37,6 +36,7 @@ func readRecords(body []byte, broker string, maxBatchBytes int) ([]*Received, er
 			topic = string(r.Topic)
 		}
 		if r.SysFlag&message.FlagInnerBatch != 0 && r.SysFlag&message.FlagNeedUnwrap != 0 {
+			// This record holds a whole batch. It must be decompressed now, to separate its messages.
 			messages = append(messages, readInnerBatch(&r, topic, broker, maxBatchBytes)...)
 			continue
 		}

@@ -105,8 +105,7 @@ func emptied[T any](s []T) []T {
 	return s[:0]
 }
 
-// add appends a copy of m to a batch, and returns the batch and the index of the copy in it. It copies m because a
-// canceled send returns at once, and the application may then reuse m while the batch is still waiting.
+// add appends a copy of m to a batch, and returns the batch and the index of the copy in it.
 //
 // SendAsync passes its call in c, and the batch reports the result to that call. Send passes a nil c, and gets the
 // result from openBatch.wait.
@@ -140,6 +139,8 @@ func (o *openBatches) add(ctx context.Context, m *Message, c *asyncCall) (*openB
 		b.timer = time.AfterFunc(o.p.cfg.linger, func() { o.send(opened) })
 		o.byKey[key] = b
 	}
+	// Copy m, because a canceled send returns at once. The application may then reuse m while the batch is still
+	// waiting.
 	i := b.keep(m)
 	b.size += size
 	if c == nil {

@@ -62,8 +62,8 @@ type outbox struct {
 // maxOutboxes limits the number of topics for which the merger keeps an outbox (a list of messages that wait to be
 // merged). Without a limit, a producer that keeps sending to new topics would use more and more memory.
 //
-// When a new topic would exceed the limit, the merger deletes all outboxes. It does not do so while it has messages to
-// send, so a busy producer can exceed the limit for a while.
+// When a new topic would exceed the limit, the merger deletes all outboxes, but only if it is idle. So a busy producer
+// can exceed the limit for a while.
 const maxOutboxes = 4096
 
 // noteOffer turns on merging for a topic and a broker, if the broker's response resp announces that it accepts merged
@@ -136,14 +136,11 @@ func (m *merger) busy() bool {
 	return m.running
 }
 
-// awaitWritten blocks until all messages that were passed to merger.add before this call are in the write buffers of
-// their connections.
+// awaitWritten blocks briefly, until all messages that were passed to merger.add before this call are in the write
+// buffers of their connections.
 //
 // Call it before writing a message directly to a connection. Otherwise that message could overtake the message of an
 // earlier SendAsync.
-//
-// The wait is short and needs no deadline. merger.run never waits for the network, and it has written these messages by
-// the end of its next round at the latest.
 func (m *merger) awaitWritten() {
 	if !m.offered.Load() {
 		return
@@ -155,6 +152,8 @@ func (m *merger) awaitWritten() {
 	written := m.written
 	m.mu.Unlock()
 	if written != nil {
+		// This wait needs no deadline. merger.run never waits for the network, and it closes the channel by the end of
+		// its next round at the latest.
 		<-written
 	}
 }
@@ -183,10 +182,9 @@ func (m *merger) run() {
 	}
 }
 
-// takeReady collects the messages that merger.run writes next. It moves each outbox's messages from outbox.waiting to
-// outbox.writing. It appends the outboxes that had messages to the slice boxes, and returns the extended slice.
-//
-// If no message is waiting, takeReady sets m.running to false, and merger.run must return.
+// takeReady prepares the next round of merger.run. It moves the waiting messages of each outbox to outbox.writing. It
+// appends these outboxes to the slice boxes, and returns that slice. If no message is waiting, it records that the
+// merger has stopped, and merger.run must return.
 //
 // If the returned channel is not nil, the caller must close it after writing the messages. Closing it wakes the
 // goroutines that are blocked in awaitWritten.

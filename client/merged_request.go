@@ -86,14 +86,12 @@ func writeMerged(box *outbox, sends []*asyncSend) {
 const deadlineSlack = 10 * time.Millisecond
 
 // watch makes message i fail as soon as its context ends or its attempt times out, even if the other messages of the
-// request keep waiting.
-//
-// The message gets its own timer only if its deadline is more than deadlineSlack before requestDeadline. Otherwise it
-// times out together with the whole request.
+// request keep waiting. requestDeadline is the time at which the whole request times out.
 func (r *mergedRequest) watch(i int, a *asyncSend, requestDeadline time.Time) {
 	if ctx := a.call.ctx; ctx.Done() != nil {
 		a.unwatch = context.AfterFunc(ctx, func() { r.fail(i, ctx.Err()) })
 	}
+	// A message whose deadline is close to that of the request needs no timer. It times out together with the request.
 	if requestDeadline.Sub(a.attemptDeadline) > deadlineSlack {
 		a.timer = time.AfterFunc(time.Until(a.attemptDeadline), func() { r.fail(i, remoting.ErrTimeout) })
 	}

@@ -27,10 +27,10 @@ type Message struct {
 	// ShardingKey is an optional key that selects the queue. Messages with the same key go to the same queue and keep
 	// their order there, as long as the number of queues does not change.
 	//
-	// A short outage of a broker does not move keys to other queues. After the broker has disappeared from the topic's
-	// route, its queues still count for one [RouteRefresh] interval, 30 seconds by default. A send to one of them fails
-	// within [SendTimeout] if the broker stays unreachable. After that interval, the keys are divided among the
-	// remaining queues.
+	// A short outage of a broker does not move keys to other queues. If a broker disappears from the topic's route, the
+	// producer keeps using that broker's queues for one [RouteRefresh] interval, 30 seconds by default. A send to one
+	// of these queues fails within [SendTimeout] if the broker stays unreachable. After that interval, the keys are
+	// divided among the remaining queues.
 	ShardingKey string
 	// Properties are the application's own key-value pairs. Names that RocketMQ reserves are refused. Names and
 	// values must not be empty, and must not contain the bytes 0x01 or 0x02.

@@ -6,9 +6,11 @@ package client
 import "github.com/goddard-mq/goddard/internal/wire/protocol"
 
 // Namespace sets a namespace, which separates the topics and groups of several tenants or environments in one cluster.
-// For example, the topic "orders" in the namespace "test" is named "test%orders" at the brokers. The client adds and
-// removes this prefix, so the application uses names without it. System topics have no namespace. By default, the
-// client has no namespace. RocketMQ's Java client has a setting of the same name.
+// By default, the client has no namespace. RocketMQ's Java client has a setting of the same name.
+//
+// At the brokers, the namespace is a prefix of the name: the topic "orders" in the namespace "test" is named
+// "test%orders". The client adds and removes this prefix, so the application uses names without it. System topics have
+// no namespace.
 func Namespace(name string) Option {
 	return clusterOption(func(c *clusterConfig) { c.namespace = name })
 }

@@ -52,13 +52,12 @@ func (s *session) offsetByTime(ctx context.Context, q Queue, ms int64) (int64, e
 }
 
 // committed returns the stored offset of a consumer group in the queue q, and whether the group has one.
-//
-// Unlike a Java client, it leaves the request field SetZeroIfNotFound false. With true, the broker may answer 0 instead
-// of "not found". A new group would then start at the oldest message, even with StartAt(Latest()).
 func (s *session) committed(ctx context.Context, group string, q Queue) (offset int64, found bool, err error) {
 	op := "progress of group " + group + " in queue " + q.String()
 	b, _ := s.broker(q)
 	addr := b.Addr(protocol.MasterID)
+	// Unlike a Java client, leave the request field SetZeroIfNotFound false. With true, the broker may answer 0 instead
+	// of "not found". A new group would then start at the oldest message, even with StartAt(Latest()).
 	resp, err := s.callWithTimeout(ctx, op, addr, newBrokerRequest(protocol.QueryConsumerOffset, q.Broker, &protocol.QueryOffsetHeader{
 		ConsumerGroup: []byte(group), Topic: []byte(q.Topic), QueueID: int32(q.ID),
 	}), protocol.QueryNotFound)

@@ -118,8 +118,10 @@ func Dialer(dial func(ctx context.Context, addr string) (net.Conn, error)) Optio
 }
 
 // ClientIP sets the first part of the client id, which has the form ip@instance@unit. Brokers identify a client by its
-// id, so the id must be unique in the cluster. The default is the first address of this host that is not a loopback
-// address. RocketMQ calls this setting clientIP.
+// id, so the id must be unique in the cluster. RocketMQ calls this setting clientIP.
+//
+// The default is the first IPv4 address of this host, or else its first IPv6 address. Loopback and link-local addresses
+// are skipped.
 func ClientIP(ip string) Option {
 	return clusterOption(func(c *clusterConfig) { c.clientIP = ip })
 }
@@ -176,13 +178,19 @@ func CallTimeout(d time.Duration) Option {
 //   - A [Consumer] or [SimpleConsumer] uses it only in queues for which its group has no stored progress. Their default
 //     is [Latest].
 //
-// # Queues that appear later
+// # Queues that appear while a client runs
 //
 // A Reader or Consumer also reads queues that appear while it is running: new queues, and those of a broker that was
 // down. Two positions have a different meaning in such a queue:
 //   - [AtOffset] means the first message.
-//   - Latest means one hour before the client started. If the client started at 10:00, it reads the queue from 9:00. So
-//     it misses no new message, even if the broker's clock is up to an hour behind.
+//   - Latest means one hour before the client started. So the client misses no new message, even if the broker's clock
+//     is up to an hour behind.
+//
+// With Latest, a client can therefore get messages that were stored before it started. For example, a broker stores a
+// message at 9:30 and then goes down. A client starts at 10:00. When the broker is back, the client reads that
+// broker's queues from 9:00, and gets the message.
+//
+// # Queues that are added while a group is stopped
 //
 // If you add queues while all members of a group are stopped, a group with Latest can miss messages:
 //  1. The new queues receive messages. The group has no progress in these queues.
@@ -195,12 +203,12 @@ func CallTimeout(d time.Duration) Option {
 //
 // A SimpleConsumer refuses AtOffset and [AtTime], and treats [Committed] like Beginning.
 //
-// With Latest, a SimpleConsumer normally starts at the newest stored message of each queue. But it reads the whole
-// queue if the message at offset 0 still exists and is probably still in the broker's memory. The broker setting
-// initPopOffsetByCheckMsgInMem=false turns this exception off.
-//
-// For example, a broker with 10 GiB of memory assumes that the newest 4 GiB of its commit log are in memory. The broker
-// setting accessMessageInMemoryMaxRatio sets this share, which is 40% by default.
+// With Latest, a SimpleConsumer normally starts at the newest stored message of each queue. But it reads a young queue
+// from the beginning. A queue is young if its message at offset 0 still exists and is probably still in the broker's
+// memory. Two broker settings control this:
+//   - accessMessageInMemoryMaxRatio is a share of the broker's memory, 40% by default. With 10 GiB of memory, the
+//     broker then assumes that the newest 4 GiB of its commit log are in memory.
+//   - initPopOffsetByCheckMsgInMem=false turns off the exception for young queues.
 func StartAt(s Start) PullOption {
 	return pullOption(func(c *pullConfig) { c.start = s })
 }

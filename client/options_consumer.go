@@ -40,9 +40,10 @@ func SubscribeBatch(topic string, f Filter, batch int, h BatchHandler) ConsumerO
 // corresponds to using a MessageListenerOrderly in RocketMQ.
 //
 // If a handler fails, its queue pauses for retryDelay, and then the message is handled again before any later message.
-// A retryDelay of 0 means one second. RocketMQ calls this delay suspendCurrentQueueTimeMillis. By default, the retries
-// never end. Set [MaxAttempts] to move the message to the dead-letter queue after some attempts, so that the queue
-// continues.
+// A retryDelay of 0 means one second. RocketMQ calls this delay suspendCurrentQueueTimeMillis.
+//
+// By default, the retries never end. With [MaxAttempts], a message that keeps failing is moved to the dead-letter
+// queue, and the consumer continues with the next message.
 //
 // The consumer locks its queues at their brokers. If the consumer crashes, another member can take over the queues
 // within a minute. If the consumer cannot reach a broker for 30 seconds, it treats the lock as lost and cancels the
@@ -64,7 +65,8 @@ func Orderly(retryDelay time.Duration) ConsumerOption {
 // [Instance] name. With Broadcast, that name defaults to DEFAULT, so that a restarted consumer finds its file. If
 // several consumers of a group run on one machine, give each a different name.
 //
-// If a handler fails, the message is logged and not delivered again. Only an [Orderly] consumer retries it.
+// If a handler fails, the consumer only logs the failure, and does not get the message again. The exception is an
+// [Orderly] consumer, which retries the message.
 func Broadcast() ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.broadcast = true })
 }
@@ -89,15 +91,15 @@ func Concurrency(n int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.concurrency = n })
 }
 
-// MaxAttempts sets how many times a message is handled before it is moved to the dead-letter queue. The value 1
-// means no retry. The default is 0, which means that the group's setting at the broker applies. For an [Orderly]
-// consumer, 0 means no limit.
+// MaxAttempts sets how many times a message is handled before it is moved to the dead-letter queue. The first attempt
+// counts, so the value 1 means no retry.
 //
-// MaxAttempts counts the first attempt. The broker's setting (retryMaxTimes, 'goddard group create --retry-max')
-// and RocketMQ's maxReconsumeTimes count only the retries. Their default of 16 means that a message is handled 17
-// times.
+// The default is 0, and -1 means the same. With these values:
+//   - An [Orderly] consumer has no limit.
+//   - Other consumers use the group's setting at the broker (retryMaxTimes, 'goddard group create --retry-max').
 //
-// The value -1, which was the default in an earlier release, means the same as 0.
+// Unlike MaxAttempts, the group's setting and RocketMQ's maxReconsumeTimes count only the retries. Their default of 16
+// means that a message is handled 17 times.
 func MaxAttempts(n int) ConsumerOption {
 	if n == -1 {
 		n = 0
@@ -118,25 +120,30 @@ func RebalanceInterval(d time.Duration) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.rebalance = d })
 }
 
-// CachedMessages limits the number of pulled messages that the consumer keeps for each queue. Pulling pauses at the
-// limit. The last pull before the pause can exceed the limit by up to [PullBatch] messages. The default is 1000.
+// CachedMessages limits the number of pulled messages that the consumer keeps for each queue. The default is 1000.
 // RocketMQ calls this setting pullThresholdForQueue.
 //
-// A message counts from its pull until it and all earlier messages of its queue have been handled.
+// A message counts from its pull until it and all earlier messages of its queue have been handled. Pulling pauses at
+// the limit, but the last pull before the pause can exceed the limit by up to [PullBatch] messages.
 func CachedMessages(n int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.cachedCount = n })
 }
 
 // CachedSpan limits how far the consumer pulls ahead of the oldest unfinished message of a queue, measured in offsets.
+// The default is 2000. RocketMQ calls this setting consumeConcurrentlyMaxSpan.
+//
 // After a crash, all messages that follow an unfinished message are delivered again, so this option limits the number
-// of such duplicates. The default is 2000. RocketMQ calls this setting consumeConcurrentlyMaxSpan.
+// of such duplicates. An [Orderly] consumer does not pause its pulls at this limit.
 func CachedSpan(n int) ConsumerOption {
 	return consumerOption(func(c *consumerConfig) { c.maxSpan = n })
 }
 
-// CachedBytes limits the total body size, in bytes, of the messages that wait for a handler. There is one limit per
-// queue, and one for all queues of the consumer together. Pulling pauses when a limit is reached. Each limit must be at
-// least 1 MiB. The defaults are 100 MiB and 512 MiB. RocketMQ's closest settings are pullThresholdSizeForQueue and
+// CachedBytes limits the total body size, in bytes, of the messages that wait for a handler. Pulling pauses when either
+// of two limits is reached:
+//   - perQueue applies to each queue. The default is 100 MiB.
+//   - total applies to all queues of the consumer together. The default is 512 MiB.
+//
+// Each limit must be at least 1 MiB. RocketMQ's closest settings are pullThresholdSizeForQueue and
 // pullThresholdSizeForTopic.
 //
 // A queue with no waiting messages may always pull, even above the total limit, so that busy queues cannot block it.

@@ -25,33 +25,43 @@ func SendTimeout(d time.Duration) ProducerOption {
 // whole [SendTimeout]. The default is 1 second, and 0 means no separate timeout. RocketMQ calls this setting
 // sendMsgMaxTimeoutPerRequest, and sets no such timeout by default.
 //
-// An attempt may use the rest of the SendTimeout if no retry remains. The other rules depend on whether the topic has a
-// deduplication window, a period in which brokers drop repeated messages:
-//   - Without a window, TryTimeout applies only if the retry can go to another broker that has not been tried. The
-//     first broker may store the message despite the timeout, and the retry then creates a second copy with the same
-//     ID.
-//   - With a window, a retry goes to the same broker group. So TryTimeout applies even if there is no other broker. If
-//     the group has already stored the message, it drops the retry, and there is no second copy.
+// Normally, TryTimeout applies only if a retry remains and can go to a broker that has not been tried yet. Otherwise
+// the attempt may use the rest of the SendTimeout. A broker may store a message although the attempt has timed out. The
+// retry then creates a second copy with the same ID.
+//
+// # Topics with deduplication
+//
+// A topic may have a deduplication window, a period in which brokers drop repeated messages. All retries then go to the
+// same broker group, so TryTimeout applies whenever a retry remains, even if there is no other broker. If the group has
+// already stored the message, it drops the retry, and there is no second copy.
 func TryTimeout(d time.Duration) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.tryTimeout = d })
 }
 
-// SendRetries sets how many times a failed send is retried. A retry goes to another broker if the topic has one. Sends
-// are retried after a connection failure, a timeout, or a refusal that another broker might not repeat, such as
-// SYSTEM_BUSY. The default is 2. The option covers two settings of RocketMQ, retryTimesWhenSendFailed and
-// retryTimesWhenSendAsyncFailed.
+// SendRetries sets how many times a failed send is retried. The default is 2, and 0 turns off all retries. The option
+// covers two settings of RocketMQ, retryTimesWhenSendFailed and retryTimesWhenSendAsyncFailed.
 //
-// An attempt at an unreachable broker does not use up a retry. So if no broker of the topic can be reached, a send
-// keeps trying until [SendTimeout] has passed. With SendRetries(0), a send is not retried even then.
+// A send is retried after a connection failure, a timeout, or a refusal that another broker might not repeat, such as
+// SYSTEM_BUSY. The retry normally goes to another broker if the topic has one. [Producer.Send] describes the
+// exceptions.
+//
+// An attempt at an unreachable broker does not use up a retry. So if n is at least 1 and all brokers of the topic are
+// unreachable, a send keeps trying until [SendTimeout] has passed.
 func SendRetries(n int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.retries = n })
 }
 
-// RetryNotDurable makes the producer retry at other brokers after [ErrNotDurable]. That error means that a message was
-// stored, but was not flushed to disk or not replicated in time. The retries end when a second copy is stored, even if
-// that copy is not durable either. The message then exists twice.
+// RetryNotDurable makes the producer retry after [ErrNotDurable]. That error means that a broker has stored the
+// message, but the flush to disk or the replication did not finish in time. The option is off by default. RocketMQ
+// calls it retryAnotherBrokerWhenNotStoreOK.
 //
-// The option is off by default. RocketMQ calls it retryAnotherBrokerWhenNotStoreOK.
+// The retries go to other brokers if the topic has any. They end as soon as a second copy is stored, whether or not
+// that copy is durable. The message then exists twice.
+//
+// The option does not apply to:
+//   - A message that must go to a particular queue, for example because it has a sharding key.
+//   - A transactional message.
+//   - A topic with a deduplication window.
 func RetryNotDurable() ProducerOption {
 	return producerOption(func(c *producerConfig) { c.retryNotDurable = true })
 }
@@ -91,10 +101,11 @@ func CompressWith(c Compression) ProducerOption {
 	return producerOption(func(p *producerConfig) { p.compression = c })
 }
 
-// TopicTemplate sets the template for auto-created topics. When a message is sent to a topic that does not exist, the
-// broker creates the topic with the settings of the template topic. Brokers do this only with
-// autoCreateTopicEnable=true. An empty name disables auto-creation for this producer. The default is TBW102. RocketMQ
-// calls this setting createTopicKey.
+// TopicTemplate sets the template for auto-created topics. The default is TBW102. An empty name disables auto-creation
+// for this producer. RocketMQ calls this setting createTopicKey.
+//
+// When a message is sent to a topic that does not exist, the broker creates the topic with the settings of the template
+// topic. Brokers do this only with autoCreateTopicEnable=true.
 func TopicTemplate(topic string) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.template = topic })
 }
@@ -105,11 +116,12 @@ func NewTopicQueues(n int) ProducerOption {
 	return producerOption(func(c *producerConfig) { c.templateQueues = n })
 }
 
-// Linger enables automatic batching. Send and SendAsync wait up to d for other messages to the same topic, and send
-// them together in one request of at most maxBytes. Batching saves CPU time per message, but delays each message by up
-// to d. Delayed messages and transactional messages are never batched. The option is off by default. Good values to
-// start with are 5 ms and 256 KiB. The option corresponds to RocketMQ's settings autoBatch, batchMaxDelayMs and
-// batchMaxBytes.
+// Linger enables automatic batching, which is off by default. Send and SendAsync wait up to d for other messages to the
+// same topic, and send them together in one request of at most maxBytes. The option corresponds to RocketMQ's settings
+// autoBatch, batchMaxDelayMs and batchMaxBytes.
+//
+// Batching saves CPU time per message, but delays each message by up to d. Good values to start with are 5 ms and
+// 256 KiB. Delayed messages and transactional messages are never batched.
 //
 // If a broker refuses a batch as illegal or too large, the producer sends its messages again in smaller batches, so
 // that only the bad message fails.

@@ -30,14 +30,11 @@ type outgoing struct {
 	// to a pool, so that later batches can reuse them.
 	memory *batchMemory
 	async  bool // whether SendAsync sends the message
-	// The field first holds the state of SendAsync's first attempt if that attempt has not succeeded, and is nil
-	// otherwise. SendAsync must not block, so it leaves the remaining work to Producer.sendOnce on another goroutine:
-	//   - If the request was not sent, for example because no connection was open, sendOnce connects and sends it.
-	//   - If the request has failed, sendOnce handles the saved error or response.
-	//
-	// sendOnce then clears the field.
-	first *firstAttempt
-	half  bool // whether this is a half message: the uncommitted message of a transaction
+	// firstAttempt is nil unless SendAsync has left its first attempt unfinished: the request has failed, or it was not
+	// sent, for example because no connection was open. SendAsync must not block, so another goroutine continues that
+	// attempt in Producer.sendOnce, which then clears this field.
+	firstAttempt *firstAttempt
+	half         bool // whether this is a half message: the uncommitted message of a transaction
 	// events holds one trace event for each message. The events are completed and recorded after the send.
 	events []trace.Event
 
@@ -73,11 +70,11 @@ func (o *outgoing) request(q Queue) remoting.Command {
 
 // nextQueue returns the queue for the next attempt to send o. Normally it calls choose to get one.
 //
-// The exception is the first attempt of SendAsync, for which a queue is already chosen and saved in o.first. nextQueue
-// then returns that queue.
+// The exception is the first attempt of SendAsync, for which a queue is already chosen and saved in o.firstAttempt.
+// nextQueue then returns that queue.
 func (o *outgoing) nextQueue(choose func() Queue) Queue {
-	if o.first != nil {
-		return o.first.queue
+	if o.firstAttempt != nil {
+		return o.firstAttempt.queue
 	}
 	return choose()
 }

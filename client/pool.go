@@ -14,23 +14,11 @@ import (
 // pool runs the handlers of a consumer on a fixed number of worker goroutines. All queues that are assigned to the
 // consumer share these workers. Each pulled message is one task for a worker.
 //
-// A free worker chooses among the queues that have waiting tasks, in this order of preference:
-//  1. A queue whose whole topic has no running task.
-//  2. A queue that has no running task.
-//  3. A queue that already has running tasks. The topic with the fewest running tasks comes first, and within that
-//     topic the queue with the fewest.
-//
-// The pool keeps some workers free for messages that arrive later. Otherwise one queue with slow handlers could occupy
-// all workers, and other queues would have to wait, because handlers cannot be interrupted. So the chosen queue does
-// not always get the worker:
-//   - In case 1, it always does.
-//   - In case 2, it does only if one worker remains free for each topic without a running task. At most 1/8 of all
-//     workers are kept free for this.
-//   - In case 3, it does only if one worker remains free for each queue without a running task. At most 1/4 of all
-//     workers are kept free for this.
-//
-// Sleeping workers are woken one at a time: each worker that takes a task wakes the next. If the handlers are fast, a
-// few workers finish all pulled messages, and the other workers are never woken.
+// Handlers cannot be interrupted. So one queue with slow handlers could occupy all workers, and the other queues would
+// have to wait. Two rules prevent this:
+//   - A free worker prefers the topics and queues that have the fewest workers (see taskQueue.before).
+//   - Some workers stay free for the topics and queues that have none, in case messages arrive there (see
+//     pool.reserved).
 //
 // The pool does not limit the number of waiting tasks. Queues stop pulling when too many of their messages wait.
 type pool struct {
@@ -63,10 +51,8 @@ type pool struct {
 
 // poolTopic is the state shared by the queues of one topic.
 type poolTopic struct {
-	// active is the number of the topic's queues that are expected to get messages (see taskQueue.active).
-	//
-	// The pool tries to keep one worker free for each topic that has no running handler, so that other topics cannot
-	// occupy all workers. It does not do so for a topic whose active count is 0.
+	// active is the number of the topic's queues that are expected to get messages (see taskQueue.active). The pool
+	// tries to keep a worker free for the topic only if this number is above 0.
 	active  int
 	workers int
 }
@@ -172,11 +158,8 @@ func (p *pool) newTaskQueue(topic string) *taskQueue {
 		p.topics[topic] = &poolTopic{}
 	}
 	l := &taskQueue{topic: p.topics[topic]}
-	// Mark the queue as active, which means that it is expected to get messages. The pool keeps some workers free for
-	// active queues, so that slow handlers of other queues cannot occupy all workers.
-	//
-	// A queue of the retry topic usually stays empty, and a worker kept free for it would be wasted. Such a queue
-	// becomes active only with its first message.
+	// The pool keeps some workers free for active queues. A queue of the retry topic usually stays empty, and a worker
+	// that is kept free for it would be wasted. So such a queue becomes active only with its first message.
 	p.setActiveLocked(l, !protocol.IsRetryTopic(topic))
 	return l
 }
@@ -242,7 +225,8 @@ func (p *pool) add(l *taskQueue, tasks ...*task) {
 // available.
 //
 // Workers wake up one at a time, in a chain: each one calls wakeLocked again after it has taken a task, and before it
-// runs the handler. So a handler that blocks cannot keep the next task waiting.
+// runs the handler. So a handler that blocks cannot keep the next task waiting. If the handlers are fast, a few workers
+// finish all tasks, and the others are never woken.
 func (p *pool) wakeLocked() {
 	if p.waking || p.sleeping == 0 || p.nextLocked() < 0 {
 		return
@@ -350,7 +334,11 @@ func (p *pool) nextLocked() int {
 	return best
 }
 
-// before reports whether the queue l gets a worker before the queue o.
+// before reports whether the queue l gets a worker before the queue o. The first difference decides:
+//  1. The lower rank (see taskQueue.rank).
+//  2. The topic with fewer workers.
+//  3. The queue with fewer workers.
+//  4. The queue that has waited longer.
 func (l *taskQueue) before(o *taskQueue) bool {
 	if a, b := l.rank(), o.rank(); a != b {
 		return a < b

@@ -38,7 +38,7 @@ func (c *SimpleConsumer) call(
 	deadline := time.Now().Add(c.cfg.cluster.callTimeout + brokerWait)
 	resp, err := c.s.callUntil(ctx, deadline, op, c.master(broker), newBrokerRequest(code, broker, h), alsoOK...)
 	if err != nil && ctx.Err() == nil && wrap(op, "", err).retryable() {
-		c.sources.unlessClosed(c.ctx, func() { c.s.refreshSoon(c.topic) })
+		c.sources.ifOpen(c.ctx, func() { c.s.refreshSoon(c.topic) })
 	}
 	return resp, err
 }
@@ -54,18 +54,21 @@ func (c *SimpleConsumer) member() protocol.MemberFields {
 // awaitMessages sends a NOTIFICATION request, which waits for messages at a broker without fetching them. The broker
 // answers when it has messages, or at the latest after the time set by the option PullHold.
 //
-// It returns true if the broker has responded. The consumer should then send a POP request.
+// It returns true if the broker has responded, even with an error. The consumer should then send a POP request.
 //
-// An error response counts too, so that the application learns of permanent errors. For example, if the topic does not
-// exist, the POP request fails as well, and Receive returns that error.
-func (c *SimpleConsumer) awaitMessages(ctx context.Context, broker, attempt string) bool {
+// attemptID is normally "". In ordered (FIFO) mode, a POP request may lock some queues although its response is lost.
+// So after a failed POP request, the caller passes the attempt id of that request. Without the id, the broker ignores
+// the messages in the locked queues.
+func (c *SimpleConsumer) awaitMessages(ctx context.Context, broker, attemptID string) bool {
 	resp, err := c.call(ctx, "wait for messages of topic "+c.topic, broker, protocol.Notification, header.Of(&protocol.NotificationHeader{
 		ConsumerGroup: c.group, Topic: c.topic, QueueID: protocol.AnyQueue, PollTime: c.cfg.pull.hold.Milliseconds(),
-		Order: c.cfg.fifo, AttemptID: attempt, ExpType: c.subscription.ExpressionType, Exp: c.subscription.SubString,
+		Order: c.cfg.fifo, AttemptID: attemptID, ExpType: c.subscription.ExpressionType, Exp: c.subscription.SubString,
 		MemberFields: c.member(),
 	}), c.cfg.pull.hold)
 	if err != nil {
 		e := wrap("", "", err)
+		// An error response counts as a response, so that the application learns of permanent errors. For example, if
+		// the topic does not exist, the following POP request fails as well, and Receive returns that error.
 		responded := !e.isNetwork() && e.Code != CodeNoBroker
 		if !responded && ctx.Err() == nil {
 			c.s.logFailure("cannot wait for messages, will retry", err, "topic", c.topic, "group", c.group, "broker", broker)
@@ -123,19 +126,18 @@ func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visib
 		return nil, err
 	}
 	for _, m := range messages {
-		lists, stored := head, m.Property(message.PropPopCK)
+		headCopy, popCK := head, m.Property(message.PropPopCK)
 		_, mark := protocol.SplitPopRetryTopic(c.group, m.Topic)
-		// A retried message normally arrives with its original topic, and with its receipt handle in a property. If the
-		// handle would push the properties over their limit of 32,767 bytes, the broker sends the message unchanged:
-		// with the name of the retry topic, and without that handle.
-		//
-		// The client must then build the handle itself. If the three strings below are empty, lists.Handle builds a new
-		// handle that starts at the message's own offset.
+		// A retried message normally arrives with its original topic, and with its receipt handle in the property
+		// POP_CK. But the properties of a message are limited to 32,767 bytes. If the handle does not fit, the broker
+		// sends the message unchanged: with the name of the retry topic, and without that handle.
 		unchanged := m.Topic != c.topic && mark != protocol.NotRetried
 		if unchanged {
-			lists.StartOffsetInfo, lists.OrderCountInfo, stored = "", "", ""
+			// The client must build the handle itself. With these three strings empty, the method Handle builds a new
+			// one that starts at the message's own offset.
+			headCopy.StartOffsetInfo, headCopy.OrderCountInfo, popCK = "", "", ""
 		}
-		popped, err := lists.Handle(broker, int32(m.Queue.ID), m.Offset, stored)
+		popped, err := headCopy.Handle(broker, int32(m.Queue.ID), m.Offset, popCK)
 		if err != nil {
 			return nil, err
 		}

@@ -21,13 +21,9 @@ import (
 // The POP requests themselves never wait for messages (no long polling). If they waited at several brokers, they could
 // fetch more messages in total than the application has asked for, or fetch messages after Receive has returned.
 type popSources struct {
-	// await waits for new messages at a broker, with a NOTIFICATION request. It returns true if the broker has
-	// responded, and false otherwise. A response does not guarantee that there are messages.
-	//
-	// The parameter attempt is normally "". If a POP request has failed in ordered (FIFO) mode, the caller passes the
-	// attempt id of that request. The failed request may have locked some queues although its response was lost. The
-	// NOTIFICATION request must carry the same id, or the broker ignores the messages in those queues.
-	await    func(ctx context.Context, broker, attempt string) bool
+	// await waits for new messages at a broker, and reports whether the broker has responded. A response does not
+	// guarantee that there are messages. SimpleConsumer.awaitMessages implements it, and describes attemptID.
+	await    func(ctx context.Context, broker, attemptID string) bool
 	filtered bool // whether the consumer has a filter that excludes some messages
 	watchers sync.WaitGroup
 
@@ -60,15 +56,14 @@ type popTurn struct {
 	failedAttemptID string
 }
 
-func newPopSources(await func(ctx context.Context, broker, attempt string) bool, filtered bool) *popSources {
+func newPopSources(await func(ctx context.Context, broker, attemptID string) bool, filtered bool) *popSources {
 	return &popSources{await: await, filtered: filtered, brokers: map[string]*popSource{}, changed: make(chan struct{})}
 }
 
 // next chooses the broker for the next POP request, by round robin.
 //
-// It skips a broker whose last POP request found nothing or failed. For each skipped broker, it starts a goroutine that
-// waits for new messages there, unless one is already running. That goroutine makes the broker available to next again
-// (see popSources.watch). Canceling ctx stops these goroutines.
+// It skips each broker whose last POP request found nothing or failed. It makes sure that a goroutine waits for new
+// messages at such a broker (see popSources.watch). Canceling ctx stops these goroutines.
 //
 // If all brokers are skipped, next returns nil and a channel. The caller should wait until that channel is closed, and
 // then call next again.
@@ -91,8 +86,8 @@ func (s *popSources) next(ctx context.Context, r *route.Route) (*popTurn, <-chan
 			ready = append(ready, name)
 		case !b.watched && ctx.Err() == nil:
 			b.watched = true
-			misses, attempt := b.misses, b.failedAttemptID
-			s.watchers.Go(func() { s.watch(ctx, name, misses, attempt) })
+			misses, attemptID := b.misses, b.failedAttemptID
+			s.watchers.Go(func() { s.watch(ctx, name, misses, attemptID) })
 		}
 	}
 	if len(ready) == 0 {
@@ -108,9 +103,9 @@ func (s *popSources) next(ctx context.Context, r *route.Route) (*popTurn, <-chan
 // watch waits for new messages at a broker whose last POP request found nothing or failed. The consumer sends no POP
 // requests to that broker in the meantime. It resumes them after any response from the broker, even a response that
 // reports no messages.
-func (s *popSources) watch(ctx context.Context, broker string, misses int, attempt string) {
+func (s *popSources) watch(ctx context.Context, broker string, misses int, attemptID string) {
 	began := time.Now()
-	found := s.await(ctx, broker, attempt)
+	found := s.await(ctx, broker, attemptID)
 	// Pause to prevent a busy loop. A broker can answer every NOTIFICATION request with "there are messages" although
 	// POP requests get none, for example because too many messages are unacknowledged.
 	//
@@ -179,11 +174,11 @@ func (s *popSources) close() {
 	s.watchers.Wait()
 }
 
-// unlessClosed calls f if the consumer is still open. SimpleConsumer.Close then waits for f before it closes the
-// session. Use it for a call such as session.refreshSoon, which must not run during or after session.close.
+// ifOpen calls f if the consumer is still open, and makes SimpleConsumer.Close wait for f before it closes the session.
+// Use it for a call such as session.refreshSoon, which must not run during or after session.close.
 //
 // ctx must be the context that Close cancels. f runs with s.mu held, so it must not block.
-func (s *popSources) unlessClosed(ctx context.Context, f func()) {
+func (s *popSources) ifOpen(ctx context.Context, f func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ctx.Err() == nil {

@@ -173,20 +173,22 @@ func (p *Producer) closedError(m *Message) *Error {
 //
 // After some errors the message may be stored nevertheless, see [Error.MaybeStored] and [ErrNotDurable].
 //
-// If the message has a ShardingKey, the key determines the queue. Send then never tries another broker, and follows the
-// retry rules of [Producer.SendTo].
+// If the message's ShardingKey or the [SelectQueue] function selects a queue, Send never tries another broker. It then
+// follows the retry rules of [Producer.SendTo].
 //
 // # Topics with deduplication
 //
 // A topic may have a deduplication window: a period in which brokers recognize a repeated message and store it only
-// once, see [SendResult.Duplicate]. Only the broker group that has stored a message can recognize its duplicate, so all
-// attempts go to the same broker group. The first of these rules that applies selects it:
-//  1. If a ShardingKey or the [SelectQueue] function selects a queue, Send uses the broker group of that queue.
+// once, see [SendResult.Duplicate].
+//
+// Only the broker group that has stored a message can recognize its duplicate, so all attempts go to the same broker
+// group. While that group does not respond or has no master, Send keeps trying until [SendTimeout] has passed. Setting
+// [SendRetries] to 0 turns this off.
+//
+// Send chooses the broker group by the first rule that applies:
+//  1. If a ShardingKey or the SelectQueue function selects a queue, Send uses the broker group of that queue.
 //  2. If the topic deduplicates by key and the message has keys, the keys determine the broker group.
 //  3. Otherwise the message id determines the broker group.
-//
-// While that broker group does not respond or has no master, Send keeps trying until [SendTimeout] has passed. Setting
-// [SendRetries] to 0 turns this off.
 //
 // Each call of Send gives the message a new id. So if the application itself calls Send again for a message, brokers
 // recognize the duplicate only if the topic deduplicates by message key.
@@ -304,7 +306,7 @@ func (c *producerConfig) selectsQueue(m *Message) bool {
 
 // selectQueue returns the queue for m. It returns the zero Queue if m may go to any queue.
 func (p *Producer) selectQueue(m *Message, r *route.Route) (Queue, *Error) {
-	writable := p.recent.add(r, r.Write, time.Now())
+	writable := p.recent.extend(r, r.Write, time.Now())
 	if p.cfg.selectQueue == nil {
 		return queueOf(queueByKey(m.ShardingKey, writable)), nil
 	}
@@ -361,7 +363,7 @@ func (p *Producer) sendToQueue(
 	// Retry only if the broker is likely to come back. That is so if a cached route still lists it, or if it has
 	// disappeared less than one route refresh interval ago.
 	_, known := p.s.broker(q)
-	recent := p.recent.add(r, r.Write, time.Now())
+	recent := p.recent.extend(r, r.Write, time.Now())
 	known = known || slices.Contains(recent, q.wire())
 	for {
 		res, err := p.sendOnce(ctx, deadline, o, r, q)
@@ -502,15 +504,15 @@ func (p *Producer) updatedRoute(r *route.Route) *route.Route {
 
 // sendOnce makes one attempt to send the encoded message o to the queue q.
 //
-// SendAsync may already have begun that attempt (o.first). If it has sent the request, sendOnce does not send it again,
-// but continues with the response or the error that SendAsync got.
+// SendAsync may already have begun that attempt (o.firstAttempt). If it has sent the request, sendOnce does not send it
+// again, but continues with the response or the error that SendAsync got.
 func (p *Producer) sendOnce(
 	ctx context.Context, deadline time.Time, o *outgoing, r *route.Route, q Queue,
 ) (SendResult, *Error) {
 	var t trip
-	if o.first != nil {
-		t = o.first.trip
-		o.first = nil
+	if o.firstAttempt != nil {
+		t = o.firstAttempt.trip
+		o.firstAttempt = nil
 	}
 	var failed *Error
 	if t.conn == nil {

@@ -10,8 +10,14 @@ import (
 	"time"
 )
 
-// SendAsync sends a message like [Producer.Send], but does not wait for the result. The caller must not change the body
-// before the callback is called. Messages that are in flight at the same time may be stored in any order.
+// SendAsync sends a message like [Producer.Send], but does not wait for the result. The result goes to a callback, the
+// function done. The caller must not change the body before the callback is called. Messages that are in flight at the
+// same time may be stored in any order.
+//
+// SendAsync blocks while [MaxInFlight] messages have no result yet. With [Linger], it may also wait for the topic's
+// route, if a sharding key or the [SelectQueue] function chooses the queue.
+//
+// # The callback
 //
 // SendAsync calls the callback exactly once, on another goroutine. If the callback is nil, the result is ignored.
 // Callbacks may run concurrently, and one that blocks does not delay the others. A callback must not call Flush or
@@ -20,12 +26,13 @@ import (
 // If ctx ends before the message has a result, the callback receives the error of ctx. So if the send must outlive a
 // request to a web server, wrap the context of that request with [context.WithoutCancel].
 //
-// SendAsync blocks while [MaxInFlight] messages have no result yet. With [Linger], it may also wait for the topic's
-// route, if a sharding key or the [SelectQueue] function chooses the queue.
+// # Messages that are sent together
 //
 // If several messages are waiting for the same broker, the producer sends them in one network write. Without Linger, it
-// never delays a message to collect more. With a Goddard broker, it also combines the waiting messages of one topic
-// into a single request. Combined messages without a sharding key go to the same queue.
+// never delays a message to collect more.
+//
+// With a Goddard broker, the producer also combines the waiting messages of one topic into a single request. Combined
+// messages without a sharding key go to the same queue.
 func (p *Producer) SendAsync(ctx context.Context, m *Message, done func(SendResult, error)) {
 	ctx, m = p.cfg.tracers.sendStart(ctx, m)
 	c := asyncCalls.Get().(*asyncCall)

@@ -67,8 +67,8 @@ type pullRequest struct {
 	// largeBatchSize is the number of messages to ask for while the queue has a backlog, so that the consumer catches
 	// up in fewer round trips. After each pull, sizeNextPull computes it from the size of the backlog.
 	//
-	// With little or no backlog, the number can be below the default of 32, and the pull then asks for 32. If the
-	// application has set PullBatch(n), the pull always asks for n.
+	// The pull uses this number only if it is above the default of 32. If the application has set PullBatch(n), the
+	// pull always asks for n.
 	largeBatchSize int
 	// brokerID selects the master or the slave to pull from. Each pull response suggests the broker for the next
 	// pull.
@@ -99,16 +99,15 @@ func (s *session) pull(ctx context.Context, cfg *pullConfig, r *pullRequest) (*p
 	deadline := time.Now().Add(cfg.hold + pullExtraTimeout)
 	req := &remoting.Command{Code: protocol.PullMessage, Header: cfg.header(r, slave)}
 	t := trip{addr: addr}
-	// If the queue has a backlog, the response will be big. Try pullInto first, which saves an allocation by copying
-	// the response into a reused buffer. finishTrip then checks the outcome. It sends the request itself only if
-	// pullInto could not, or if a retry is needed.
-	//
-	// Without a backlog, finishTrip does all the work, because it lets several requests share one system call.
+	// If the queue has a backlog, the response will be big. pullInto saves an allocation then, by copying the response
+	// into a reused buffer. Without a backlog, leave the request to finishTrip, which lets several requests share one
+	// system call.
 	if r.largeBatchSize > cfg.batchSize {
 		var buffer *pullBuffer
 		t, buffer = s.pullInto(ctx, deadline, addr, req)
 		defer buffer.release()
 	}
+	// If pullInto has already sent the request, finishTrip only checks the outcome, and retries if necessary.
 	resp, err := s.finishTrip(ctx, deadline, t, req)
 	if err != nil {
 		return nil, s.failure(op, addr, err)

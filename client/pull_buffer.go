@@ -17,9 +17,8 @@ type pullBuffer struct{ body []byte }
 
 var pullBuffers = sync.Pool{New: func() any { return new(pullBuffer) }}
 
-// pullInto tries to send a pull request on an existing connection to addr, and waits for the response. It copies the
-// response's body into a reusable buffer, which saves an allocation. It takes the buffer only when the response
-// arrives, so a waiting pull holds no buffer. Without a response, the returned buffer is nil.
+// pullInto tries to send a pull request on an existing connection to addr, and waits for the response. The body of the
+// response is in the returned buffer, which is reused to save an allocation. Without a response, the buffer is nil.
 //
 // The result t records whether the request was sent, and holds the response or the error. pullInto never connects or
 // retries, so the caller must take these steps:
@@ -38,6 +37,7 @@ func (s *session) pullInto(ctx context.Context, deadline time.Time, addr string,
 		if t.err = err; err != nil {
 			return
 		}
+		// Take the buffer only now, so that a waiting pull holds none.
 		buffer = pullBuffers.Get().(*pullBuffer)
 		buffer.body = append(buffer.body[:0], resp.Body...)
 		head := *resp

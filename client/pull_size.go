@@ -21,17 +21,17 @@ func (r *pullRequest) sizeNextPull(a *pullResult) {
 	r.largeBatchSize = int(min(2*max(a.max-r.offset, 0), maxLargePull))
 }
 
-// pullRoom limits how far a pull may grow beyond the usual batch size while the queue has a backlog. For example, with
-// a usual batch size of 32:
+// pullRoom returns the number of messages that still fit into this queue's cache (see CachedMessages and CachedSpan),
+// or 0 if the option PullInterval is set.
+//
+// While the queue has a backlog, a pull may grow beyond the usual batch size, but only up to this number. For example,
+// with a usual batch size of 32:
 //   - If pullRoom returns 500, the next pull asks for 32 to 500 messages.
 //   - If it returns 32 or less, the next pull asks for 32 messages.
-//
-// The result is the number of messages that still fit into this queue's cache (see CachedMessages and CachedSpan). If
-// the application limits its message rate with PullInterval, the result is 0, because bigger pulls would raise the
-// rate.
 func (q *groupQueue) pullRoom() int {
 	cfg := &q.c.cfg
 	if cfg.pullInterval > 0 {
+		// The application limits its message rate with PullInterval. Bigger pulls would raise that rate.
 		return 0
 	}
 	q.mu.Lock()

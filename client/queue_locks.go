@@ -31,11 +31,10 @@ const (
 func (c *Consumer) locksQueues() bool { return c.cfg.orderly && !c.cfg.broadcast }
 
 // lockQueuesLocked asks the brokers to lock the given queues for this member. It returns the queues that are now
-// locked, and the queues whose state is unknown because the request failed. The caller must hold c.locking.
-//
-// Consumer.Close does not cancel the request. The broker may already have granted the locks, and the consumer needs the
-// response to know which queues it must unlock.
+// locked, and the queues whose state is unknown because the request failed. The caller must hold c.queueLocksMu.
 func (c *Consumer) lockQueuesLocked(queues []Queue) (locked, unknown map[Queue]bool) {
+	// Use the session's context, so that Consumer.Close does not cancel the request. The broker may already have
+	// granted the locks, and the consumer needs the response to know which queues it must unlock.
 	ctx := c.s.ctx
 	locked, unknown = map[Queue]bool{}, map[Queue]bool{}
 	var mu sync.Mutex // guards the results
@@ -64,7 +63,7 @@ func (c *Consumer) lockQueuesLocked(queues []Queue) (locked, unknown map[Queue]b
 }
 
 // unlockQueuesLocked releases the locks of queues, so that other members need not wait until the locks expire. The
-// caller must hold c.locking.
+// caller must hold c.queueLocksMu.
 func (c *Consumer) unlockQueuesLocked(queues []Queue) {
 	ctx := c.s.ctx
 	c.eachBroker(queues, func(broker string, of []protocol.MessageQueue) {
@@ -111,7 +110,7 @@ func (c *Consumer) lockLoop() {
 // renewLocks renews the locks of all queues. It returns false if a broker did not answer.
 func (c *Consumer) renewLocks(ctx context.Context) bool {
 	var queues []Queue
-	c.locking.Lock()
+	c.queueLocksMu.Lock()
 	held := c.assignedQueues()
 	for _, q := range held {
 		queues = append(queues, q.queue)
@@ -119,7 +118,7 @@ func (c *Consumer) renewLocks(ctx context.Context) bool {
 	// Read the clock before sending the request, so that the consumer never underestimates the age of a lock.
 	begin := time.Now()
 	locked, unknown := c.lockQueuesLocked(queues)
-	c.locking.Unlock()
+	c.queueLocksMu.Unlock()
 	for _, q := range held {
 		switch {
 		case locked[q.queue]:

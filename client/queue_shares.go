@@ -55,10 +55,6 @@ func (s *queueShares) gather(sends []*asyncSend) {
 
 // assignBurst moves all messages in s.burst to one queue, so that they can be sent, stored and pulled together. It then
 // empties s.burst.
-//
-// Each message already has a queue, chosen by round robin. assignBurst picks one of these queues, because their brokers
-// are known to be connected and usable. To keep the load even, it prefers the queue that is furthest below its fair
-// share of messages (see s.behind).
 func (s *queueShares) assignBurst() {
 	defer func() { s.burst = emptied(s.burst) }()
 	if len(s.burst) < 2 {
@@ -67,6 +63,9 @@ func (s *queueShares) assignBurst() {
 	if s.behind == nil {
 		s.behind = map[queueOfTopic]int{}
 	}
+	// Each message already has a queue, chosen by round robin. Pick one of these queues, because their brokers are
+	// known to be connected and usable. To keep the load even, prefer the queue that is furthest below its fair share
+	// of messages.
 	var chosen *asyncSend
 	most := 0
 	for _, a := range s.burst {

@@ -22,9 +22,11 @@ import (
 )
 
 // Reader reads the queues of one topic, starting at any position. It returns the messages of each queue in order. A
-// Reader does not join a consumer group, so every Reader of a queue receives all messages of that queue. Its methods
-// may be called concurrently. Concurrent calls of Poll receive different messages. A Reader corresponds to RocketMQ's
-// DefaultLitePullConsumer, used with its methods assign and seek.
+// Reader does not join a consumer group, so every Reader of a queue receives all messages of that queue.
+//
+// A Reader's methods may be called concurrently. Concurrent calls of Poll receive different messages.
+//
+// A Reader corresponds to RocketMQ's DefaultLitePullConsumer, used with its methods assign and seek.
 type Reader struct {
 	cfg          readerConfig
 	topic        string
@@ -261,17 +263,8 @@ func (r *Reader) addLocked(placed []*readQueue) {
 	}
 }
 
-// followRoute starts to read each queue that appears in the topic's route after reading has begun. It runs until the
-// reader is closed.
-//
-// A queue may receive messages before the reader sees it in the route, and the start position Latest would skip them.
-// So with Latest, the reader reads such a queue from the time when reading began, minus one hour (maxClockSkew). The
-// extra hour is needed if the broker's clock is behind. Start.ofLaterQueues describes the other start positions.
-//
-// As a side effect, the reader may return messages from before reading began:
-//  1. At 9:30, a broker stores a message and then goes down. Its queues leave the route.
-//  2. At 10:00, reading begins at Latest.
-//  3. At 10:30, the broker is back. The reader reads its queues from 9:00, and returns the message of 9:30.
+// followRoute starts to read each queue that appears in the topic's route after reading has begun. Start.ofLaterQueues
+// chooses the position at which such a queue is read. followRoute runs until the reader is closed.
 func (r *Reader) followRoute() {
 	start := r.cfg.pull.start.ofLaterQueues(time.Now())
 	for {
@@ -314,10 +307,9 @@ func (r *Reader) followRoute() {
 // If a queue cannot be read, or a message cannot be decompressed ([ErrUnreadable]), Poll returns an error. Reading
 // continues, so a later call may succeed.
 //
-// If ctx ends while Poll waits for messages, Poll returns no messages, and the first of these that applies:
-//   - The error of a queue that currently cannot be read.
-//   - A nil error, if the deadline of ctx has passed.
-//   - The error of ctx, if ctx was canceled.
+// If ctx ends while Poll waits for messages, Poll returns no messages. Its error then depends on the situation:
+//   - If a queue currently cannot be read, Poll returns the error of that queue.
+//   - Otherwise, the error is nil if the deadline of ctx has passed, and the error of ctx if ctx was canceled.
 //
 // If ctx had already ended before the call, Poll always returns the error of ctx.
 func (r *Reader) Poll(ctx context.Context) ([]*Received, error) {

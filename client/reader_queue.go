@@ -13,10 +13,6 @@ import (
 
 // readQueue reads one queue for a Reader. Its goroutine pulls messages and waits until Poll has accepted them before it
 // pulls again.
-//
-// Seek, Pause and Assign can stop that goroutine, and Poll must then discard the messages that it has already pulled.
-// To recognize them, the queue counts the stops in the field epoch. A goroutine marks its messages with the epoch at
-// which it started, and Poll accepts only messages of the current epoch.
 type readQueue struct {
 	r     *Reader
 	queue Queue
@@ -25,10 +21,13 @@ type readQueue struct {
 	// The fields below are guarded by the reader's mu.
 	position int64 // offset after the last message returned by Poll
 	paused   bool
-	epoch    int
-	ended    bool
-	failure  error              // error of the last pull, nil if it succeeded
-	stop     context.CancelFunc // cancels the goroutine
+	// epoch grows by 1 whenever the queue's goroutine is stopped, for example by Seek, Pause or Assign. This lets Poll
+	// discard the messages that a stopped goroutine has pulled. Each goroutine marks its messages with the epoch at
+	// which it started, and Poll accepts only messages of the current epoch.
+	epoch   int
+	ended   bool
+	failure error              // error of the last pull, nil if it succeeded
+	stop    context.CancelFunc // cancels the goroutine
 }
 
 // stopLocked stops the goroutine that pulls from this queue. Messages that it has pulled, but that Poll has not
@@ -179,14 +178,8 @@ func (q *readQueue) waitWhileRemoved(ctx context.Context, epoch int) (waited boo
 	return waited
 }
 
-// deliverAll decompresses pulled messages and passes them to Poll. It returns false if ctx is canceled. If a body
-// cannot be decompressed, Poll gets an error in place of that message.
-//
-// deliverAll may spread the messages over several calls of Poll. It leaves a message for the next call in two cases:
-//   - The current call already has 32 messages. If the application has set the option PullBatch, there is no such
-//     limit: one call may get all messages of a pull.
-//   - The message is compressed, and its decompressed body would bring the total size of the current call's bodies
-//     above MaxMessageBytes.
+// deliverAll decompresses pulled messages and passes them to one or more calls of Poll. It returns false if ctx is
+// canceled. If a body cannot be decompressed, Poll gets an error in place of that message.
 func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	limit, bytes := q.r.cfg.pull.maxBody, 0
 	pulled, most := d.msgs, q.r.cfg.pull.batchSize
@@ -200,6 +193,11 @@ func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	for _, m := range pulled {
 		packed := m.packed != nil
 		u, err := m.unpacked(limit)
+		// Pass the messages collected so far to Poll, and leave m for the next call of Poll, in three cases:
+		//   - m cannot be decompressed.
+		//   - This call already has the maximum number of messages, 32 by default.
+		//   - m is compressed, and its decompressed body would bring the total size of this call's bodies above
+		//     MaxMessageBytes.
 		if (err != nil || len(part.msgs) == most || packed && bytes+len(u.Body) > limit) && len(part.msgs) > 0 {
 			part.next = m.Offset
 			if !q.deliver(ctx, part) {

@@ -81,8 +81,8 @@ func (c *Consumer) rebalance(ctx context.Context) bool {
 // rebalanceTopic determines which queues of a topic belong to this member, and starts or stops consuming queues
 // accordingly. changed reports whether it has added or dropped any.
 //
-// If complete is false, the caller must repeat the rebalance later. For example, the topic's route or the list of the
-// group's members was unavailable. The member keeps its queues in that case.
+// If complete is false, the caller must repeat the rebalance later. This happens, for example, if the topic's route or
+// the list of the group's members is unavailable. Without that information, the member keeps its current queues.
 func (c *Consumer) rebalanceTopic(ctx context.Context, topic string) (complete, changed bool) {
 	log := c.s.cfg.logger.With("topic", topic, "group", c.cfg.group)
 	r, err := c.s.routes.Get(ctx, topic)
@@ -95,7 +95,7 @@ func (c *Consumer) rebalanceTopic(ctx context.Context, topic string) (complete, 
 			c.s.refreshSoon(topic) // another broker may be the master now
 		}
 	}()
-	readable := c.recent.add(r, r.Read, time.Now())
+	readable := c.recent.extend(r, r.Read, time.Now())
 	share, members := queuesOf(readable), []string(nil)
 	switch {
 	case c.cfg.broadcast:
@@ -197,10 +197,6 @@ func (c *Consumer) groupMembers(ctx context.Context, r *route.Route) ([]string, 
 
 // acceptMembers reports whether a rebalance may use a broker's list of the group's members, and stores the list if so.
 // conn is the connection to that broker.
-//
-// It refuses a list that has lost members just after a reconnect. The broker may have restarted, and then lists a
-// member only after that member's next heartbeat. The missing members are still consuming. If this member took over
-// their queues, messages would be delivered twice.
 func (c *Consumer) acceptMembers(members []string, conn *remoting.Conn) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -208,6 +204,8 @@ func (c *Consumer) acceptMembers(members []string, conn *remoting.Conn) bool {
 	if c.members.firstListAt.IsZero() {
 		c.members.firstListAt = now
 	}
+	// A broker that has just restarted can omit members that are still consuming. Refuse such a list. If this member
+	// took over their queues, messages would be delivered twice.
 	if conn != nil && c.members.mayBeIncomplete(members, conn.Opened(), now) {
 		return false
 	}
@@ -238,8 +236,8 @@ func (l memberList) mayBeIncomplete(newIDs []string, connectedAt, now time.Time)
 // assignQueues drops and adds queues of a topic, so that this member consumes exactly the queues in share. complete is
 // false if a queue could not be added. changed reports whether any queue was dropped or added.
 //
-// mayHavePreviousOwner delays the first pull from each added queue, so that the member that had the queue can store its
-// progress. An orderly consumer needs no delay, because it waits for the queue's lock instead.
+// If mayHavePreviousOwner is true, another member may have consumed the added queues until now. The first pull from
+// these queues may then be delayed, so that the other member can store its progress.
 func (c *Consumer) assignQueues(ctx context.Context, topic string, share []Queue, mayHavePreviousOwner bool) (complete, changed bool) {
 	var removed []*groupQueue
 	for _, q := range c.assignedQueues() {
@@ -261,6 +259,7 @@ func (c *Consumer) assignQueues(ctx context.Context, topic string, share []Queue
 	}
 	subscription := c.subscriptions[topic]
 	c.mu.Unlock()
+	// An orderly consumer needs no delay for a previous owner, because it waits for the queue's lock instead.
 	added := c.addQueues(ctx, missing, subscription, mayHavePreviousOwner && !c.cfg.orderly)
 	return added == len(missing), len(removed)+added > 0
 }
@@ -273,8 +272,8 @@ func (c *Consumer) addQueues(ctx context.Context, queues []Queue, subscription *
 	}
 	var lockedAt time.Time
 	if c.locksQueues() {
-		c.locking.Lock()
-		defer c.locking.Unlock()
+		c.queueLocksMu.Lock()
+		defer c.queueLocksMu.Unlock()
 		lockedAt = time.Now()
 		locked, _ := c.lockQueuesLocked(queues)
 		queues = slices.DeleteFunc(slices.Clone(queues), func(q Queue) bool { return !locked[q] })
@@ -306,8 +305,8 @@ func (c *Consumer) handOver(q *groupQueue) {
 			"broker", q.queue.Broker, "queue", q.queue.ID, "group", c.cfg.group, "err", err)
 	}
 	if locked := q.freezeAndCancel(); c.locksQueues() {
-		c.locking.Lock()
-		defer c.locking.Unlock()
+		c.queueLocksMu.Lock()
+		defer c.queueLocksMu.Unlock()
 		if locked {
 			c.unlockQueuesLocked([]Queue{q.queue})
 		}
@@ -362,13 +361,8 @@ func (c *Consumer) addQueue(
 }
 
 // groupStart returns the offset at which this member starts to consume q. That is the group's stored offset, if there
-// is one, and found is then true.
-//
-// Otherwise the option StartAt decides, with two exceptions:
-//   - A queue of the retry topic is read from its first message.
-//   - If q appeared after the consumer started, the consumer must not skip the messages that q has received since then.
-//     So for such a queue, Latest becomes a time before the consumer started, and AtOffset becomes Beginning (see
-//     Start.ofLaterQueues).
+// is one, and found is then true. Otherwise the option StartAt decides, except that a queue of the retry topic is read
+// from its first message.
 func (c *Consumer) groupStart(ctx context.Context, q Queue) (offset int64, found bool, err error) {
 	offset, found, err = c.progress.load(ctx, q)
 	if err != nil || found {
@@ -379,6 +373,7 @@ func (c *Consumer) groupStart(ctx context.Context, q Queue) (offset int64, found
 	case protocol.IsRetryTopic(q.Topic):
 		start = Beginning()
 	case !c.queuesAtStart[q]:
+		// q has appeared after the consumer started. Do not skip the messages that q has received since then.
 		start = start.ofLaterQueues(c.startedAt)
 	}
 	if start.kind == startBeginning {

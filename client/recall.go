@@ -15,9 +15,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/trace"
 )
 
-// Recall cancels a message that was delayed with [After] or [At] and has not been delivered yet. Pass the
-// [SendResult.RecallHandle] of the message. The handle may be stored and used by another process. If the message has
-// already been delivered, the error has the code [CodeIllegalOperation].
+// Recall cancels the delivery of a message that was delayed with [After] or [At]. If the message has already been
+// delivered, the error has the code [CodeIllegalOperation].
+//
+// Pass the [SendResult.RecallHandle] of the message. The handle may be stored and used by another process.
 //
 // The brokers need the setting recallMessageEnable=true, which RocketMQ has since version 5.4.
 func (p *Producer) Recall(ctx context.Context, handle string) error {

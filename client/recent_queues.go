@@ -43,10 +43,11 @@ func newRecentQueues(keep time.Duration) *recentQueues {
 	return &recentQueues{keep: keep, topics: map[string]*topicQueues{}}
 }
 
-// add returns the queues of a topic that the client should use now, in sorted order. These are the given queues, which
-// come from the route r, plus the queues of brokers that have recently disappeared from the route. add also remembers
-// the result for later calls. The caller must not change it.
-func (c *recentQueues) add(r *route.Route, queues []protocol.MessageQueue, now time.Time) []protocol.MessageQueue {
+// extend returns the queues of a topic that the client should use now, in sorted order. These are the given queues,
+// which come from the route r, plus the queues of brokers that have recently disappeared from the route.
+//
+// The result is remembered for later calls, so the caller must not change it.
+func (c *recentQueues) extend(r *route.Route, queues []protocol.MessageQueue, now time.Time) []protocol.MessageQueue {
 	expired := func(lostAt time.Time) bool { return now.Sub(lostAt) >= c.keep }
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -56,9 +57,8 @@ func (c *recentQueues) add(r *route.Route, queues []protocol.MessageQueue, now t
 	}
 	t := &topicQueues{route: r, all: queues, lost: map[string]time.Time{}}
 	c.topics[r.Topic] = t
-	// The code below keeps the queues of brokers that were in the previous route but are missing from the new one. Skip
-	// it if the previous route belonged to the template topic (TBW102 by default), which a producer uses until its own
-	// topic is auto-created.
+	// Until its topic is auto-created, a producer uses the route of the template topic (TBW102 by default). Do not keep
+	// the queues of such a route.
 	//
 	// For example, the template is on brokers A and B, but the topic is created only on A. Keeping B's queues would
 	// send messages to a broker that never had the topic.

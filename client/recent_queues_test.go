@@ -51,7 +51,7 @@ func TestRecentQueues(t *testing.T) {
 					}
 				}
 				var got []string
-				for _, q := range c.add(r, r.Write, start.Add(after)) {
+				for _, q := range c.extend(r, r.Write, start.Add(after)) {
 					got = append(got, fmt.Sprint(q.BrokerName, ":", q.QueueID))
 				}
 				if text := strings.Join(got, " "); text != step[1] {

@@ -21,10 +21,9 @@ func newRoundRobin() *roundRobin { return &roundRobin{counts: map[string]uint32{
 
 // next chooses one of the given queues by round robin. The list must not be empty.
 //
-// The preferences narrow the choice to certain brokers, and are tried in order. For example, a producer passes "healthy
-// and not tried yet", and then "not tried yet". If any broker meets the first preference, next chooses among the queues
-// of those brokers. If none does, next tries the second preference. If no broker meets any preference, next chooses
-// among all queues.
+// The preferences narrow the choice to certain brokers. For example, a producer passes "healthy and not tried yet", and
+// then "not tried yet". next uses the first preference that at least one broker meets, and chooses among the queues of
+// the brokers that meet it. If there is no such preference, it chooses among all queues.
 func (r *roundRobin) next(topic string, queues []protocol.MessageQueue, preferences ...func(broker string) bool) protocol.MessageQueue {
 	n := r.count(topic)
 	q := queues[n%uint32(len(queues))]

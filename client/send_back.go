@@ -52,6 +52,9 @@ func (c *Consumer) sendBack(m *Received, cause error) error {
 			Offset: m.physicalOffset, Group: c.cfg.group, DelayLevel: int32(level),
 			OriginMessageID: m.ID, OriginTopic: m.Topic, MaxReconsumeTimes: c.maxRetries(), FailureReason: reason,
 		})))
+	// A RocketMQ broker without a connected slave returns an error, but has stored the retry. The consumer must not
+	// send a copy of its own then. Otherwise each failure of the handler would double the message: 2 copies, then 4,
+	// then 8.
 	if err == nil || onlyLacksSlave(err) {
 		return nil
 	}
@@ -63,16 +66,12 @@ func (c *Consumer) sendBack(m *Received, cause error) error {
 
 // onlyLacksSlave reports whether err only says that a RocketMQ broker has no connected slave. err is the error of a
 // request to deliver a failed message again (CONSUMER_SEND_MSG_BACK).
-//
-// Such a broker has stored the retry despite the error, so the consumer must not send a copy of its own. Otherwise each
-// failure of the handler would double the message: 2 copies, then 4, then 8.
 func onlyLacksSlave(err error) bool {
 	return wrap("", "", err).Remark == protocol.ResponseName(protocol.SlaveNotAvailable)
 }
 
-// findRetryQueue makes sure that the consumer soon sees the retry queue at the given broker, which has just accepted a
-// failed message. If the cached route of the retry topic has no queue at that broker, findRetryQueue refreshes the
-// route in the background.
+// findRetryQueue is called after the given broker has accepted a failed message for a retry. If the cached route of the
+// retry topic has no queue at that broker, findRetryQueue refreshes the route in the background.
 //
 // The queue can be missing in a new consumer group: the consumer may fetch the route before the broker has registered
 // the retry topic with the name servers. Without findRetryQueue, the first retries would have to wait for the next

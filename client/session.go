@@ -220,19 +220,17 @@ func (s *session) routeError(op string, err error) *Error {
 	return s.failure(op, "", err)
 }
 
-// suspectAfter is how long a request must wait without a response before its connection may be treated as broken. If a
-// request times out after at least this long, and no data at all has arrived since it was sent, the client stops using
-// the connection. A timeout after a shorter wait proves nothing, because it can happen on a healthy connection too.
+// suspectAfter is how long a request must wait without a response before its connection may be treated as broken. A
+// timeout after a shorter wait can happen on a healthy connection too.
+//
+// If a request times out after at least this long, and no data at all has arrived since it was sent, the client stops
+// using the connection.
 const suspectAfter = 100 * time.Millisecond
 
 // roundTrip sends a request and returns the response, whatever its code. It blocks until the response arrives, ctx ends
 // or the deadline passes. The zero time is no deadline.
 //
-// If the server is shutting down (GO_AWAY), the request is repeated once on a new connection, because another process
-// may have taken over the address.
-//
-// If a call times out and the connection has received nothing in that time, the server may be gone. Later calls then
-// use a new connection. Calls that already wait on the old one can still finish.
+// It repeats the request once if the connection could not send it, or if the server is shutting down (GO_AWAY).
 func (s *session) roundTrip(ctx context.Context, deadline time.Time, addr string, req *remoting.Command) (*remoting.Command, error) {
 	return s.finishTrip(ctx, deadline, trip{addr: addr}, req)
 }
@@ -248,13 +246,8 @@ type trip struct {
 	err      error
 }
 
-// finishTrip sends req and returns the response, as session.roundTrip describes. If t.conn is set, the caller has
-// already sent req, and finishTrip continues with the response or the error in t.
-//
-// finishTrip also reacts to the outcome:
-//   - If the request could not be sent, or the response is GO_AWAY, it repeats the request once.
-//   - If the request has timed out on a silent connection, it stops using that connection for new requests.
-//   - If the broker has forwarded the request to its master, it triggers a route refresh.
+// finishTrip works like session.roundTrip, but can continue a round trip that the caller has begun. If t.conn is set,
+// the caller has already sent req, and finishTrip continues with the response or the error in t.
 func (s *session) finishTrip(ctx context.Context, deadline time.Time, t trip, req *remoting.Command) (*remoting.Command, error) {
 	for again := true; ; again, t.conn = false, nil {
 		if t.conn == nil {
@@ -268,10 +261,14 @@ func (s *session) finishTrip(ctx context.Context, deadline time.Time, t trip, re
 			continue // nothing was sent, for example because the connection has just closed, so a retry is safe
 		}
 		if again && t.err == nil && t.resp.Code == protocol.GoAway {
+			// The server is shutting down. Repeat the request on a new connection, because another process may have
+			// taken over the address.
 			s.conns.Retire(t.addr, t.conn)
 			continue
 		}
 		if errors.Is(t.err, context.DeadlineExceeded) && time.Since(t.begin) >= suspectAfter && t.conn.Received() == t.received {
+			// The request has timed out, and the connection has received nothing in that time. The server may be gone,
+			// so later requests use a new connection. Requests that already wait on the old one can still finish.
 			t.conn.DiscardUnsentOnClose()
 			s.conns.Retire(t.addr, t.conn)
 		}
@@ -420,9 +417,6 @@ func (s *session) checkSilentConn(silent *remoting.Conn) {
 			//   - A producer assumes at once that it does.
 			//   - A consumer or reader sends a heartbeat, and assumes a hang only if that gets no response. Silence
 			//     alone proves nothing, because a healthy broker also sends nothing while pulls wait for messages.
-			//
-			// If the broker hangs and is no longer a master, close the connection, so that the waiting requests can go
-			// to the new master. If it is still the master, keep the connection, because no other broker can take them.
 			if !s.names.Has(addr) && (s.roles.producer != "" || !s.responds(conn)) {
 				s.closeUnlessMaster(addr, conn, received)
 			}
@@ -441,11 +435,11 @@ func (s *session) checkSilentConn(silent *remoting.Conn) {
 // leaveFormerMasters moves the client's requests from a former master to the new one. It runs until the session is
 // closed.
 //
-// A former master forwards requests to the new master, so they succeed, and no error makes the client refresh its
-// routes. But if the master was replaced for being slow, it delays every request that it forwards.
+// A former master forwards requests to the new master, and marks its responses as forwarded. When such a response
+// arrives, leaveFormerMasters refreshes the routes that still list that broker as master.
 //
-// The former master therefore marks its responses as forwarded. When such a response arrives, this method refreshes the
-// routes that still list that broker as master.
+// Forwarded requests succeed, so no error would trigger this refresh. But a master that was replaced for being slow
+// delays every request that it forwards.
 func (s *session) leaveFormerMasters() {
 	for {
 		select {
@@ -479,6 +473,7 @@ func (s *session) closeUnlessMaster(addr string, conn *remoting.Conn, receivedBe
 	noticed := time.Now()
 	s.refreshRoutesOf(addr)
 	if hasMaster(s.routes.Brokers(), addr) {
+		// The broker is still a master. Keep the connection, because no other broker can take the waiting requests.
 		return
 	}
 	// The broker is no longer a master, but it may still be working on a request that was sent a moment ago. So wait

@@ -19,8 +19,10 @@ import (
 
 // SimpleConsumer receives the messages of one topic for a consumer group, and acknowledges them one by one. The members
 // of the group own no queues. So a slow message does not delay other messages, and a group can have more members than
-// the topic has queues. The methods may be called concurrently. A SimpleConsumer requires Goddard or RocketMQ 5,
-// because it uses POP consumption, like RocketMQ's class of the same name.
+// the topic has queues. The methods may be called concurrently.
+//
+// A SimpleConsumer uses POP consumption, like RocketMQ's class of the same name. It therefore requires Goddard or
+// RocketMQ 5.
 //
 // The number of attempts before a message becomes a dead letter is a setting of the group, stored at the brokers.
 //
@@ -74,13 +76,15 @@ func (c *SimpleConsumer) Close() error {
 	return nil
 }
 
-// Receive blocks until messages are available or ctx ends. It returns between 1 and n messages, but never more than
-// 32. These messages are hidden from the other members of the group for the given invisible time. After that time, the
-// messages that were not acknowledged with [SimpleConsumer.Ack] are delivered again.
+// Receive blocks until messages are available or ctx ends. It returns between 1 and n messages, but never more than 32.
+// The option [PullBatch] can lower that limit.
+//
+// The messages are hidden from the other members of the group for the given invisible time. After that time, those that
+// were not acknowledged with [SimpleConsumer.Ack] are delivered again. If ctx ends while a broker's response is on its
+// way, the messages in that response are also delivered again after the invisible time.
 //
 // Receive waits for brokers that are down or busy. It returns an error if the topic does not exist or if a broker
-// refuses the group. After an error, Receive can be called again. If ctx ends while a response is on its way, the
-// messages in that response are delivered again after the invisible time.
+// refuses the group. After an error, Receive can be called again.
 func (c *SimpleConsumer) Receive(ctx context.Context, n int, invisible time.Duration) ([]*Received, error) {
 	op := "receive from topic " + c.topic
 	if err := errors.Join(between("number of messages", n, 1, 1<<30), checkInvisible(invisible, time.Millisecond)); err != nil {

@@ -57,22 +57,21 @@ func Committed() Start { return Start{kind: startCommitted} }
 //  3. The client reads the queue from 9:00, one hour before its start, and so receives the message.
 const maxClockSkew = time.Hour
 
-// ofLaterQueues returns the start position for a queue that joins the route after the client has started, at startedAt.
-// s is the position that the application has configured.
+// ofLaterQueues returns the start position for a queue that appears in the route while the client is running. s is the
+// position that the application has configured, and startedAt is the time when the client started.
 //
-// The client must get all messages that such a queue has received since startedAt. The result depends on s:
-//   - Latest would skip these messages, so it becomes the time startedAt. maxClockSkew is subtracted, in case the
-//     broker's clock is behind.
-//   - AtOffset(n) would skip the first n messages of a new queue, so it becomes Beginning.
-//   - Any other position stays as it is.
-//
-// Latest does not simply become Beginning, because the queue may not be new. It may have been missing from the route
-// while its broker was down. Beginning would then deliver all its old messages.
+// Such a queue may receive messages before the client notices it. Latest and AtOffset could skip these messages, so
+// they are replaced by an earlier position. Any other position stays as it is.
 func (s Start) ofLaterQueues(startedAt time.Time) Start {
 	switch s.kind {
 	case startLatest:
+		// Go back to the start of the client, and further in case the broker's clock is behind.
+		//
+		// Beginning would go back too far. The queue may be an old one that was missing from the route while its broker
+		// was down, and the client would then get all its old messages.
 		return AtTime(startedAt.Add(-maxClockSkew))
 	case startOffset:
+		// AtOffset(n) would skip the first n messages of a new queue.
 		return Beginning()
 	}
 	return s

@@ -28,9 +28,11 @@ func (o traceOption) applyProducer(c *producerConfig) { c.traceTopic = string(o)
 func (o traceOption) applyConsumer(c *consumerConfig) { c.traceTopic = string(o) }
 
 // Trace makes the client record an event in a trace topic for every message that it sends or handles. Tools such as
-// 'goddard message trace' read these events. An empty topic name selects RMQ_SYS_TRACE_TOPIC, which brokers create if
-// they have the setting traceTopicEnable=true. By default, no trace is recorded. The option corresponds to
-// enableMsgTrace and customizedTraceTopic in RocketMQ's Java client.
+// 'goddard message trace' read these events. By default, no trace is recorded. The option corresponds to enableMsgTrace
+// and customizedTraceTopic in RocketMQ's Java client.
+//
+// An empty topic name selects RMQ_SYS_TRACE_TOPIC. Brokers create that topic if they have the setting
+// traceTopicEnable=true.
 //
 // Trace events are sent in the background, so sends and handlers never wait for them. Events that cannot be sent in
 // time are dropped, and their number is logged.

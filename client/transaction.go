@@ -26,7 +26,17 @@ var ErrUndecided = errors.New("outcome unknown")
 //  3. If the callback returns nil, the message is delivered. If it returns an error other than [ErrUndecided], the
 //     message is never delivered, and SendInTransaction returns an error that wraps the callback's error.
 //
+// # When the callback is not called
+//
+// SendInTransaction returns an error without calling the callback in these cases:
+//   - The message cannot be stored, or is not stored durably.
+//   - The topic's deduplication window contains a committed transaction with the same keys. The error then wraps
+//     [ErrDuplicate], and the result describes the earlier message.
+//
+// # When the outcome is unknown
+//
 // If the callback cannot find out whether its transaction was committed, it must return [ErrUndecided].
+// SendInTransaction then returns an error that wraps ErrUndecided.
 //
 // The broker does not learn the outcome in these cases:
 //   - The callback returns ErrUndecided.
@@ -36,10 +46,6 @@ var ErrUndecided = errors.New("outcome unknown")
 // The broker then asks for the outcome later, and the function set by [CheckTransaction] answers. By default, the
 // broker asks after 6 to 36 seconds (broker settings transactionTimeOut and transactionCheckInterval). In the meantime,
 // consumers may receive messages that were sent after this one.
-//
-// The callback is not called if the message cannot be stored. It is also not called if the topic's deduplication window
-// contains a committed transaction with the same keys. In that case the error wraps [ErrDuplicate], and the result
-// describes the earlier message.
 func (p *Producer) SendInTransaction(ctx context.Context, m *Message, local func(context.Context) error) (SendResult, error) {
 	ctx, m = p.cfg.tracers.sendStart(ctx, m)
 	res, err := p.sendInTransaction(ctx, m, local)
@@ -119,9 +125,6 @@ const endPause = 100 * time.Millisecond
 // endTransaction sends the outcome of a transaction to the broker that has the half message, or to the broker that has
 // taken over from it.
 //
-// A RocketMQ broker that gets two commits for a message delivers the message twice. So endTransaction repeats the
-// request only if the broker has certainly not executed it.
-//
 // If the outcome does not reach the broker in time, endTransaction logs a warning and returns nil. The broker will ask
 // for the outcome later, with a transaction check.
 func (p *Producer) endTransaction(ctx context.Context, o *outgoing, res *SendResult, outcome int32) *Error {
@@ -147,6 +150,8 @@ func (p *Producer) endTransaction(ctx context.Context, o *outgoing, res *SendRes
 		case failed == nil:
 			p.tracer.transactionEnded(o, res, outcome)
 			return nil
+		// Repeat the request only if the broker has certainly not executed it. A RocketMQ broker that gets two commits
+		// for a message delivers the message twice.
 		case failed.unavailable() && ctx.Err() == nil:
 			select {
 			case <-time.After(endPause):
@@ -156,10 +161,9 @@ func (p *Producer) endTransaction(ctx context.Context, o *outgoing, res *SendRes
 		// Give up without an error. If the broker has not stored the outcome, it will ask for it with a transaction
 		// check.
 		//
-		// IllegalOperation means that the producer has missed the deadline to commit or roll back, and must wait for
-		// that check. As in RocketMQ, a message has a deadline only if it has the property
-		// CHECK_IMMUNITY_TIME_IN_SECONDS. The time allowed is the property's value or the broker's transactionTimeOut,
-		// whichever is longer.
+		// IllegalOperation means that the commit or rollback came too late, so only that check can decide now. As in
+		// RocketMQ, there is a time limit only for a message with the property CHECK_IMMUNITY_TIME_IN_SECONDS. The
+		// limit is the property's value or the broker's transactionTimeOut, whichever is longer.
 		case failed.isNetwork(), failed.unavailable(), int32(failed.Code) == protocol.IllegalOperation:
 			p.s.cfg.logger.Warn("outcome of a transaction not confirmed by the broker, the transaction check will decide",
 				"topic", o.topic, "group", p.cfg.group, "id", res.ID, "err", failed)

@@ -44,9 +44,6 @@ const (
 
 // checks is the producer's handler for CHECK_TRANSACTION_STATE (39). With that request, a broker asks for the outcome
 // of a transaction.
-//
-// Without the option CheckTransaction, Producer.checks is nil. Producer.Close still calls checks.close, so that method
-// must accept a nil receiver.
 type checks struct {
 	cfg    *producerConfig
 	ctx    context.Context // canceled by close
@@ -89,6 +86,7 @@ func (c *checks) end(id string) {
 // close cancels the running transaction checks and waits until they have returned. It gives up after the time set by
 // the option SendTimeout.
 func (c *checks) close() {
+	// c is nil if the option CheckTransaction is not set. Producer.Close calls this method anyway.
 	if c == nil {
 		return
 	}
