@@ -47,11 +47,14 @@ type appender struct {
 	rejected     atomic.Int64 // counts the appends that were refused at once, before any write
 }
 
-// Append encodes m and assigns its offsets. It does not wait for the disk: Commit, or a background goroutine, writes
-// the message later.
+// Append encodes m and assigns its offsets. It does not wait for the disk. Call Commit afterwards to start the write.
+// Without Commit, a background goroutine writes the message 5 ms later.
 //
 // The waiter w gets the result when the message is as durable as the setting flushDiskType requires. If the message is
-// refused, w gets the error before Append returns.
+// refused, w gets the error before Append returns, so the caller must not hold a lock that w needs.
+//
+// The queue offset is final only when w.Appended reports success. If the write fails because the disk is full, the
+// message is not stored, and a later message gets its offset.
 func (a *appender) Append(m *Message, w Waiter) {
 	status, err := a.append(m, w)
 	if err == nil {

@@ -318,6 +318,7 @@ func (c *checkpointer) syncLocked(unsaved []*queue, end int64) error {
 	}
 	c.checksums.report(c.checksums.Sync())
 	if len(c.unsynced) > maxSingleSyncs {
+		// Many queues have changed. A sync of their whole file system takes one system call instead of thousands.
 		if err := c.syncFileSystems(); err != nil {
 			return fmt.Errorf("sync consume queues: %w", err)
 		}

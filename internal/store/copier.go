@@ -80,10 +80,10 @@ func (c *Copier) appendAgain(from, end int64, damagedOffsets []int64) error {
 	limit := int64(replayBytes)
 	for from < end {
 		rest := min(end, files.Start(from)+files.FileSize()) - from
-		// Read only up to the next damaged record, because that record must not be passed to AppendReplicated.
-		// AppendReplicated verifies only the checksum of the body, so it would miss damage in another field. For
-		// example, it would add a record with a damaged queue id to the wrong queue. The store would also compute new
-		// checksums from the damaged bytes, so that no later check could find the damage.
+		// Stop before the next damaged record. AppendReplicated verifies only the checksum of the body, so it would
+		// accept a record with damage in another field. That could do harm in two ways:
+		//   - A record with a damaged queue id, for example, would be added to the wrong queue.
+		//   - The store would compute new checksums from the damaged bytes, so no later check could find the damage.
 		if i, _ := slices.BinarySearch(damagedOffsets, from); i < len(damagedOffsets) {
 			rest = min(rest, damagedOffsets[i]-from)
 		}
@@ -116,21 +116,16 @@ func (c *Copier) appendAgain(from, end int64, damagedOffsets []int64) error {
 	return nil
 }
 
-// AppendReplicated appends a piece of the master's log, which starts at the given physical offset, to the local log. It
-// appends only complete records, and returns their total size. If the piece ends with an incomplete record, the caller
-// passes those bytes again in the next call, together with the bytes that follow.
+// AppendReplicated appends a piece of the master's log to the local log. offset is the physical offset of the piece,
+// and must be the end of the local log (Store.LogEnd). If the local log is empty, offset may also be the beginning of a
+// later log file.
 //
-// The piece must start at the end of the local log (Store.LogEnd). There is one exception: if the local log is empty,
-// the piece may start at the beginning of a later log file. This lets a new follower copy from a master that has
-// already removed its oldest files.
+// AppendReplicated appends only complete records, and returns the number of bytes that it has appended, even after an
+// error. If the piece ends with an incomplete record, the caller passes those bytes again in the next call, together
+// with the bytes that follow.
 //
 // AppendReplicated returns when the records are written. With SYNC_FLUSH, it also waits until they are synced. If
 // commitlog.Release.Wait is set, consumers see the records only later, when enough replicas have them.
-//
-// If an error occurs, the returned size is the number of bytes that were appended before the error.
-//
-// On a follower, Topics.TopicExists must return true even for a topic that is not known yet, because messages may
-// arrive before the settings of their topic. Otherwise AppendReplicated would create no queue for these messages.
 func (c *Copier) AppendReplicated(offset int64, data []byte) (size int, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -140,6 +135,7 @@ func (c *Copier) AppendReplicated(offset int64, data []byte) (size int, err erro
 	//  2. parseCopies finds queue offset 0 for a queue that already has messages.
 	//  3. That looks as if the master had re-created the queue, so parseCopies deletes the local queue.
 	begin, end := c.log.Min(), c.log.Max()
+	// An empty log may start later, so that a new follower can copy from a master that has removed its oldest files.
 	startsEmptyLog := begin == end && offset > end
 	if offset != end && !startsEmptyLog {
 		return 0, fmt.Errorf("%w: records of the master at %d, but the log ends at %d", ErrPosition, offset, end)
@@ -183,10 +179,7 @@ func (c *Copier) beginAt(offset int64) error {
 // Copier.entries, and returns the total size of these records.
 //
 // parseCopies may stop early. The caller then appends the records parsed so far, and calls parseCopies again for the
-// rest. There are two kinds of records before which parseCopies stops:
-//   - An invalid record.
-//   - A record with queue offset 0 whose queue already exists here. The master may have deleted that queue and created
-//     it again. The follower can detect this only after it has appended all earlier records (see mayRecreateQueue).
+// rest.
 func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 	c.entries = c.entries[:0]
 	fileSize := c.cfg.Load().LogFileBytes
@@ -203,6 +196,13 @@ func (c *Copier) parseCopies(offset int64, data []byte) (size int, err error) {
 		case err != nil || n == 0:
 			return size, err
 		case rec.Size > 0 && size > 0 && c.mayRecreateQueue(&rec):
+			// The master may have deleted this record's queue and created it again. The follower recognizes that by the
+			// second use of queue offset 0, so the first use must already be in the local queue. Stop here, so that the
+			// caller appends the earlier records first. Otherwise this could happen:
+			//  1. The master stores message A at queue offset 0, re-creates the queue, and stores B at offset 0.
+			//  2. The follower gets both in one piece of the log. It parses B before it has appended A.
+			//  3. The local queue is still empty, so the follower does not re-create it.
+			//  4. A takes offset 0 in that queue, and B cannot be added there.
 			return size, nil
 		case rec.Size > 0:
 			// Add an entry for every record except the blank one at the end of a log file, for which rec.Size is 0.
@@ -252,14 +252,6 @@ func checkCopy(pos int64, b []byte, fileSize int64, rec *message.Record) (size i
 
 // mayRecreateQueue reports whether a record from the master may be the first message of a re-created queue: the record
 // has queue offset 0, and its queue already exists on this follower.
-//
-// The caller must append all earlier records before it handles such a record. The follower recognizes a re-created
-// queue by the second use of offset 0, so the first use must already be in the local queue. Otherwise this could
-// happen:
-//  1. The master stores message A at queue offset 0, re-creates the queue, and stores message B at queue offset 0.
-//  2. The follower gets both in one piece of the log. It parses B before it has appended A.
-//  3. The local queue is still empty, so the follower does not re-create it.
-//  4. A takes offset 0 in that queue, and B cannot be added there.
 func (c *Copier) mayRecreateQueue(rec *message.Record) bool {
 	if c.cfg.Load().dispatchesLMQs() {
 		names, offsets := storedLMQs(rec)
@@ -368,6 +360,8 @@ func (c *Copier) copiedLMQs(rec *message.Record) (*commitlog.LMQs, error) {
 // Include a deleted topic even if the master has since created a topic with the same name. Otherwise an old queue keeps
 // the deleted topic's messages until the new topic's first message for that queue arrives.
 func (c *Copier) RemoveOldQueues(physicalOffsets map[string]int64) error {
+	// Handle only a limited number of topics at a time. Copying from the master pauses while queues are removed, and
+	// the master disconnects a follower that pauses for too long.
 	for topics := range slices.Chunk(slices.Collect(maps.Keys(physicalOffsets)), c.deleter.removedTogether()) {
 		if err := c.removeOldQueuesOf(topics, physicalOffsets); err != nil {
 			return err
@@ -376,11 +370,7 @@ func (c *Copier) RemoveOldQueues(physicalOffsets map[string]int64) error {
 	return nil
 }
 
-// removeOldQueuesOf removes this follower's queues of topics that the master has deleted. physicalOffsets maps each
-// topic to the log position of its deletion. A queue with messages after that position stays.
-//
-// Pass only a limited number of topics in each call. Copying from the master pauses while the call holds Copier.mu, and
-// the master disconnects a follower that pauses for too long.
+// removeOldQueuesOf does the work of RemoveOldQueues for the given topics. It holds Copier.mu while it removes queues.
 func (c *Copier) removeOldQueuesOf(topics []string, physicalOffsets map[string]int64) error {
 	find := func() (old []*queue) {
 		for _, topic := range topics {

@@ -24,9 +24,13 @@ type Deleter struct {
 	checkpoints *checkpointer
 }
 
-// DeleteTopic removes the queues of topics. Their records stay in the log until their files are removed. A new topic of the
-// same name starts at queue offset 0. The caller removes the topic from the settings first: see Topics.TopicExists. If
-// the name is not valid (see ValidTopic), DeleteTopic changes nothing and returns an error.
+// DeleteTopic removes the queues of topics. Their records stay in the log until their files are removed. A new topic of
+// the same name starts at queue offset 0. If a name is not valid (see ValidTopic), DeleteTopic changes nothing and
+// returns an error.
+//
+// Remove the topics from the broker's topic settings first (see Topics.TopicExists). Recovery sometimes reads the whole
+// log, for example after queue files were lost. If the settings still listed a topic, recovery would then create its
+// queues again.
 func (d *Deleter) DeleteTopic(topics ...string) error {
 	for _, topic := range topics {
 		if !ValidTopic(topic) {
@@ -80,6 +84,9 @@ func (d *Deleter) deleteTopics(names []string) error {
 	if len(gone) == 0 {
 		return nil
 	}
+	// Write a checkpoint after the last records of the deleted topics. After a crash, recovery normally adds only the
+	// records after the last checkpoint to the queues. So it does not add the messages of a deleted topic to a new
+	// topic with the same name.
 	return d.checkpoints.checkpointLocked(false)
 }
 

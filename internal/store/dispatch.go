@@ -137,36 +137,34 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 // findSuperseded does not find every unnecessary wake-up. An extra wake-up does no harm.
 func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 	d.superseded = slices.Grow(d.superseded[:0], len(entries))[:len(entries)]
-	// The loop runs backwards, and stores each entry in following[queue ID % 32]. So when it reaches a message, it
-	// finds the next message of the same queue there, unless another queue has used the same slot. Comparing the
-	// Counter fields detects that case, because each queue has its own Counter.
-	var following [32]*commitlog.Entry
+	// Go through the entries backwards, so that the loop sees the next message of a queue first. nextInQueue remembers
+	// that message, at the index queue ID % 32.
+	var nextInQueue [32]*commitlog.Entry
 	for i := len(entries) - 1; i >= 0; i-- {
 		e := &entries[i]
 		if !e.Queued {
 			d.superseded[i] = false
 			continue
 		}
-		slot := uint(e.Counter.Owner.(*queue).name().QueueID) % uint(len(following))
-		next := following[slot]
+		slot := uint(e.Counter.Owner.(*queue).name().QueueID) % uint(len(nextInQueue))
+		next := nextInQueue[slot]
+		// Several queues can share a slot. Each queue has its own Counter, so compare the Counters too.
 		d.superseded[i] = next != nil && next.Counter == e.Counter && next.TagsCode == e.TagsCode
-		following[slot] = e
+		nextInQueue[slot] = e
 	}
 	return d.superseded
 }
 
-// putLocked adds a new record to its queue. The caller holds dispatched.mu.
-//
-// On a follower, a queue may lack records that were damaged in the master's log. For example, if offset 7 was damaged,
-// offset 8 arrives right after offset 6. putLocked then adds a placeholder for 7, so that each record has the same
-// queue offset as at the master.
-//
-// A batch queue accepts a gap of any size. An ordinary queue accepts a gap only if lost messages can explain it
-// (isPlausibleGap). For a larger gap, putLocked logs an error and does not add the record.
+// putLocked adds a new record to its queue. If the record would leave too large a gap in the queue, putLocked logs an
+// error instead. The caller holds dispatched.mu.
 func (d *dispatcher) putLocked(q *queue, r *queueRecord) {
 	result, pending := q.put(r)
+	// A batch queue accepts a gap of any size. An ordinary queue accepts a gap only if lost messages can explain it.
 	if result == consumequeue.Gap &&
 		(q.Layout() == consumequeue.Batch || q.isPlausibleGap(r.physicalOffset, r.queueOffset)) {
+		// On a follower, a queue may lack records that were damaged in the master's log. For example, if offset 7 was
+		// damaged, offset 8 arrives right after offset 6. Add a placeholder for 7, so that each record has the same
+		// queue offset as at the master.
 		q.fillGap(d.logger, r.queueOffset)
 		result, pending = q.put(r)
 	}

@@ -20,8 +20,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// indexer adds the keys of new records to the index, in the background. It reads them from the log: from its tail in
-// memory, or from the files if it falls behind. A second goroutine makes the index durable from time to time.
+// indexer adds the keys of new records to the key index. It does so in the background, so appends normally do not wait
+// for the index. It reads the records from the log's tail in memory, or from the files if it falls behind.
+//
+// A second goroutine syncs the index from time to time, so that indexing continues during a sync. This matters because
+// the store slows down senders when the index falls far behind the log.
 type indexer struct {
 	config func() *Config
 	logger *slog.Logger
@@ -60,7 +63,7 @@ const (
 	indexSyncInterval   = 30 * time.Second
 	indexEntrySyncBytes = 16 << 20               // bytes of log after which new entries are synced
 	indexSyncPoll       = 250 * time.Millisecond // how often the three limits above are checked
-	maxQueryWait        = 64 << 20               // bytes of log that a query waits for
+	maxCatchUpBytes     = 64 << 20               // bytes of log that catchUp indexes for a query
 )
 
 // begin sets the position of the index: all records below pos are durable in it.
@@ -228,7 +231,7 @@ func (i *indexer) rebuildLocked(missing int64) error {
 
 // progress logs the progress of an index that is far behind.
 func (i *indexer) progress(confirmed int64) {
-	if left := confirmed - i.pos.Load(); left > maxQueryWait && time.Since(i.lastProgress) > 10*time.Second {
+	if left := confirmed - i.pos.Load(); left > maxCatchUpBytes && time.Since(i.lastProgress) > 10*time.Second {
 		i.lastProgress = time.Now()
 		i.logger.Info("building the key index", "remaining_bytes", left)
 	}
@@ -237,7 +240,7 @@ func (i *indexer) progress(confirmed int64) {
 // catchUp adds all records that are readable now, unless the index is far behind.
 func (i *indexer) catchUp() error {
 	confirmed := i.log.Confirmed()
-	if confirmed-i.pos.Load() > maxQueryWait {
+	if confirmed-i.pos.Load() > maxCatchUpBytes {
 		return nil
 	}
 	for i.pos.Load() < confirmed {
@@ -304,8 +307,11 @@ func throttle(ctx context.Context) func(took time.Duration) {
 	}
 }
 
-// syncEntries syncs the entries that were written. Otherwise tens of megabytes would be dirty in the page cache before a checkpoint. If the
-// kernel writes them all at once, as it does after some time or for sync(2), syncs of the log wait for that.
+// syncEntries syncs the index entries that were written. It runs more often than checkpoint, which also writes the
+// slots of the hash table.
+//
+// Without these syncs, tens of megabytes would be dirty in the page cache before a checkpoint. If the kernel writes
+// them all at once, as it does after some time or for sync(2), syncs of the log wait for that.
 func (i *indexer) syncEntries(pause func(time.Duration)) error {
 	i.syncing.Lock()
 	defer i.syncing.Unlock()
@@ -357,7 +363,7 @@ func (i *indexer) write() (at keyindex.Position, pos int64, err error) {
 func (i *indexer) close() error {
 	for end := i.log.Confirmed(); i.pos.Load() < end; {
 		before := i.pos.Load()
-		if before+maxQueryWait < end {
+		if before+maxCatchUpBytes < end {
 			break // still being built; the next start continues
 		}
 		if err := i.add(indexBatch); err != nil {

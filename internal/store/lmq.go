@@ -75,9 +75,6 @@ func splitLMQs(names []byte) []string {
 //
 // Call CheckLMQs before appending a message. The store itself accepts a message with an invalid list, but adds it to no
 // LMQ.
-//
-// On a Java broker, an invalid list such as "orders,%LMQ%a" (the first name lacks the prefix) blocks all queues. That
-// broker stores the message, fails to add it to its queues, and retries forever, so no later message reaches a queue.
 func CheckLMQs(topic string, list []byte) error {
 	if !usesLMQs(list, topic) {
 		return nil
@@ -93,6 +90,10 @@ func LMQOffsetsSize(list []byte) int {
 	return len(message.PropMultiQueueOffset) + 2 + count*(digits+len(lmqSeparator))
 }
 
+// checkLMQs returns an error if the LMQ names of a message break one of the rules that CheckLMQs lists.
+//
+// On a Java broker, an invalid list such as "orders,%LMQ%a" (the first name lacks the prefix) blocks all queues. That
+// broker stores the message, fails to add it to its queues, and retries forever, so no later message reaches a queue.
 func checkLMQs(topic string, names []string) error {
 	for i, name := range names {
 		switch {
@@ -147,7 +148,7 @@ func (a *appender) draftForLMQs(b *draftList, q *queue, m *Message, names []stri
 }
 
 // lmqProperties returns the encoded properties of a message that has light message queues (LMQs), in the same order as
-// a Java broker. Like a Java broker, it leaves out the delay properties of a delayed message that is now due.
+// a Java broker.
 //
 // The property INNER_MULTI_QUEUE_OFFSET lists the message's offset in each LMQ, as decimal text. The offsets are not
 // known yet, so they are filled in later:
@@ -182,6 +183,7 @@ func (a *appender) lmqProperties(b *draftList, m *Message, lmqs commitlog.LMQs, 
 		case commitlog.RecordCRCName:
 			return true
 		case message.PropDelay, message.PropTimerDeliverMs, message.PropTimerDelaySec:
+			// Like a Java broker, leave out the delay properties of a delayed message that is now due.
 			return m.Delayed
 		}
 		return false
@@ -235,12 +237,7 @@ func (d *dispatcher) reportLMQArrivals(e *commitlog.Entry) {
 }
 
 // addToLMQs adds a record to its light message queues (LMQs) during recovery. It takes their names from the record's
-// properties.
-//
-// Recovery reads the log in two passes, and fillingGaps is true in the second:
-//  1. The first pass usually starts near the last checkpoint. If a queue lacks older entries, for example because its
-//     file was lost, this pass only takes note of the queue.
-//  2. The second pass starts further back in the log, and adds the missing entries to these queues.
+// properties. fillingGaps is true in recovery's second pass over the log (see fillGaps).
 func (r *recovery) addToLMQs(rec *message.Record, fillingGaps bool) error {
 	if !r.cfg.dispatchesLMQs() {
 		return nil
@@ -286,11 +283,11 @@ func storedLMQs(rec *message.Record) (names []string, offsets []int64) {
 //  2. LMQs are enabled later, and the store reads the offset from the stored record.
 //  3. Without the check, the store would add a billion empty entries to the queue to reach that offset.
 func (q *queue) acceptsLMQOffset(physicalOffset, offset int64) bool {
-	// Recovery rebuilds a lost queue from the newest part of the log first, and from the older part afterwards. So a
-	// queue can start at offset 100, and get offset 3 later. An offset below the start must therefore be accepted.
-	//
-	// An offset beyond the end of the queue leaves a gap. Either messages were lost, or a sender has forged the offset.
-	// isPlausibleGap rejects the offset if the gap is too large to be explained by lost messages.
+	// The offset can lie outside the queue, on either side:
+	//   - An offset below the start is accepted. Recovery rebuilds a lost queue from the newest part of the log first,
+	//     so a queue can start at offset 100, and get offset 3 later.
+	//   - An offset beyond the end leaves a gap. It is accepted only if lost messages can explain the gap. Otherwise a
+	//     sender has forged the offset.
 	return q.Layout() == consumequeue.Simple && (offset < q.Start() || q.isPlausibleGap(physicalOffset, offset))
 }
 

@@ -32,8 +32,11 @@ type logChecksums struct {
 	logger *slog.Logger
 	fault  faultlog.Fault
 
-	// saveAtOnce is true if checksums are written before their records are acknowledged, so that they survive a kill.
-	// That costs one more write for each group of records, which is little beside a sync or a round trip to followers.
+	// saveAtOnce is true with SYNC_FLUSH or replication. Checksums are then written before their records are
+	// acknowledged, so recovery can verify even the newest records after the process is killed. That costs one more
+	// write for each group of records, which is little beside a sync or a round trip to followers.
+	//
+	// If saveAtOnce is false, the checksums are written later, in the background.
 	saveAtOnce bool
 }
 

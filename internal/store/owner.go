@@ -12,8 +12,15 @@ import (
 
 // Topics has the settings of topics.
 type Topics interface {
-	// TopicExists reports whether a topic exists and was created before the record at a physical offset was written. If not, the record
-	// belongs to a deleted topic, and neither recovery nor an append creates a queue for it. It is called with locks held.
+	// TopicExists reports whether a topic exists and was created before the record at a physical offset was written. If
+	// not, the record belongs to a deleted topic, and neither recovery nor an append creates a queue for it. It is
+	// called with locks held.
+	//
+	// A new topic can have the name of a deleted topic, so the log can hold records of both. The broker tells them
+	// apart by topic.Config.Since, the log position at which the new topic was created.
+	//
+	// On a follower, messages may arrive before the settings of their topic. So the result must be true there even for
+	// a topic that is not known yet. Otherwise Copier.AppendReplicated would create no queue for these messages.
 	TopicExists(topic string, physicalOffset int64) bool
 	// BatchTopic reports whether a topic has batch queues (attribute queue.type=BatchCQ). Open replaces queues of the other type. ok is
 	// false if the topic does not exist: then queues on disk keep their type, and new ones are simple.

@@ -60,8 +60,10 @@ type keySearch struct {
 // (the producer's message id). It finds only messages whose store time in milliseconds lies in [begin, end].
 //
 // The result has at most maxCount messages and 15 MiB. The newest match is returned even if it alone exceeds that size.
+// If ctx ends before the search is complete, Query stops, and sets QueryResult.More.
 //
-// If ctx ends before the search is complete, Query stops. It sets QueryResult.More, because matches may be missing.
+// Query finds a message immediately after it was sent. But if the key index is more than 64 MiB behind the log, Query
+// does not wait for the index, and may miss the newest messages.
 //
 // Query reserves the memory for the result in the budget.Reservation of ctx, if there is one. It waits while no memory
 // is free. If the wait fails, the error may wrap budget.ErrNoMemory.

@@ -79,8 +79,9 @@ func (r *queueRecord) unit(layout consumequeue.Layout) consumequeue.Unit {
 	return u
 }
 
-// numbersRecords reports whether the record of each unit has the ID of the queue, and the number of the unit as its queue offset.
-func (q *queue) numbersRecords() bool { return q.Layout() == consumequeue.Simple && !q.isLMQ() }
+// recordsHavePosition reports whether each record of q contains its position in q: the ID of q, and the number of the
+// record's unit as the queue offset.
+func (q *queue) recordsHavePosition() bool { return q.Layout() == consumequeue.Simple && !q.isLMQ() }
 
 func (q *queue) isLMQ() bool { return strings.HasPrefix(q.name().Topic, lmqPrefix) }
 

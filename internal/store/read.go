@@ -331,13 +331,11 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, remainingUnits []byte
 			err = checkFromFile(log, x.dst[had:], u)
 		}
 	}
-	// Check whether the queue entry u is damaged and points to the wrong place in the log. One sign of that is a read
-	// error. Another is a record with the wrong queue ID or queue offset, but only in a queue whose entry n always
-	// points to the record with queue offset n (numbersRecords).
-	//
-	// Discard the record if repairUnit has corrected the entry or has failed. Otherwise the code below looks for damage
-	// in the record itself.
-	if (err != nil || (!x.q.isAt(x.dst[had:], n) && x.q.numbersRecords())) && x.repairUnit(u, n) {
+	// The queue entry u may be damaged, and point to the wrong place in the log. Try to repair u after a read error, or
+	// if the record should contain its position in this queue but has another one. If repairUnit finds nothing wrong
+	// with u, the code below looks for damage in the record itself.
+	if (err != nil || (!x.q.isAt(x.dst[had:], n) && x.q.recordsHavePosition())) && x.repairUnit(u, n) {
+		// repairUnit has corrected the entry, or has failed. In both cases, discard the record.
 		x.dst = x.dst[:had]
 		return true
 	}
@@ -361,7 +359,7 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, remainingUnits []byte
 		return false
 	}
 	x.lastRecordMissing = false
-	if !x.q.isAt(x.dst[had:], n) && x.q.numbersRecords() {
+	if !x.q.isAt(x.dst[had:], n) && x.q.recordsHavePosition() {
 		x.q.setPosition(x.dst[had:], n)
 	}
 	if checkTags && !x.matchesTags(x.dst[had:]) {

@@ -104,7 +104,7 @@ func checkFromFile(log *commitlog.Log, b []byte, u consumequeue.Unit) error {
 // restorePosition sets the queue ID and the queue offset in a damaged copy of the record of unit n. It reports whether
 // the record then matches its field checksum, which proves that nothing else was damaged.
 func (x *reading) restorePosition(record []byte, u consumequeue.Unit, n int64) bool {
-	if !x.q.numbersRecords() {
+	if !x.q.recordsHavePosition() {
 		return false
 	}
 	x.q.setPosition(record, n)

@@ -80,7 +80,7 @@ func (x *reading) leaveInPlace(u consumequeue.Unit, n int64, checkTags bool) boo
 		return false
 	}
 	head, err := log.Read(x.head[:0], u.PhysicalOffset, len(x.head))
-	if err != nil || checkRecord(head, u, false) != nil || !x.q.isAt(head, n) && x.q.numbersRecords() {
+	if err != nil || checkRecord(head, u, false) != nil || !x.q.isAt(head, n) && x.q.recordsHavePosition() {
 		return false
 	}
 	if last := len(p.parts) - 1; last >= 0 && p.parts[last].offset+int64(p.parts[last].size) == u.PhysicalOffset && u.PhysicalOffset != start {

@@ -110,7 +110,17 @@ func (s *Store) newRecovery(ctx context.Context, crashed bool) *recovery {
 }
 
 // run recovers the store. It returns the end of the readable part of the log, and the end of the whole log, where the
-// next record is appended.
+// next record is appended. These are its main steps, each with the name of its method:
+//
+//  1. Look for missing log files, which can prevent the start (checkFiles).
+//  2. Find the end of each queue (loadQueues). Remove a queue whose type, simple or batch, differs from its topic's
+//     configuration.
+//  3. Choose where to start reading the log (scanFrom).
+//  4. Read the log, add missing entries to the consume queues, and find the end of the log (scan).
+//  5. Remove everything after the end of the log, and make sure that the rest is on disk (truncate).
+//  6. Repair the queues that also lack older entries, for example because a queue file was lost (fillGaps).
+//  7. Return the key index to its last consistent state (restoreIndex).
+//  8. Set the next offset of each queue, and write a checkpoint if the old one is no longer valid (finish).
 func (r *recovery) run() (readable, logEnd int64, err error) {
 	began := time.Now()
 	index, err := r.openQueueIndex()
@@ -211,6 +221,8 @@ func (r *recovery) checkFiles(index *queueIndex) error {
 		return nil
 	}
 	if !ok {
+		// The log is empty. If queues exist, the log files are missing, probably because a disk is not mounted. The
+		// broker must not run without the messages on that disk.
 		for _, set := range append(r.sets[:], index.packed) {
 			names, err := set.List()
 			if err != nil {
@@ -438,7 +450,9 @@ func (r *recovery) truncate(from, end int64) error {
 		if err := r.log.Truncate(end); err != nil {
 			return err
 		}
-		if r.mark.Number > 0 { // a sync may have failed before the crash
+		if r.mark.Number > 0 {
+			// A sync may have failed before the crash. The kernel treats the data of a failed sync as saved, so another
+			// sync alone would not bring it to the disk. So write the newest records again first.
 			if err := r.log.Rewrite(max(r.mark.Flushed, r.log.Min()), end); err != nil {
 				return err
 			}

@@ -79,8 +79,12 @@ func (r *recovery) wasStored(offset int64) bool {
 	if offset < r.mark.Flushed {
 		return true
 	}
+	// The log is not known to be synced beyond the offset. But a field checksum can prove that the record was complete,
+	// because the store saves that checksum only after it has written the whole record.
 	if !r.mark.SyncsFirst && !r.deps.SameBoot {
-		return false // A power cut may have kept the checksum, and lost the record.
+		// With ASYNC_FLUSH, a power cut can lose a record but keep its checksum. The machine may have restarted since
+		// the store was last open, so a checksum proves nothing.
+		return false
 	}
 	// The blank record at the end of a file has no checksum, but the first record of the next file has one.
 	files := r.log.Files()
@@ -100,12 +104,15 @@ func (r *recovery) incomplete(rec *message.Record, end int64) bool {
 	return err != nil
 }
 
-// afterBadRecord decides whether a bad record is the end of the log. It is, if it may be the record that was being
-// written when the machine stopped. If it was durable, it is damage, and the log continues at the next good record, if
-// there is one. If a Java broker wrote the log, it is not known what was durable. Then it is damage if a later file has
-// records.
+// afterBadRecord decides whether the log continues after an invalid record. If so, ok is true, and next is the physical
+// offset of the next good record. An invalid record has two possible causes:
+//   - A crash has interrupted the write. Recovery normally assumes this, and takes the record as the end of the log.
+//   - The record was written completely (wasStored), and was damaged later. Recovery then skips it and reads on. If it
+//     truncated the log there, one wrong bit would remove all later messages.
 func (r *recovery) afterBadRecord(bad *commitlog.BadRecord) (next int64, ok bool, err error) {
 	durable := r.wasStored(bad.Offset)
+	// If a Java broker has written the log, there is no checkpoint of Goddard (r.mark) that says which records were
+	// durable. The invalid record then counts as damaged if a later log file has records.
 	if !durable && (r.mark.Number > 0 || !r.fileFollows(bad.Offset)) {
 		if !bad.Empty {
 			r.logger.Warn("commit log ends with an incomplete record, which is removed", "file", bad.Path, "offset", bad.Offset, "err", bad.Reason)
@@ -218,7 +225,9 @@ func (r *recovery) queueNamed(topic string, id int32, physicalOffset int64) (*qu
 	return nil, nil
 }
 
-// fillGaps reads the log before the start of the scan, for queues that lack units from there.
+// fillGaps is recovery's second pass over the log. The first pass (scan) usually starts near the last checkpoint. If a
+// queue lacks older entries, for example because its file was lost, scan only takes note of the queue. fillGaps starts
+// further back in the log, and adds the missing entries to these queues.
 func (r *recovery) fillGaps(from, end int64) error {
 	if !r.rebuild && len(r.gaps) == 0 {
 		return nil

@@ -157,7 +157,7 @@ func (ur *unitRepairer) checkEntry(q *queue, n int64, u consumequeue.Unit) (cons
 		return u, nil
 	}
 	head, err := ur.log.Read(nil, u.PhysicalOffset, message.PosPhysicalOffset+8)
-	if err == nil && checkRecord(head, u, false) == nil && (!q.numbersRecords() || q.isAt(head, n)) {
+	if err == nil && checkRecord(head, u, false) == nil && (!q.recordsHavePosition() || q.isAt(head, n)) {
 		return u, nil
 	}
 	return ur.repairUnit(q, n)

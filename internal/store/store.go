@@ -193,9 +193,9 @@ func (s *Store) open(ctx context.Context) error {
 	if err := s.checksums.open(cfg, s.handles, s.log, checkpoint, last); err != nil {
 		return err
 	}
-	// Discard the checksums of the queues and of the key index if a Java broker may have used the store last. It
-	// changes these files without updating the checksums, so intact data would look damaged. There are two signs that
-	// the last program was not Goddard:
+	// A Java broker changes the files of the queues and of the key index without updating their checksums, so intact
+	// data would look damaged. Discard these checksums if there is a sign that Goddard was not the last program to use
+	// the store:
 	//   - The checkpoint lacks the flag KeepsChecksums, which Goddard always sets.
 	//   - A crash has left an "abort" file that does not end with a newline. Goddard always writes that newline.
 	keepSums := checkpoint.mark.KeepsChecksums && last != otherCrashed
