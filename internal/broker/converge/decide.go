@@ -10,12 +10,17 @@ import (
 
 // agreement is the state in which a topic or group of the broker was last the same as its definition.
 type agreement struct {
-	Hash      int64 `json:"hash,omitempty"`      // of the settings
-	DeletedAt int64 `json:"deletedAt,omitempty"` // of the entry: deletions until then have been applied
-	Since     int64 `json:"since,omitempty"`     // of the topic, see topic.Config
-	Removed   bool  `json:"removed,omitempty"`   // an administrator has deleted it at this broker since
+	// Hash is the hash of the settings that both copies had.
+	Hash int64 `json:"hash,omitempty"`
+	// DeletedAt is the time of the last deletion of this name that the master has carried out.
+	DeletedAt int64 `json:"deletedAt,omitempty"`
+	// Since is the log position at which the master created the topic. See topic.Config.
+	Since int64 `json:"since,omitempty"`
+	// Removed is true if an administrator has deleted the topic or group at this broker after the agreement.
+	Removed bool `json:"removed,omitempty"`
 
-	// Source is the hash of the source of the metadata, which identifies the cluster. 0: that in the agreement with importedKey.
+	// Source is the hash of the cluster's id, which the metadata calls its source. If Source is 0, the hash is in the
+	// agreement with the key importedKey.
 	Source   int64 `json:"source,omitempty"`
 	Revision int64 `json:"revision,omitempty"` // of the entry
 
@@ -61,11 +66,20 @@ const (
 // decide compares both sides with their agreement.
 func (s sides) decide() action {
 	agreed := s.agreed
+	// The metadata may record the deletion of a name such as "orders". But the master's own "orders" may be a different
+	// topic or group with the same name. So ignore the deletion in these cases:
+	//   - The master has no agreement for "orders" yet.
+	//   - The broker has brought its "orders" along from an unrelated cluster (s.foreign).
+	//   - The master has already carried out this deletion, so its current "orders" is newer. For example, the metadata
+	//     says "deleted at 10:00", and the agreement says that deletions up to 10:00 have been carried out.
 	if agreed != nil && !s.foreign && s.deletedAt > agreed.DeletedAt {
 		if s.local != nil && s.since <= agreed.Since {
 			return remove
 		}
-		agreed = nil // it is gone, or was created again
+		// The topic or group is already gone, or the master has created the topic again by itself. For example, the
+		// agreement is for a topic that was created at log position 200, but the current topic was created at position
+		// 700. The new topic stays.
+		agreed = nil
 	}
 	switch {
 	case s.local == nil && s.desired == nil:

@@ -3,14 +3,24 @@
 
 package converge
 
-// Sends never wait for the controllers. So a master may store messages for a topic that was deleted and created again without its knowledge.
-// To tell them from those of the deleted topic, it keeps asking the controllers whether its metadata is current:
+// Sends never wait for the controllers. So a master may store messages for a topic that was deleted and created again
+// without its knowledge. Its log then holds messages of both the old and the new topic, and it must remove only the old
+// ones. To know which are certainly old, it keeps asking the controllers whether its metadata is current:
 //
 //	log   ──── stored while the metadata was current ────┬──── possibly for a new topic of the same name ────
 //	                                          the end of the log before the last answered question
 //
-// A master may crash before it notices that it is cut off. So it stores this position in a marker whenever the position passes a message, and
-// the next master continues from there. An idle master writes nothing.
+// For example:
+//  1. At 10:00, the master notes that its log ends at position 500.
+//  2. It then asks the controllers, which confirm that its copy of the metadata is current. So any deletion that the
+//     master has not seen yet happens after 10:00.
+//  3. At 10:05, the master learns that a topic was deleted and created again.
+//  4. The topic's messages before 500 were stored before the deletion, so the master can remove them. It keeps the
+//     later ones, because they may belong to the new topic.
+//
+// A master may crash before it notices that it is cut off. So it saves the position (500 in the example) as a marker,
+// together with the agreements, and the next master continues from there. It updates the marker whenever the position
+// has moved past a new message, so an idle master writes nothing.
 
 import (
 	"context"

@@ -70,6 +70,9 @@ func (m *Master) relate(agreed *agreement, e *metadata.Entry) (foreign, outdated
 	case same(e.Origin.Source):
 		return false, e.Origin.Revision < agreed.Revision
 	}
+	// The agreement has the id of another cluster, so the broker may have moved here from an unrelated cluster. But a
+	// cluster that was restored with "goddard cluster recover" has a new id too. Its metadata remembers the former id
+	// (Lineage), so the agreements from before the recovery are not foreign.
 	return !slices.ContainsFunc(m.d.Store.Lineage(), same), false
 }
 

@@ -74,6 +74,8 @@ func (s *Service) Purge(h *protocol.PurgeHeader) error {
 	}
 	removed, _ := plan.Count()
 	if removed > 0 && (plan.Position != h.Position || plan.StoreTime != h.StoreTime) {
+		// The request identifies the last message to remove, but the log has lost that message, for example in a crash.
+		// Newer messages may now be stored in its place, and the purge must not hide them.
 		return protocol.Errorf(protocol.SystemError, "topic %s was not purged, because the broker no longer has the "+
 			"newest message that was selected, as after a crash: purge the topic again", h.Topic)
 	}

@@ -193,8 +193,11 @@ func (t *table) flush() error {
 	return nil
 }
 
-// confine lowers the positions that lie beyond the physical offset end, from which the log may continue with new
-// messages. The table is ahead of the log after a power cut, and at a replica that has not caught up.
+// confine lowers the purge positions that lie beyond the physical offset end, from which the log may continue with new
+// messages. Brokers call it at startup and when the master changes.
+//
+// For example, a topic is purged up to position 1000, and after a power cut the log ends at 900. The position becomes
+// 900, so that new messages between 900 and 1000 are not hidden.
 func (t *table) confine(end int64) error {
 	t.mu.Lock()
 	all := maps.Clone(t.Store.Purges())
@@ -212,6 +215,8 @@ func (t *table) confine(end int64) error {
 	}
 	t.replaceLocked(all)
 	t.mu.Unlock()
-	t.State.CopyAgain() // The master of a replica may still have the higher positions.
+	// The log of a slave may only be lagging behind, so a slave asks its master for the table again. If the master
+	// still has a higher position, that position is correct, and the slave returns to it.
+	t.State.CopyAgain()
 	return t.flush()
 }

@@ -23,31 +23,15 @@
 // The package corresponds to RocketMQ's DefaultHAService, DefaultHAConnection, DefaultHAClient and
 // GroupTransferService.
 //
-// # Decisions
+// # Groups with a controller
 //
-//   - The master acknowledges a message only when every broker that could be elected has it (Replica.Needed). These are
-//     the members of the in-sync set, and the followers that are about to join it. While a request to change the set is
-//     unanswered, the members of both the old and the new set count, because the controller may be using either.
+// The master acknowledges a message only when every broker that could be elected has it. The setting
+// allAckInSyncStateSet=false relaxes this rule. Start reading at the type Replica, which decides:
+//   - which followers a message must wait for (Replica.Needed),
+//   - when a follower joins the in-sync set (Replica.Tick),
+//   - when a master refuses sends, because it seems to be cut off from the cluster (Replica.Isolated).
 //
-//   - A follower that has almost caught up joins the in-sync set in two steps (Replica.Tick). First, new sends begin to
-//     wait for this follower too, which can delay them briefly. Second, the follower joins when it has all messages
-//     from before the first step. Reason: a busy master acknowledges new messages all the time. Without the first step,
-//     the follower might never have all acknowledged messages.
+// An epoch is the term of office of one master. The EpochFile records where each epoch begins in the log.
 //
-//   - If two epochs (terms of a master) begin at the same offset, the EpochFile keeps only the newer one. For example,
-//     A becomes the master at offset 100, and gets no messages. Starting an epoch writes nothing to the log, so when B
-//     replaces A, B's epoch begins at 100 too. A's epoch has no records, so dropping it loses nothing.
-//
-//   - When a replica moves to another server, pace.go limits how fast it catches up with the master. New messages do
-//     not count against the limit. For example, with a limit of 10 MB/s and producers that send 20 MB/s, the replica
-//     receives 30 MB/s. Reason: at 10 MB/s in total, it would never catch up.
-//
-//   - A master refuses sends while it seems to be cut off from the cluster (Replica.Isolated). Reason: another broker
-//     may have become the master. Three conditions must all hold. First, a follower has stopped responding. Second, the
-//     controllers do not answer the request to remove that follower from the in-sync set. Third, the master has no
-//     valid lease (a time-limited right to act as master).
-//
-//   - Answered heartbeats do not convince a master that it is still connected to the cluster. It relies on the answer
-//     to its request to change the in-sync set instead. Reason: any controller answers heartbeats, even one that is
-//     itself cut off. Only the controllers' leader can answer a request to change the set.
+// When a replica moves to another server, the code in pace.go limits how fast it catches up with the master.
 package replication

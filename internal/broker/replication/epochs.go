@@ -198,6 +198,9 @@ func (f *EpochFile) Begin(e Epoch) error {
 	if slices.Contains(f.epochs, e) {
 		return nil
 	}
+	// Two epochs can begin at the same offset, because starting an epoch writes nothing to the log. For example, A
+	// becomes the master at offset 100, and gets no messages. When B replaces A, B's epoch begins at 100 too. Keep only
+	// the newer epoch. A's epoch has no records, so dropping it loses nothing.
 	next := append(f.epochs.Before(e.Start), e)
 	if err := next.check(); err != nil {
 		return fmt.Errorf("begin epoch %d at offset %d: %w", e.Number, e.Start, err)

@@ -13,8 +13,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/sleep"
 )
 
-// pace limits how fast a new replica catches up. The limit applies to its distance from the end of the log, not to the bytes that it
-// receives: so it catches up however much is sent to the group meanwhile.
+// pace limits how fast a new replica catches up with the master. The limit applies only to the bytes that reduce the
+// replica's lag, so new messages do not count against it.
+//
+// For example, with a limit of 10 MB/s and producers that send 20 MB/s, the replica receives 30 MB/s. At 10 MB/s in
+// total, it would never catch up.
 type pace struct {
 	gap   int64     // between the acknowledged log of the master and that of the follower, bytes
 	ahead int64     // bytes by which the gap has shrunk more than the limit allows

@@ -335,8 +335,12 @@ func (r *Replica) Tick(now time.Duration, logEnd int64) {
 			r.spares(id, now):
 			f.joining = false
 		case f.joining && f.joinAt < 0:
+			// New messages already wait for this follower. It can join the set when it has all earlier messages too.
 			f.joinAt = max(logEnd, r.joinLength)
 		case !f.joining && f.reported >= r.joinLength && logEnd-f.reported <= joinGap:
+			// The follower has almost caught up. But a busy master acknowledges new messages all the time, so the
+			// follower might never have all acknowledged messages. So make new messages wait for this follower before
+			// it joins the in-sync set. This can delay them briefly.
 			f.joining = true
 			f.joinAt = -1
 		}
@@ -347,6 +351,7 @@ func (r *Replica) Tick(now time.Duration, logEnd int64) {
 func (r *Replica) Needed() []int64 {
 	needed := slices.Clone(r.decision.InSync)
 	if r.requested != nil {
+		// Until the request to change the set is answered, the controller may be using the old set or the new one.
 		needed = append(needed, r.requested.InSync...)
 	}
 	for id, f := range r.followers {
@@ -469,10 +474,15 @@ func (r *Replica) Answered() {
 	r.requested = nil
 }
 
-// Isolated reports whether the master is cut off, and cannot acknowledge messages. That is so if a needed follower does
-// not respond, and the controller does not answer the request to remove that follower from the in-sync set. Another
-// replica may have become the master meanwhile.
+// Isolated reports whether the master seems to be cut off from the cluster. It then cannot acknowledge messages, and
+// refuses sends, because another replica may have become the master. All of these conditions must hold:
+//   - A needed follower has stopped responding.
+//   - The controllers do not answer the request to remove that follower from the in-sync set.
+//   - The master has no valid lease (a time-limited right to act as master).
 func (r *Replica) Isolated(now time.Duration) bool {
+	// An answered heartbeat would not prove that the master is still connected, because any controller answers
+	// heartbeats, even one that is itself cut off. So rely on the request to change the in-sync set, which only the
+	// controllers' leader can answer.
 	unanswered := r.requested != nil && now-r.asked > controllerTimeout
 	if r.role != RoleMaster || r.lease.Valid(now) || !unanswered {
 		return false

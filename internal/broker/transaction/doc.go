@@ -8,11 +8,6 @@
 // record is called an op (operation) message, and contains the queue offset of the half message. For a commit, the
 // broker also stores the message that consumers receive, directly before the op message in the log.
 //
-// After a restart, the broker resumes reading these topics at two saved offsets, H and P. They are consumer
-// offsets of the system group CID_RMQ_SYS_TRANS:
-//   - Offset H is in the topic of half messages. Every half message below H belongs to a transaction that has ended.
-//   - Offset P is in the topic of op messages. Every op message below P refers only to half messages below H.
-//
 // The corresponding classes of RocketMQ are TransactionalMessageServiceImpl and TransactionalMessageBridge.
 //
 // # Ending a transaction
@@ -21,14 +16,11 @@
 // message is readable in the log, before the producer gets the response to its send. So a producer's commit or rollback
 // cannot arrive before the Manager knows the transaction.
 //
-// A rollback appends only one message to the log: the op message, which marks the transaction as ended. A commit
-// appends two messages in one call of the store's AppendTogether: first the message for consumers, and then the op
-// message.
+// A rollback appends only the op message to the log. A commit appends the message for consumers and the op message in
+// one call of the store's AppendTogether.
 //
-// A crash can interrupt a commit, so that the log has the first of these two messages, but not the op message. The
-// transaction would then look pending, and could be committed twice. So at the next start, Manager.Load checks whether
-// the log ends with an incomplete commit, and treats that transaction as ended. Manager.Run then writes the missing op
-// message.
+// After a restart, Manager.Load finds the pending transactions in the store. It also detects a commit that a crash has
+// interrupted between its two messages.
 //
 // Manager.CheckNow runs periodically and checks the transactions that have been pending for long. For each of them, the
 // broker asks a producer of the same producer group whether to commit or to roll back.

@@ -18,8 +18,9 @@ import (
 //
 //  1. Half messages are pending unless an op message names them. They are read from the saved state or the committed offsets on.
 //  2. A Java broker stores a half message again when it asks a producer. After a crash both can be pending: the older one is ended.
-//  3. A crash can separate a committed message from its op message. A Java broker writes op messages up to 3 s later; here the message
-//     is then the last record of the log. Such transactions are ended, too.
+//  3. A crash can separate a committed message from its op message. The transaction would then look pending, and could
+//     be committed twice, so it is ended too. After a crash of Goddard, such a committed message is the last record of
+//     the log. A Java broker writes op messages up to 3 s later, so other records can follow.
 //
 // For the last two, Run writes op messages.
 func (m *Manager) Load(st *store.Store) error {

@@ -68,10 +68,14 @@ func (m *Manager) save() {
 	if len(m.unrecorded) > 0 {
 		logOffset = m.saved.logOffset
 	}
-	s, half, op, changes := m.pending.state()
+	s, halfOffset, opOffset, changes := m.pending.state()
 	if !slave { // it copies the offsets of its master
-		m.cfg.Offsets.Commit(protocol.TopicTransHalf, protocol.GroupSysTrans, 0, half)
-		m.cfg.Offsets.Commit(protocol.TopicTransOpHalf, protocol.GroupSysTrans, 0, op)
+		// Commit two consumer offsets for the system group CID_RMQ_SYS_TRANS. After a restart, a Java broker resumes
+		// reading at these offsets. So does Load, if there is no usable transactions.json.
+		//   - Every half message below halfOffset belongs to a transaction that has ended.
+		//   - Every op message below opOffset refers only to half messages below halfOffset.
+		m.cfg.Offsets.Commit(protocol.TopicTransHalf, protocol.GroupSysTrans, 0, halfOffset)
+		m.cfg.Offsets.Commit(protocol.TopicTransOpHalf, protocol.GroupSysTrans, 0, opOffset)
 	}
 	if changes == m.saved.changes {
 		return
