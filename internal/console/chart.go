@@ -189,8 +189,11 @@ func (p *printer) ticks(ch *chart) []time.Time {
 	}
 }
 
-// svg returns the drawing of a chart. Colours come from the style sheet. The data are in an attribute, for the script that shows
-// the values below the pointer.
+// svg returns the drawing of a chart. Colours come from the style sheet. The data are in an attribute, for the script
+// that shows the values below the pointer.
+//
+// The console uses no chart library, because such libraries write colours and styles into the picture. These colours
+// would not change with the theme, and the console's content security policy forbids inline styles.
 func (p *printer) svg(ch chart) template.HTML {
 	var b strings.Builder
 	text := template.HTMLEscapeString

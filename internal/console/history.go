@@ -22,6 +22,8 @@ import (
 // history stores series of numbers for the charts in one file of bounded size. Each series has several rings of cells: the last
 // 90 minutes with a cell for every 20 seconds, and the last weeks with one for every 30 minutes. A cell has the average of its time.
 //
+// New values overwrite the oldest ones, so two weeks of history need neither a database nor a cleanup task.
+//
 //	file:    header (16 bytes), slot, slot, ...
 //	slot:    name (320 bytes, padded with 0), time of the last sample (int64, Unix seconds), the cells of all rings
 //	cell:    float32, all bits inverted, so that the zeros of a new file mean "no value"

@@ -81,8 +81,9 @@ func (c *call) enterNamespace(r *http.Request, o *operation, in any) error {
 	return nil
 }
 
-// everyTopic returns the name on which an operation needs a right if it can reach all topics. That is "", which stands
-// for all topics, unless the operation reaches only the namespace of a confined user, who is denied nothing in it.
+// everyTopic returns the name that stands for "all topics" in the ACL check of the operation o. For a user who is
+// confined to the namespace "test", the name is normally "test%", which covers only that namespace. In all other cases
+// it is "", which covers the whole cluster.
 func (c *call) everyTopic(o *operation, n names) string {
 	// A resent copy goes to the topic that the message names as its origin, which may be in any namespace.
 	toOrigin := strings.HasSuffix(o.path, "/resend") && (n.ToTopic || n.Group == "")
@@ -90,6 +91,8 @@ func (c *call) everyTopic(o *operation, n names) string {
 		return ""
 	}
 	stored, _ := c.users.directory.Find(c.user.Name)
+	// A "deny" entry may forbid the user a single topic such as "test%secret". A check of the namespace "test%" would
+	// miss that entry, so such a user needs the right for the whole cluster.
 	deniesSome := func(e auth.Entry) bool {
 		return e.Deny && (e.Resource.Prefix || namespace.Contains(c.user.namespace, e.Resource.Name))
 	}

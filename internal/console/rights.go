@@ -36,13 +36,7 @@ type names struct {
 	// ToTopic is true if the operation resends dead letters to their original topics.
 	ToTopic bool `json:"toTopic"`
 
-	// everyTopic is the name that stands for "all topics" in the ACL check. For example, a lookup by offset message id
-	// needs the permission to read all topics. The name is normally "", which covers the whole cluster.
-	//
-	// For a user who is confined to the namespace "test", the name is "test%", which covers only that namespace. But
-	// such a user gets "" too if a check of "test%" would not be enough:
-	//   - The operation resends messages to their original topics, which may be in other namespaces.
-	//   - A "deny" entry may forbid the user a topic such as "test%secret". A check of "test%" would miss that entry.
+	// everyTopic is the name that stands for "all topics" in the ACL check. The method call.everyTopic chooses it.
 	everyTopic string
 	confinedTo string // the namespace to which the user is confined, or ""
 }

@@ -67,6 +67,8 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) { c.handler.
 
 // secured adds the headers that limit what a page can do, and refuses changes that a page of another site has sent.
 func secured(next http.Handler) http.Handler {
+	// Recognize cross-site requests by the headers Sec-Fetch-Site and Origin. Forms then need no CSRF tokens, and the
+	// server needs no sessions for such tokens.
 	foreign := http.NewCrossOriginProtection()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()

@@ -45,9 +45,8 @@ func newSignOn(c *Console) (*signOn, error) {
 	return s, err
 }
 
-// checkLogoutFormat returns an error if the cluster cannot store logouts yet. The servers store the time of a user's
-// logout, so that all of them reject the user's earlier sessions. That needs the data format V6, so the error means
-// that a master has not finished its upgrade to V6.
+// checkLogoutFormat returns an error if a master has not finished its upgrade to the data format V6. The servers need
+// that format to store the time of a user's logout, so that all of them reject the user's earlier sessions.
 func checkLogoutFormat(snaps []*snapshot) error {
 	for _, snap := range snaps {
 		for _, n := range snap.Nodes {
@@ -126,9 +125,9 @@ func signOnRefusal(err error) error {
 
 // addRoutes registers the HTTP handlers for single sign-on, and makes the login page offer single sign-on.
 func (s *signOn) addRoutes(mux *http.ServeMux, pages *pages) {
-	// Use an absolute link with the host name of the callback URL, because the user may have opened the console under
-	// another host name. The first step of the login sets a cookie that the callback needs, and the browser sends a
-	// cookie only to the host that has set it.
+	// The first step of the login sets a cookie that the callback needs, and a browser sends a cookie only to the host
+	// that has set it. But the user may have opened the console under another host name than that of the callback URL.
+	// So the link to the first step is absolute, and has the host name of the callback URL.
 	pages.signOnURL = s.URL(sso.BeginPath)
 	fail := func(w http.ResponseWriter, r *http.Request, next string, err error) {
 		err = signOnRefusal(err)

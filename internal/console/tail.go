@@ -24,7 +24,11 @@ type tailQuery struct {
 	Text string `json:"text" doc:"return only messages whose body contains this text"`
 }
 
-// tail is a stream of new messages as server-sent events.
+// tail is a stream of new messages as server-sent events, for the live view of a topic.
+//
+// Other pages use no streams. They poll for new content while they are visible, normally every 10 seconds (web/app.js).
+// A stream keeps a connection open, and browsers allow only six connections per server. If every page had a stream, a
+// few open tabs would use them all.
 type tail struct {
 	reader *client.Reader
 	text   string

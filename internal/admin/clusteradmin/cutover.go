@@ -50,13 +50,9 @@ type CutoverOptions struct {
 	// Settle is how long the command waits after it has changed the routes at the name servers. It must be long enough
 	// for all clients to refresh their routes.
 	Settle time.Duration
-	// Stopped lists the addresses of servers that the cut-over assumes to be stopped, without checking. An operator
-	// lists a server here if its machine is switched off.
-	//
-	// A cut-over from a Java cluster waits until the operator has stopped the servers that could elect a new master
-	// there. These are the Java controllers, or all members of a DLedger group except the master. The cut-over accepts
-	// only a refused connection as proof that a server has stopped. A machine that is switched off does not refuse
-	// connections: it does not answer at all.
+	// Stopped lists the addresses of servers whose machines are switched off. A cut-over from a Java cluster waits
+	// until the operator has stopped the servers that could elect a new master there. It counts the listed servers as
+	// stopped, without checking.
 	Stopped []string
 	// Accepted holds the values of --accept-loss. Each value names a difference between mirror and source that would
 	// normally stop the cut-over. Only two differences can be accepted (protocol.AcceptableLacks):
@@ -84,11 +80,12 @@ type Cutover struct {
 	//  2. While that command still runs, an operator undoes the cut-over. The mirror stores the id "a".
 	//  3. The command sends undoID with its next request. The mirror refuses the request, because "" is not "a".
 	undoID string
-	// token is this command's fencing token. It ensures that an outdated command cannot change the source cluster. The
-	// first cut-over has the token 1, its undo has 2, the next cut-over has 3, and so on.
+	// token is this command's fencing token, a number that is higher for each later command. The first cut-over has the
+	// token 1, its undo has 2, the next cut-over has 3, and so on.
 	//
-	// Run sends the token with its requests to stop storing messages and to redirect clients. After the source has
-	// stored a token, it refuses requests with a lower one.
+	// Run sends the token when it makes the source cluster read-only, and when it redirects the clients. While such a
+	// change is in effect, the source refuses requests with a lower token. So an outdated command cannot reverse the
+	// change.
 	token int64
 
 	saving   vsync.Mutex // guards the field redirect while the broker groups are promoted in parallel
@@ -140,20 +137,14 @@ func (c *Cutover) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	// Let the new cluster (c.Mirror) take over from the old one. That takes three steps for each broker group:
-	//  1. The old cluster stops accepting new messages for the broker group.
-	//  2. The new cluster records that it has taken over the broker group.
-	//  3. The new cluster elects a master for the broker group.
-	//
-	// Do not skip a broker group that has completed step 2. An earlier run may have been interrupted before step 3.
+	// Include the broker groups that the mirror has already recorded as promoted. An earlier run may have been
+	// interrupted before the mirror elected a master for such a group.
 	groups := c.Mirror.Groups
 	failures := make([]error, len(groups))
 	var running sync.WaitGroup
-	// Promote the broker groups in parallel, so that a group that waits for the operator does not delay the others.
-	//
-	// If the old cluster runs Java RocketMQ, promote waits until the operator has stopped the servers that could elect
-	// a new master there: the controllers or the other DLedger members. The operator can do that for the broker groups
-	// in any order.
+	// A broker group that runs Java RocketMQ may have to wait until the operator has stopped some servers (see
+	// endElections). The operator can handle the groups in any order. Promote them in parallel, so that a waiting group
+	// does not delay the others.
 	for i, g := range groups {
 		running.Go(func() {
 			if err := c.promote(ctx, g); err != nil {
@@ -171,14 +162,15 @@ func (c *Cutover) Run(ctx context.Context) error {
 // checkNotUndone returns an error if an operator has canceled this move to a new cluster, by running 'goddard mirror
 // promote --undo'. The caller must then stop changing the old cluster.
 //
-// checkNotUndone asks the new cluster, and returns nil if it gets no answer. Even then, a canceled move cannot
-// complete, because the new cluster makes the same check before it starts to store messages.
+// checkNotUndone asks the new cluster, and returns nil if it gets no answer.
 func (c *Cutover) checkNotUndone(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	if status, err := askMirrorStatus(ctx, c.Mirror.conn, c.Mirror.responding[0]); err == nil {
 		return status.Undo.Admits(c.undoID)
 	}
+	// Continue without an answer. A canceled move still cannot complete, because the new cluster also checks for an
+	// undo before it starts to store messages.
 	return nil
 }
 
@@ -288,9 +280,10 @@ func (c *Cutover) setPhase(ctx context.Context, phase string) error {
 	})
 }
 
-// promote moves the broker group g from the old cluster (the source) to the new one (the mirror). First it makes the
-// group in the old cluster stop storing messages, which is called fencing. Then it makes the group in the new cluster
-// elect a master.
+// promote moves the broker group g from the old cluster (the source) to the new one (the mirror):
+//  1. The source stops storing messages for the group. This is called fencing.
+//  2. The mirror records that it has taken over the group.
+//  3. The mirror elects a master for the group.
 func (c *Cutover) promote(ctx context.Context, g protocol.MirrorGroup) error {
 	err := c.checkNotUndone(ctx)
 	// Ignore a cancellation of ctx while fencing the source and promoting the mirror. If the command stopped between
@@ -358,9 +351,9 @@ func (c *Cutover) Undo(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	// Make sure once more that the source cluster (the one that the mirror copies) accepts messages and keeps its
-	// clients. A 'goddard mirror promote' may still be running in another process. While Undo slept above, that process
-	// may have made the source cluster read-only again, or redirected the clients to the mirror again.
+	// A cut-over command may still be running in another process. While Undo slept above, that command may have made
+	// the source cluster read-only again, or redirected the clients to the mirror again. So reverse both changes once
+	// more.
 	if err := c.unfence(ctx); err != nil {
 		return err
 	}
@@ -384,18 +377,16 @@ func (c *Cutover) Undo(ctx context.Context) error {
 //  4. Run A continues. It must not remove the new fence.
 func (c *Cutover) unfence(ctx context.Context) error {
 	var token int64
-	// Get this command's sequence number (its fencing token) from the new cluster, c.Mirror. The old cluster refuses a
-	// request with a lower number than one it has already stored. So an outdated command cannot change the old cluster.
-	//
-	// The new cluster reports only the id and the number of the latest undo command. If the id is not c.undoID, retry
-	// for a while, because the server that answers may be out of date. If it keeps reporting another id, a later
-	// command has replaced this one.
+	// Ask the mirror for the fencing token of this undo. Cutover.token explains these tokens.
 	if err := persist(ctx, func() error {
 		status, err := askMirrorStatus(ctx, c.Mirror.conn, "")
 		if err != nil {
 			return err
 		}
 		if status.Undo.ID != c.undoID {
+			// The mirror reports only its latest undo, and that is not the undo of this command. The server that has
+			// answered may be out of date, so persist retries for a while. If the id stays different, a later undo has
+			// replaced this one.
 			return errors.New("a later 'goddard mirror promote --undo' has taken over")
 		}
 		token = status.Undo.Token()

@@ -115,7 +115,8 @@ func withKeysOf(keys, values map[string]string) map[string]string {
 	return values
 }
 
-// electors are the Java servers that can elect another master, which would have no fence.
+// electors are the Java servers that can elect another master, which would have no fence. They are the Java
+// controllers, or all members of a DLedger group except the master.
 type electors struct {
 	name  string
 	addrs []string
@@ -137,7 +138,10 @@ func electorsOf(master string, settings map[string]string) electors {
 	return electors{}
 }
 
-// isStopped reports whether no process listens at an address. A timeout proves nothing: the other servers may reach the address.
+// isStopped reports whether the server at an address has stopped. It accepts only a refused connection as proof. A
+// timeout proves nothing, because other servers may still reach the address.
+//
+// A machine that is switched off does not answer at all, so the operator must list its server in c.Stopped.
 func (c *Cutover) isStopped(ctx context.Context, addr string) bool {
 	if slices.Contains(c.Stopped, addr) {
 		return true

@@ -23,20 +23,4 @@
 //
 // A wrong judgement of a server's health cannot cause a loss of messages. The rules of replication decide which brokers
 // may be the master and which in-sync sets are allowed. The Verdict is used only to choose among these safe options.
-//
-// # Decisions
-//
-//   - Each broker measures durations, such as those of disk syncs and network round trips. The function symptomOf
-//     compares them only with the durations of the other brokers in its broker group. Reason: these brokers write the
-//     same log. High load slows all of them alike, so it makes none of them look faulty.
-//   - A broker's shortest recent duration (its floor) is compared with the mean durations of the other brokers. Reason:
-//     an overloaded machine is slow only at times, but a faulty machine is slow even in its best measurement.
-//   - The Meter times the real writes to the log, and makes no test writes. Reason: a server with traffic has real
-//     writes to measure. On a server without traffic, a slow disk delays no client, and test writes would only keep the
-//     disk from being idle.
-//   - If a master runs on server A and its followers lag, Judge may rate A as impaired. The usual cause is a slow
-//     network link at A.
-//   - If the followers of a master on server B also lag within the same minute, Judge blames neither A nor B. Reason:
-//     the cause is probably high load, and replacing the masters would not help. A server that is already impaired
-//     still stays so until its probation ends.
 package health

@@ -36,7 +36,12 @@ type Sample struct {
 	Lags       map[int64]time.Duration // of the followers of a master, by id
 }
 
-// Meter turns samples into the times and rates of a Report. The zero value is ready to use. It is not safe for concurrent use.
+// Meter turns samples into the times and rates of a Report. The zero value is ready to use. It is not safe for
+// concurrent use.
+//
+// The disk is measured by the real writes to the log, without test writes. A server with traffic has real writes to
+// measure. On a server without traffic, a slow disk delays no client, and test writes would only keep the disk from
+// being idle.
 type Meter struct {
 	last                    *Sample
 	syncs, waits, roundTrip window // waits: the part of syncs that messages wait for, and that their size does not explain

@@ -99,6 +99,9 @@ type Broker struct {
 }
 
 // symptomOf returns the most severe symptom of a broker. group has all running brokers of its group, including b.
+//
+// Durations, such as those of disk syncs and network round trips, are compared only within the broker group, because
+// its brokers write the same log. High load slows all of them alike, so it makes none of them look faulty.
 func symptomOf(b Broker, group []Broker) Symptom {
 	s := apparentSymptom(b, group)
 	if s.Cause.isTime() && LacksCPU(b.Report) && s.Value <= cpuWaitsPerSymptom*b.CPUWaitPeakMillis {
@@ -133,6 +136,8 @@ func apparentSymptom(b Broker, group []Broker) Symptom {
 		return Symptom{FailedWrites, 1}
 	case b.FailedReads > 0:
 		return Symptom{FailedReads, b.FailedReads}
+	// An overloaded machine is slow only at times, but a faulty machine is slow even in its best measurement. So
+	// compare the broker's shortest recent duration (its floor) with the mean durations of the other brokers.
 	case b.SyncFloorMillis >= slowSyncMillis && others(func(r *Report) bool { return faster(r.SyncMillis, b.SyncFloorMillis) }):
 		return Symptom{SlowDisk, b.SyncMillis}
 	case b.RoundTripFloorMillis >= slowRoundTripMillis && others(func(r *Report) bool { return faster(r.RoundTripMillis, b.RoundTripFloorMillis) }):
@@ -142,6 +147,7 @@ func apparentSymptom(b Broker, group []Broker) Symptom {
 		return Symptom{SlowFollower, master.SlowestLagFloorMillis}
 	case b.Master && len(group) > 2 && b.LagFloorMillis >= slowMasterMillis && // with one follower, either side may be the cause
 		others(func(r *Report) bool { return !r.Unwritable && faster(r.SyncMillis+r.RoundTripMillis, b.LagFloorMillis) }):
+		// The followers of this master lag. The usual cause is a slow network link at the master's server.
 		return Symptom{SlowMaster, b.LagMillis}
 	case b.ClockOffsetMillis != 0:
 		return Symptom{WrongClock, b.ClockOffsetMillis}

@@ -94,12 +94,17 @@ func Judge(previous Verdict, now time.Time, c Cluster) Verdict {
 	minority := max(len(c.Servers)-1, 0) / 2
 	var blamed []string
 	for server, r := range next {
+		// A symptom that more than a minority of the servers share is not blamed on one of them. For lagging followers
+		// (SlowMaster), two servers within a minute are enough. The cause is then probably high load, and replacing the
+		// masters would not help.
 		common := max(affected[r.Cause], next.sharing(r.Symptom)) > minority || (r.Cause == SlowMaster && lagging > 1)
 		// A master that was not blamed for this symptom in the last round is not blamed now, because nothing has
 		// changed.
 		if r.Cause == SlowMaster && r.Acute && !r.Impaired && previous[server].Acute {
 			common = true
 		}
+		// An impaired server whose symptom has ended stays impaired during its probation, even if the symptom is
+		// common.
 		if (r.Acute && !common) || (!r.Acute && r.Impaired) {
 			blamed = append(blamed, server)
 		}

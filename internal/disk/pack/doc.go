@@ -13,12 +13,7 @@
 // For each page, only the position of its newest record on disk is kept in memory. Open reads all records to find these
 // positions.
 //
-// Compact frees the disk space of records that newer ones have replaced. It copies the records that are still valid
-// from the oldest file to the newest file, and then removes the oldest file.
-//
-// Compact does not copy a record that says "this page was removed". Such a record is needed only while older records of
-// the page exist. Compact works on the oldest file, so any older records are in that same file. Removing the file
-// removes the older records too.
+// Compact frees the disk space of records that newer ones have replaced.
 //
 // Changes become durable at each Sync, and whenever a file becomes full. A crash undoes all changes that have not
 // become durable yet.

@@ -101,6 +101,8 @@ func (p *Pack) Compact() error {
 	return nil
 }
 
+// compactOldestLocked copies the records that are still valid from the oldest file to the newest file, and then removes
+// the oldest file.
 func (p *Pack) compactOldestLocked() error {
 	if len(p.files) == 1 {
 		if err := p.nextFileLocked(); err != nil {
@@ -108,6 +110,8 @@ func (p *Pack) compactOldestLocked() error {
 		}
 	}
 	end, err := p.scan(p.first, func(r *record, at location) error {
+		// A record that says "this page was removed" is never copied. It is needed only while older records of the page
+		// exist. This is the oldest file, so any older records are in this file too, and are removed with it.
 		if s := p.streams[Name{string(r.topic), r.id}]; s != nil && s.findLocked(r.page) == at {
 			return p.putLocked(s, r.page, r.content)
 		}

@@ -63,6 +63,8 @@ func (s *Service) files(ctx context.Context, r diagnosis.Request) ([]byte, error
 	a.add("settings.json", s.writeSettings)
 	a.add("events.json", func(w io.Writer) error { return diagnosis.WriteJSON(w, s.d.Events.All()) })
 	if r.Profiles {
+		// The profiles contain call stacks and counts, but not the arguments of calls. Arguments could contain secrets
+		// or message data, and a debug bundle is passed on to other people.
 		a.add("goroutines.txt", func(w io.Writer) error { return pprof.Lookup("goroutine").WriteTo(w, 1) })
 		a.add("heap.pprof", pprof.WriteHeapProfile)
 		if r.CPUProfile > 0 {

@@ -36,6 +36,9 @@ type historyFile struct {
 }
 
 // History is the event log of a process with its file. No fault of the file stops the server.
+//
+// The events are not replicated through raft, because the most important events happen while raft has no leader and
+// cannot replicate. Also, servers without controllers do not run raft, but must still save their events.
 type History struct {
 	*events.Log
 	Logger *slog.Logger // through which the process must log

@@ -61,6 +61,9 @@ func New(d Deps) *Service {
 		route(protocol.GetServerEvents, "server events", read, 1, s.serverEvents),
 		route(protocol.GetServerDiagnostics, "server diagnostics", manage, 1, s.serverFiles),
 	}
+	// Only a process that runs brokers collects data from other servers. These servers trust the collecting process, so
+	// it must check the caller's rights itself. That check needs the list of users, which a process without brokers may
+	// not have.
 	if d.HasBrokers {
 		s.routes = append(s.routes,
 			route(protocol.GetClusterEvents, "cluster events", read, 2, s.clusterEvents),
