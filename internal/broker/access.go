@@ -121,9 +121,8 @@ func requestRights() map[int32]router.Rights {
 	return all
 }
 
-// consumerLaneNote is a note for the generated table of rights. It says that a user who creates, changes or deletes a
-// consumer lane must also have the Create permission on the lane's base group. laneChanges.checkRights enforces this
-// rule.
+// consumerLaneNote is a note for the generated table of rights. laneChanges.checkRights enforces the rule in the note
+// when a user creates, changes or deletes a consumer lane.
 //
 // A consumer lane is a group that takes messages away from another group, its base. For example, "billing-canary" takes
 // 5 percent of the messages of "billing". So whoever changes "billing-canary" also changes what "billing" receives.
@@ -143,11 +142,10 @@ func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(n
 
 // topicAndGroup checks the caller's rights on a topic and on a consumer group. Use it only for a request that cannot
 // return another group's retry messages. An acknowledgement is safe, for example, because it returns no messages.
-//
-// This limit exists because two groups can share a retry topic. For example, %RETRY%a_b holds the retries of group
-// "a_b", and also the POP retries of group "a" in topic "b". Reading that topic normally takes rights on both groups.
-// But topicAndGroup("%RETRY%a_b", "a") calls AsMember, which lets access control skip the check for group "a_b".
 func (n needs) topicAndGroup(topic, group string) {
+	// Two groups can share a retry topic. For example, %RETRY%a_b holds the retries of group "a_b", and also the POP
+	// retries of group "a" in topic "b". To read such a topic, a caller normally needs rights on both groups. AsMember
+	// names the caller's own group, so that access control can skip the check for the other group.
 	n.check.AsMember([]byte(group))
 	n.topic(topic)
 	n.group(group)
@@ -194,11 +192,9 @@ func needSend(
 		if properties, _ := req.Fields.Get(propertiesField); bytes.Contains(properties, dispatch) {
 			queues(properties)
 		}
-		// The messages inside a batch can list light message queues (LMQs) too. This check does not decode the batch,
-		// so it cannot tell which LMQs they list. It only searches the bytes for the name of the property that lists
-		// LMQs.
-		//
-		// If that name occurs, the batch could go to any LMQ. So require the right to send to all topics.
+		// The messages inside a batch can list light message queues (LMQs) too, but the batch is not decoded here. If
+		// its bytes contain the name of the property that lists LMQs, it could go to any LMQ. So require the right to
+		// send to all topics.
 		batch, _ := req.Fields.Get(batchField)
 		if bytes.EqualFold(batch, []byte("true")) && bytes.Contains(req.Body, dispatch) {
 			k.Need(actions, auth.Topic, nil)

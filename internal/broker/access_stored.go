@@ -33,11 +33,10 @@ type storedAccess struct {
 	offset func(header.Fields) (int64, error)
 }
 
-// storedAccesses lists, by request code, the requests that refer to a stored message by its physical offset. Before
-// handling such a request, the broker reads the message and checks the caller's rights on the message's topic.
+// storedAccesses lists, by request code, the requests that refer to a stored message by its physical offset.
 //
-// QUERY_ALL_TOPICS also needs rights on the topics of stored messages, but is not listed. That request searches many
-// topics for a message. Its handler checks the rights itself, and skips the topics that the caller may not read.
+// QUERY_ALL_TOPICS, which searches many topics for a message, is not listed. Its handler checks the caller's rights
+// itself, and skips the topics that the caller may not read.
 var storedAccesses = map[int32]storedAccess{
 	protocol.ViewMessageByID: {auth.Sub, func(f header.Fields) (int64, error) {
 		var h protocol.ViewRequest
@@ -128,17 +127,11 @@ func (c *storedCheck) before(handle router.HandlerFunc, inline bool) router.Hand
 func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	guard := c.gate.Guard
 	caller := auth.Caller(c.gate.Caller(x))
-	// A request that needs auth.Sub, such as one to view a message, must give the offset at which a real record starts.
-	// The broker verifies that by looking for the record in its consume queue. Without this check, a client could read
-	// other topics:
-	//  1. The client sends a message whose body looks like the header of a long record.
-	//  2. The client asks for the record at the offset of that body.
-	//  3. The broker returns this fake record. It includes the next messages in the log, whatever their topics.
+	// A client can forge a record inside a message body. So a request that returns or copies a message (auth.Sub) must
+	// refer to a record that is in a consume queue. This rule applies even to a caller with all rights, such as the
+	// gRPC endpoint, which passes on offsets that ordinary clients have chosen.
 	//
-	// The check applies even to a caller with all rights. For example, the gRPC endpoint has all rights, but it passes
-	// on offsets that ordinary clients have chosen.
-	//
-	// The check is skipped in log-only mode, in which access control logs missing rights but allows the request.
+	// The rule is off in log-only mode, in which access control logs missing rights but allows the request.
 	mustBeQueued := c.actions == auth.Sub && !guard.LogOnly()
 	if !mustBeQueued && guard.Unrestricted(caller) {
 		return nil
@@ -151,10 +144,6 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 	if inline && !c.store.RecordInMemory(offset) {
 		return router.ErrWouldBlock
 	}
-	// A client could forge a record inside a message body, and use it to read the messages that follow in the log.
-	// IsQueued below detects that, because no consume queue lists a forged record.
-	//
-	// Offsets before logBegin need no such check. They are read from the tiered store, which returns only real records.
 	logBegin, _ := c.store.LogRange()
 	encoded, err := c.store.View(offset)
 	var record message.Record
@@ -162,6 +151,14 @@ func (c *storedCheck) check(x *remoting.Exchange, inline bool) error {
 		_, err = message.DecodeRecord(encoded, &record, false)
 	}
 	switch {
+	// IsQueued detects a forged record, because no consume queue lists it. With a forged record, a client could read
+	// other topics:
+	//  1. The client sends a message whose body looks like the header of a long record.
+	//  2. The client asks for the record at the offset of that body.
+	//  3. The broker returns this forged record. It includes the next messages in the log, whatever their topics.
+	//
+	// IsQueued is not needed for an offset before logBegin. Such an offset is read from the tiered store, which returns
+	// only real records.
 	case err == nil && (!mustBeQueued || offset < logBegin || c.store.IsQueued(encoded)):
 		k := guard.Begin(caller, c.request)
 		k.Message(c.actions, &record)
@@ -203,9 +200,10 @@ func (b *Broker) withRightToParent(handle router.HandlerFunc) router.HandlerFunc
 	}
 }
 
-// mayCheck reports whether the broker may send a transaction check for a topic to this producer. A remote producer
-// needs auth.Pub, the right to send to the topic. Without this rule, a user could read the messages of other users:
-// anyone can join any producer group, and a transaction check contains the half message.
+// mayCheck reports whether the broker may send a transaction check for a topic to this producer.
+//
+// A transaction check contains the half message, and anyone can join any producer group. To keep users from reading
+// each other's messages in this way, a remote producer needs auth.Pub, the right to send to the topic.
 func (b *Broker) mayCheck(producer group.Peer, topic string) bool {
 	p, remote := producer.(connPeer)
 	return !remote || b.gate.Guard.MayReceive(p.Conn, auth.Pub, topic)

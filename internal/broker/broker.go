@@ -211,15 +211,8 @@ type Broker struct {
 	pop          *pop.Service
 
 	// The following parts connect to name servers, controllers and other brokers.
-	//
-	// b.registrations only registers this broker with name servers. b.client sends all other requests, including the
-	// heartbeats to the controllers.
-	//
-	// The clients are separate so that a heartbeat never shares a connection with a registration, even if one server is
-	// both a controller and a name server. With many topics, a registration can take a second, and a heartbeat that
-	// waited for it could time out.
-	client        *remoting.Client
-	registrations *remoting.Client
+	client        *remoting.Client // sends every request that is not a registration, including heartbeats
+	registrations *remoting.Client // only registers this broker with the name servers
 	nameServers   *route.NameServers
 	registrar     *registration.Registrar
 
@@ -369,13 +362,17 @@ func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
 	rc := remoting.DefaultConfig()
 	rc.Logger = b.log
 	rc.Sign = router.Signer(b.gate.Guard.Credentials())
-	// Mark this broker's requests as coming from Goddard. The mark is LanguageGo together with the default rc.Version.
+	// Another Goddard server may shut down while a request of this broker is on its way. If the connection closed
+	// before the response, this broker would not know whether its request was executed.
 	//
-	// The mark matters when another Goddard server shuts down (see remoting.Server.Shutdown). That server asks marked
-	// peers to send no new requests, and still answers the requests that are on their way. An unmarked peer can lose
-	// its connection before it gets a response, and then does not know whether its request was executed.
+	// A stopping server avoids that for peers that it recognizes as Goddard: it asks them to send no new requests, and
+	// still answers those that are on their way (see remoting.Server.Shutdown). It recognizes them by LanguageGo
+	// together with the default rc.Version.
 	rc.Language = remoting.LanguageGo
 	b.client = remoting.NewClient(nil, d.Key.Dial, rc)
+	// With many topics, a registration can take a second. A heartbeat to a controller could time out if it had to wait
+	// for that. So registrations get their own client. They then never share a connection with heartbeats, even if one
+	// server is both a controller and a name server.
 	b.registrations = remoting.NewClient(nil, d.Key.Dial, rc)
 	addrs := route.Addresses{Fixed: b.cfg.Load().Names.Addrs}
 	b.nameServers = route.NewNameServers(addrs, route.AsServer(b.client), routeTimeout)
@@ -589,6 +586,7 @@ func (b *Broker) Config() *Config { return b.cfg.Load() }
 
 // Serve accepts connections on the main port and on the fast port, which may be nil. It returns nil after Shutdown.
 //
-// The fast port is RocketMQ's VIP channel, to which clients before 4.5 send their messages. It does not serve the
-// requests with which consumers fetch messages, such as pulls and pops.
+// The fast port is RocketMQ's VIP channel, to which clients before 4.5 send their messages. Its number is always that
+// of the main port minus 2, because clients compute it that way. It does not serve the requests with which consumers
+// fetch messages, such as pulls and pops.
 func (b *Broker) Serve(main, fast net.Listener) error { return b.ports.serve(main, fast) }

@@ -23,28 +23,17 @@
 //
 // # Rules for handlers
 //
-// Handlers must follow these rules when they use pooled or shared values:
-//
 //   - Values of the types [sendWaiter], [laterReply] and produce.sending are reused through pools. Do not use a value
 //     after it has returned to its pool, not even in a log line. These methods return their receiver to the pool:
 //     sendWaiter.Flush, laterReply.Flush, laterReply.Answer and sending.done.
-//   - topic.Config, group.Config, group.Consumers and the settings are immutable snapshots. To change one, make a copy.
-//   - The function passed to nametable.Table.GetOrPut must not call methods of the same Table.
-//
-// A handler that stores data for a connection must check Conn.Closed afterwards. If the connection is closed, the
-// handler must remove the data itself. The cleanup of a closed connection (the callback ConnClosed) runs only once, and
-// may have run before the data was stored.
-//
-// To decide whether a send waits for the disk, use store.Message.NoWait, never the message property WAIT. The two
-// differ when the broker copies a delayed or sent-back message. The copy has WAIT=false, as in RocketMQ, but the broker
-// must still wait for the disk. The original is not delivered again, so losing the copy would lose the message.
-//
-// Settings can change while the broker runs, so get them from Broker.cfg, a config.Live, each time they are needed. Its
-// method Load returns the values in effect. Its method Configured also includes the changes that take effect only at
-// the next start.
-//
-// The broker's second port, the fast port, is always the main port minus 2, because clients compute it that way. It
-// accepts no pulls or pops.
+//   - Settings can change while the broker runs. Get them with Broker.cfg.Load each time they are needed.
+//   - The broker's settings, topic.Config, group.Config and group.Consumers are immutable snapshots, so that a request
+//     sees the same state from beginning to end. To change one, make a copy.
+//   - After storing data for a connection, check Conn.Closed, and remove the data if the connection is closed. The
+//     cleanup of a closed connection (the callback ConnClosed) runs only once, and may have run already.
+//   - To decide whether a send waits for the disk, use store.Message.NoWait, never the message property WAIT. The
+//     broker's copy of a delayed or sent-back message can have WAIT=false, but the broker must still wait for the disk
+//     (see redelivery.Copy).
 //
 // # Lock order
 //
@@ -96,45 +85,26 @@
 //
 // An append holds Log.mu, the lock of the commit log, only while it copies the record into the log's write buffer.
 //
-// The store holds store.dispatched.mu while it adds records to their consume queues. That lock, topic.Table.mu and
-// Log.mu are never held while one of these callbacks runs:
-//   - Hooks.Changed, which reports changed topics,
+// The store holds store.dispatched.mu while it adds records to their consume queues.
+//
+// These callbacks are never called with store.dispatched.mu, topic.Table.mu or Log.mu held:
+//   - topic.Hooks.Changed, which reports changed topics,
 //   - store.State.Arrived, which reports that a message has become readable,
 //   - the callbacks that report that an append has finished.
 //
 // # Decisions
 //
-// Topics and consumer groups are looked up in copy-on-write maps, so a lookup takes no lock and allocates nothing.
-// Package nametable spreads the names over 1024 such maps, so that a change has little to copy.
+// Topics and consumer groups are kept in copy-on-write maps (package nametable), so that a lookup takes no lock and
+// allocates nothing.
 //
-// A request sees the same state from beginning to end, because it reads these values as immutable snapshots:
-//   - the settings of the broker (config.Live)
-//   - the settings of a topic (topic.Config)
-//   - the member list of a consumer group (group.Consumers)
-//
-// When a pull auto-creates a consumer group, group.Table.FindFor does not wait until the group is on disk. A crash that
-// loses the group does no harm. The next pull creates it again with the same default settings, and its offsets are
-// stored separately.
-//
-// The broker locks its data directory before it opens any state file, such as the file with the topics (see
-// storage.go). The reason is that the broker renames a state file that it finds damaged. Without the lock, it could
-// rename a file that another running broker uses.
-//
-// The master must ignore outdated consumer offsets from a slave. For that, the offsets of a group in a topic have a
-// version number, called their generation (see offset/generation.go):
-//  1. A consumer commits an offset at a slave. The slave notes the current generation, for example 100.
-//  2. The topic is created again, the offsets are reset, or the group is deleted. The generation rises, say to 500.
-//  3. The slave passes the offset on to the master, with generation 100. The master ignores it, as 100 is below 500.
+// A consumer can commit an offset at a slave, which passes it on to the master later. In between, the topic may be
+// created again, the offsets reset, or the group deleted. The master must then ignore the outdated offset. So each of
+// these events raises a version number of the group's offsets, called their generation (see offset/generation.go).
 //
 // The generation is the larger of two stored numbers. Both come from the position at which the commit log ends, because
-// that position grows over time:
-//   - The topic's settings hold the end of the log at the topic's creation, for example 500. If the topic gets
-//     messages, the log grows. So a later topic of the same name has a higher number.
-//   - offset.Table holds a number for the last reset of the offsets or deletion of the group. These can happen without
-//     any new message, so the end of the log alone is not enough. Each gets a number above the end of the log, and
-//     above those of all earlier resets and deletions. While the log ends at 500, two resets get 501 and 502.
-//
-// The broker registers with each name server on a separate goroutine (package registration), so that a slow name server
-// does not delay the others. Changes that happen during a registration are sent together in the next one. After a
-// broken connection, everything is registered again, so that a restarted name server has all routes immediately.
+// that position grows with each message:
+//   - The topic's settings hold the end of the log at the topic's creation.
+//   - offset.Table holds a number for the last reset or deletion. These can happen without any new message, so each
+//     gets a number above the end of the log, and above those of all earlier ones. While the log ends at 500, two
+//     resets get 501 and 502.
 package broker

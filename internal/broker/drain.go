@@ -29,7 +29,8 @@ const (
 // If this broker is a slave, or no other broker takes over, Drain returns without waiting for clients. The broker then
 // serves them as before.
 //
-// In every case, Drain asks the controllers, if there are any, not to elect this broker while it is stopping.
+// In every case, Drain announces the stop to the controllers, if there are any. In elections, they then prefer other
+// brokers that are equally suitable.
 func (s *Server) Drain() {
 	b := s.Broker()
 	if !b.role.HandOver() {
@@ -50,16 +51,8 @@ func (s *Server) Drain() {
 }
 
 // HasSlowClients reports whether this broker has clients that are slow to find a new master, so that Drain must wait
-// for them. RocketMQ's own clients are slow if they connect directly with the remoting protocol. They refresh their
-// routes only every 30 s, even after an error.
-//
-// These clients do not count as slow:
-//   - Goddard's SDK, which finds the new master at once.
-//   - Clients of the gRPC endpoint, or of a listener (an extra port that an operator has opened for clients). A Goddard
-//     server forwards their requests, and finds the new master at once.
-//   - Tools, which send no heartbeats.
-//
-// The result is false if shutdownWaitTimeSeconds is 0, or if this broker has not been the master since it was opened.
+// for them. The result is false if shutdownWaitTimeSeconds is 0, or if this broker has not been the master since it was
+// opened.
 func (s *Server) HasSlowClients() (found bool) {
 	b := s.Broker()
 	// Despite its name, IsMaster reports whether this broker has been the master at any time since it was opened. So it
@@ -67,10 +60,18 @@ func (s *Server) HasSlowClients() (found bool) {
 	if b.cfg.Load().Stop.Wait == 0 || !b.role.IsMaster() {
 		return false
 	}
+	// Tools do not count. They send no heartbeats, so they are not in b.members.
 	b.members.Each(func(c group.Client) { found = found || isSlowClient(c) })
 	return found
 }
 
+// isSlowClient reports whether c is slow to find a new master. RocketMQ's own clients are slow if they connect directly
+// with the remoting protocol. They refresh their routes only every 30 s, even after an error.
+//
+// These clients are not slow:
+//   - Goddard's SDK, which finds the new master at once.
+//   - Clients of the gRPC endpoint, or of a listener (an extra port that an operator has opened for clients). A Goddard
+//     server forwards their requests, and finds the new master at once.
 func isSlowClient(c group.Client) bool {
 	conn, classic := c.Conn.(connPeer)
 	if !classic || strings.HasPrefix(c.ID, protocol.ProxyClientPrefix) {

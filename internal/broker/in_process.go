@@ -89,11 +89,6 @@ func (p InProcess) Pop(ctx context.Context, from netip.AddrPort, req *protocol.P
 // popHere serves a pop for a caller in this process. If the broker stops, popHere returns an error without waiting for
 // the pop to finish.
 //
-// popHere does not use pop.Service.Pop, which always waits for the pop to finish. That could deadlock a shutdown:
-//  1. The pop waits until the slaves have recorded which messages were popped.
-//  2. If the slaves do not answer, that wait ends only when the store is closed.
-//  3. Shutdown closes the store only after all calls of InProcess have returned.
-//
 // To count the returned messages against the server's memory limit, put a budget.Reservation into ctx. popHere adds
 // their size to it, and the caller must release it.
 func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protocol.PopResult, error) {
@@ -120,6 +115,10 @@ func (b *Broker) popHere(ctx context.Context, req *protocol.PopHeader) (*protoco
 		case <-gone:
 			cancel()
 		case <-b.background.Context().Done():
+			// The broker is stopping. Waiting for the pop, as pop.Service.Pop does, could deadlock the shutdown:
+			//  1. The pop waits until the slaves have recorded which messages were popped.
+			//  2. If the slaves do not answer, that wait ends only when the store is closed.
+			//  3. Shutdown closes the store only after all calls of InProcess have returned.
 			go func() {
 				<-done
 				memory.Release()

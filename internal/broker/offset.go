@@ -65,11 +65,8 @@ func (h *offsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Comm
 		return nil, role.ErrFollower
 	}
 	if group := string(req.ConsumerGroup); h.sides.IsLane(group) {
-		// The group is a consumer lane: an extra group that takes some of another group's messages, so that a new
-		// version of a service can be tested with them (see package canary).
-		//
-		// A lane without an offset does not follow the usual rules below. StartOffset finds where it must start, and
-		// may read from disk to do so.
+		// The group is a consumer lane, which takes some of another group's messages for a canary release (see package
+		// canary). Lanes have their own rules for where to start. StartOffset applies them, and may read from disk.
 		if inline {
 			return nil, router.ErrWouldBlock
 		}

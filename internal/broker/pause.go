@@ -51,11 +51,10 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 			return nil, err
 		}
 	}
-	// pause takes the consumer group's settings, and returns them with the member paused or resumed. It stores nothing.
-	//
-	// The request can apply to several brokers, and the argument holds the group's settings on one of them. If the
-	// group does not exist there, the argument is nil, and pause starts from the local settings (h.groups).
+	// The request can apply to several brokers. pause takes the consumer group's settings on one of them, and returns
+	// these settings with the member paused or resumed. It stores nothing.
 	pause := func(before *group.Config) (*group.Config, error) {
+		// On a broker that does not have the group, "before" is nil. In that case, start from this broker's settings.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,

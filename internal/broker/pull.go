@@ -116,14 +116,12 @@ func (h *pullHandler) serve(x *remoting.Exchange, inline bool) (*remoting.Comman
 	return nil, nil
 }
 
-// firstBroadcastOffset returns the offset at which a new client in broadcasting mode starts to read a queue. Usually
-// that is the end of the queue.
-//
-// The client starts at 0 instead if the queue is new, which means that its message at offset 0 still exists and is
-// recent (see store.Store.Recent). "Recent" is measured in bytes, not in time. For example, with 10 GB of memory and
-// accessMessageInMemoryMaxRatio=40, a message is recent if it is within the last 4 GB of the log.
+// firstBroadcastOffset returns the offset at which a new client in broadcasting mode starts to read a queue. That is 0
+// if the queue is new, and otherwise the end of the queue.
 func (b *Broker) firstBroadcastOffset(topic string, queue int32) int64 {
 	first, end := b.store.QueueRange(topic, queue)
+	// A queue is new if it still has message 0, and little has been written to the log since that message. For example,
+	// with 10 GB of memory and accessMessageInMemoryMaxRatio=40, the message must be within the last 4 GB of the log.
 	if first <= 0 && b.store.Recent(topic, queue, 0) {
 		return 0
 	}

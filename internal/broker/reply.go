@@ -57,9 +57,6 @@ type replyHandler struct {
 
 // serve checks a reply message, and pushes it to the client that waits for it. With storeReplyMessageEnable, it also
 // stores the reply. The sender of the reply gets its response when both steps have ended.
-//
-// The broker waits until the client confirms the reply, or the push fails. While it waits, it does not keep the reply
-// in memory. So a client that never confirms replies cannot fill the broker's memory.
 func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	var req produce.Request
 	if err := decodeSend(&req, x, false); err != nil {
@@ -67,6 +64,8 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	}
 	requester, _ := message.FindProperty(req.Properties, message.PropReplyTo)
 	if h.producers.ProducerMoves(requester) && time.Since(x.Arrived) < requesterWait {
+		// The client that waits for the reply is reconnecting. That happens if it reaches this broker through another
+		// Goddard server (see package listener), and that server stops.
 		return nil, h.serveAfterReconnect(x, slices.Clone(requester))
 	}
 	// A broker that has just given up the master role cannot store the reply, but it still pushes the reply to the
@@ -97,12 +96,9 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	return nil, nil
 }
 
-// serveAfterReconnect delays a reply message because the client that must receive it is reconnecting. The argument
-// "requester" is that client's id. The method does not block. It starts a goroutine that calls h.serve again when the
-// client is back, or at the latest after requesterWait.
-//
-// A client has to reconnect if it reaches this broker through another Goddard server (see package listener), and that
-// server stops.
+// serveAfterReconnect delays a reply message until the client that must receive it has reconnected, but at most for
+// requesterWait. The argument "requester" is that client's id. The method does not block: it starts a goroutine, which
+// waits and then calls h.serve again.
 func (h *replyHandler) serveAfterReconnect(x *remoting.Exchange, requester []byte) error {
 	memory, ok := x.ReserveCopy()
 	if !ok {
@@ -141,6 +137,9 @@ var errTooManyPushed = &protocol.Error{
 
 // push sends the reply to the client that waits for it. It calls r.pushed when that client has responded, or when the
 // push has failed.
+//
+// While the broker waits for the client's response, it does not keep the reply in memory. So a client that never
+// responds cannot fill the broker's memory.
 func (h *replyHandler) push(r *reply, m *store.Message, req *protocol.SendRequest) {
 	client, named := message.FindProperty(m.Properties, message.PropReplyTo)
 	if !named {

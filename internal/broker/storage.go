@@ -32,6 +32,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
+// lockDirectory locks the data directory. It must run before any state file, such as topics.json, is opened. The broker
+// renames a state file that it finds damaged. Without the lock, it could rename a file that another running broker
+// uses.
 func (b *Broker) lockDirectory(_ context.Context, d *Deps) (err error) {
 	b.lock, err = store.Lock(d.FS, b.cfg.Load().Store.Root)
 	return err
@@ -364,11 +367,11 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 // startRole brings the broker's tables (topics, offsets and so on) up to date, by replaying the changes that are
 // recorded in the log. It then starts the broker in its initial replication role, such as master or slave.
 func (b *Broker) startRole(context.Context, *Deps) error {
-	// Set a temporary hook for the time in which b.state.Open replays the log. The log may record that a deleted topic
-	// was created again. The hook then resets the consumer offsets, so that groups read the new topic from its start.
+	// b.state.Open replays the log, which may record that a deleted topic was created again. Consumer groups must read
+	// the new topic from its start, so set a temporary hook that resets their offsets.
 	//
-	// The reset must happen now. Otherwise b.offsets.CheckDeleted would do it at the broker's next start, and the
-	// groups would receive again what they have consumed in the meantime.
+	// Without the hook, the offsets would be reset only at the broker's next start (by b.offsets.CheckDeleted). The
+	// groups would then receive again what they have consumed in the meantime.
 	b.topics.SetHooks(topic.Hooks{
 		Created: func(c *topic.Config) { b.offsets.TopicCreated(c.TopicName, c.ReadQueueNums) },
 	})

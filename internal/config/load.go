@@ -57,12 +57,11 @@ type Setting struct {
 type Layer struct {
 	Source   Source
 	Settings []Setting
-	// The field Only restricts this layer to one Config struct, to which it points. With Only == nil, the layer applies
-	// to all Config structs.
+	// Only points to the one Config struct to which this layer applies. If it is nil, the layer applies to all of them.
 	//
-	// The chosen struct gets even the keys that it normally ignores (Target.Except). For example, a name server in a
-	// broker's process ignores listenPort, because that is the broker's port. A layer that is restricted to the name
-	// server's Config struct can still set the name server's own listenPort.
+	// A layer for one struct can also set the keys in that struct's Target.Except. For example, a name server in a
+	// broker's process normally ignores listenPort, because that is the broker's port. A layer for the name server
+	// alone can still set the name server's own listenPort.
 	Only any
 	// Warnings describe problems in the file or other source from which the settings were read, such as a key that
 	// occurs twice.
@@ -149,13 +148,11 @@ func (l *Loaded) Lay(layers ...Layer) error {
 		}
 		for _, s := range layer.Settings {
 			hasField, processWide, err := l.applySetting(layer, s)
-			// Check whether s asks for a safety feature that this server would not provide, such as DLedger. The server
-			// then refuses to start, unless the operator accepts the risk, for example with --ignore-setting.
-			//
-			// Skip the check in two cases:
-			//   - s was saved by an admin request. Such a setting must never prevent a start.
-			//   - s has just been applied to the whole process. For example, trackUnsupported assumes that
-			//     tls.enable=true has no effect, which is wrong once applySetting has stored it.
+			// A setting that asks for a safety feature that Goddard lacks can prevent the start (see
+			// Loaded.Unsupported). Two kinds of settings are exempt:
+			//   - Those that an admin request has saved. They must never prevent a start.
+			//   - Those that were just applied to the whole process, such as tls.enable=true. They do have an effect,
+			//     although trackUnsupported would list them as unsupported.
 			isSafetyKey := layer.Source != FromRequest && !processWide && l.trackUnsupported(layer.Source, s)
 			if err == nil && !isSafetyKey && !hasField && !l.warned[s.Key] {
 				l.warned[s.Key] = true
@@ -196,7 +193,8 @@ func (l *Loaded) trackUnsupported(source Source, s Setting) bool {
 }
 
 // Unsupported returns one sentence for each setting that turns on a safety or security feature that Goddard does not
-// have, such as DLedger. A server should start with such settings only if the operator accepts that.
+// have, such as DLedger. A server should start with such settings only if the operator accepts the risk, for example
+// with --ignore-setting.
 func (l *Loaded) Unsupported() []string {
 	var out []string
 	for _, key := range slices.Sorted(maps.Keys(l.unsupported)) {
@@ -282,11 +280,11 @@ func (l *Loaded) validate() []error {
 	return faults
 }
 
-// discard replaces an invalid value with the default, and adds a warning. RocketMQ starts despite certain invalid
-// values in a configuration file, such as a wrong deleteWhen, and Goddard must start too.
+// discard resets the setting "at" to its default and adds a warning, if one of the validation errors in faults mentions
+// that setting. It returns the errors that remain, or nil.
 //
-// The parameter "at" identifies the setting, and faults holds the validation errors. If none of the errors mentions the
-// setting, discard changes nothing. It returns the errors that remain, or nil.
+// RocketMQ starts despite certain invalid values in a configuration file, such as a wrong deleteWhen, and Goddard must
+// start too.
 func (l *Loaded) discard(at place, faults error) error {
 	for fault := range strings.Lines(faults.Error()) {
 		if !strings.Contains(fault, at.key) {
@@ -327,7 +325,7 @@ func (l *Loaded) addMisreadWarnings(err error) error {
 // effect because of another setting.
 //
 // A Config struct reports its ineffective settings through a method `Unused() map[string]string`, which maps each key
-// to a reason. The warning is "KEY=VALUE" followed by the reason. So a reason must read like "has no effect without
+// to a reason. In the warning, the reason follows "KEY=VALUE", so it must read like "has no effect without
 // tlsTestModeEnable=false".
 func (l *Loaded) Unused() []string {
 	var warnings []string

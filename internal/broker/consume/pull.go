@@ -231,6 +231,7 @@ func (h *Reader) find(p *attempt) (slow bool, err error) {
 		return true, nil
 	}
 	if p.req.Inline && !h.inMemory(p) {
+		// This goroutine reads the connection. Waiting for the disk here would delay the connection's other requests.
 		return false, ErrWouldBlock
 	}
 	if h.throttle(p) {
@@ -330,13 +331,13 @@ func (h *Reader) setNoMessage(p *attempt) {
 	p.result = store.ReadResult{Status: store.OffsetOverflowOne, Next: p.read.Offset, Min: first, Max: end}
 }
 
-// keepOffset keeps a consumer at its offset if this broker cannot be sure that the offset is invalid. It changes the
-// result "offset moved" to "no new message", so the consumer asks for the same offset again.
+// keepOffset changes the result "offset moved" to "no new message" if the consumer's offset may be valid at another
+// replica. The consumer then asks for the same offset again.
 //
-// Normally, a consumer that asks for an offset outside the queue is told to move. But the offset may be valid at
-// another replica:
-//   - This broker may lack the newest messages. If the consumer moved back, it would receive messages twice.
-//   - This broker may lack the oldest messages. If the consumer moved forward, it would skip messages.
+// A consumer whose offset is outside the queue is normally told to move. That does harm if this broker lacks messages
+// that another replica has:
+//   - If it lacks the newest messages, the consumer would move back, and receive messages twice.
+//   - If it lacks the oldest messages, the consumer would move forward, and skip messages.
 func (h *Reader) keepOffset(p *attempt) {
 	if pullCode(p.result.Status, p.read.Offset) != protocol.PullOffsetMoved {
 		return

@@ -104,6 +104,9 @@ func (h *Reader) check(p *attempt) *pullRefusal {
 	if p.req.Lite && !cfg.LitePull {
 		return forbidPull(protocol.ForbiddenBroker, "the broker[%s] for lite pull consumer is forbidden", cfg.IP)
 	}
+	// FindFor may auto-create the consumer group, and does not wait until the group is on disk. A crash that loses the
+	// group does no harm. The next pull creates it again with the same default settings, and its offsets are stored
+	// separately.
 	p.group = h.d.Groups.FindFor(p.req.Peer, p.req.Group)
 	p.topic = nil
 	if p.group != nil && p.group.ConsumeEnable {
@@ -174,11 +177,10 @@ func (h *Reader) recheck(p *attempt) *pullRefusal {
 }
 
 // isMember reports whether the client on conn counts as a member of its consumer group. The setting
-// rejectPullConsumerEnable uses this check to refuse pulls from other clients. consumers holds the group's members. If
-// the group has none, consumers is nil and the result is false.
-//
-// In a group of pull consumers, the client must have joined with a heartbeat on conn. In a group of push consumers,
-// every client counts as a member, because RocketMQ does not apply the setting to such groups either.
+// rejectPullConsumerEnable uses this check to refuse pulls from non-members. The result depends on the group:
+//   - In a group without members (consumers is nil), no client counts.
+//   - In a group of pull consumers, a client counts if it has joined with a heartbeat on conn.
+//   - In a group of push consumers, every client counts, because RocketMQ does not apply the setting to such groups.
 func isMember(consumers *group.Consumers, conn Peer) bool {
 	return consumers != nil && (consumers.Type != protocol.ConsumeActively ||
 		slices.ContainsFunc(consumers.Members, func(c group.Client) bool { return c.Conn.ID() == conn.ID() }))
@@ -190,10 +192,6 @@ func groupOffline() *pullRefusal {
 
 // subscription sets p.filter, or returns a refusal. If the request carries a subscription, the filter comes from the
 // request. Otherwise the filter comes from the heartbeats of the consumer group's members.
-//
-// Members of a group may have different subscriptions for a while, for example during a deployment. Each member's pulls
-// are then filtered by that member's own subscription. With another member's subscription, a consumer could skip
-// messages that it wants.
 func (h *Reader) subscription(p *attempt, consumers *group.Consumers) *pullRefusal {
 	if p.req.SysFlag&protocol.PullSubscription != 0 {
 		var err *protocol.Error
@@ -207,6 +205,9 @@ func (h *Reader) subscription(p *attempt, consumers *group.Consumers) *pullRefus
 	group := p.group.GroupName
 	topic := p.topic.TopicName
 	sub := consumers.Subscription(p.req.Topic)
+	// Members of a group may have different subscriptions for a while, for example during a deployment. Each member's
+	// pulls are then filtered by its own subscription. With another member's subscription, a consumer could skip
+	// messages that it wants.
 	own, differ := consumers.OwnSubscription(p.req.Peer.ID(), topic)
 	switch {
 	case !p.group.ConsumeBroadcastEnable && consumers.Model == protocol.Broadcasting:

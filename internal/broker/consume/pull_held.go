@@ -89,6 +89,9 @@ func (h *Reader) newHeld(p *attempt) *heldPull {
 		Slow:         p.filter.Slow(),
 	}
 	held.timeoutAt = held.Deadline
+	// PendingPulls can apply only a tag filter. It learns of a new message on the goroutine that writes the log, and
+	// sees only the message's tag. So a pull with an SQL92 expression is resumed for every new message in its queue.
+	// The pull then evaluates the expression itself, and is held again if no message matches.
 	if !held.filter.MatchesAll() && !held.filter.NeedsProperties() {
 		held.Pull.Filter = &held.filter
 	}
@@ -104,13 +107,12 @@ func (h *Reader) hold(p *attempt, wantsWait bool) (ok bool, err error) {
 	switch {
 	case held == nil && wantsWait:
 		held = h.newHeld(p)
-		// The client may be asking for messages that are older than the first one in this broker's queue. In that case,
-		// Reader.keepOffset has chosen the answer "no new message", because another replica may still have them. The
-		// client will ask for the same offset again.
-		//
-		// Delay that answer until the timeout, or the client would repeat its pull in a tight loop. Do not wake the
-		// pull for new messages, because they would not change the answer.
 		if p.result.Min > p.read.Offset {
+			// The client asks for messages that are older than the first one in this broker's queue. Another replica
+			// may still have them, so the answer is "no new message" (see Reader.keepOffset).
+			//
+			// Delay that answer until the timeout, or the client would repeat its pull in a tight loop. Do not wake the
+			// pull for new messages, because they would not change the answer.
 			held.DeadlineOnly = true
 		}
 	case wantsWait && p.pause > 0 && longpoll.Now() < held.timeoutAt:
@@ -124,10 +126,9 @@ func (h *Reader) hold(p *attempt, wantsWait bool) (ok bool, err error) {
 		// New messages have woken the pull before its deadline, but none of them is for this consumer. An SQL92 filter
 		// has rejected the messages, or a canary release sends them to another consumer group (see package canary).
 		// Keep waiting, and continue after these messages, so that each is checked only once.
-		//
-		// The skipped messages count as lag until the client gets a response and moves its offset past them. So the
-		// first time that messages are skipped, shorten the remaining wait to at most DefaultMissDelay.
 		if held.Offset == held.requested {
+			// This is the first time that the pull skips messages. They count as lag until the client gets a response
+			// and moves its offset past them. So shorten the remaining wait.
 			held.Deadline = min(held.Deadline, longpoll.Now()+int64(longpoll.DefaultMissDelay))
 		}
 		held.Offset = p.result.Next

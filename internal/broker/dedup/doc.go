@@ -11,14 +11,8 @@
 // physical offset of the first message with that identity. The table covers the messages of the deduplication window,
 // so the code also calls the table itself a window.
 //
-// If the table already has the hash of a new message, verify.go reads the earlier record from the log. The new message
-// is a duplicate if that record meets three conditions:
-//   - It is committed.
-//   - It is within the deduplication window.
-//   - It has the same identity, and not only the same hash.
-//
-// So neither a hash collision nor a truncated log can make the broker discard a new message. The response to a
-// duplicate is built from the earlier record.
+// If the table already has the hash of a new message, verify.go reads the earlier record from the log and compares the
+// two. So neither a hash collision nor a truncated log can make the broker discard a new message.
 //
 // The deduplication tables are never written to disk. The code in backfill.go and load.go rebuilds them by reading the
 // log. A slave updates its tables while it copies the log, so that it has little to read when it becomes the master.

@@ -79,7 +79,13 @@ func (w *Windows) awaitLoaded(name string, deadline time.Time) (*window, error) 
 	}
 }
 
-// verify sets it.first if the suspect is the same message.
+// verify checks whether a new message is a duplicate of the earlier record that the window has for its hash
+// (it.suspect). If so, verify sets it.first to describe that record, and the response is built from it.first.
+//
+// The message is a duplicate only if the earlier record meets three conditions:
+//   - It is committed.
+//   - It is within the deduplication window.
+//   - It has the same identity, and not only the same hash.
 func (w *Windows) verify(win *window, s *Send, it *item, deadline time.Time) error {
 	status, err := w.awaitCommit(it.suspect, deadline)
 	if err == nil && deadline.IsZero() && !w.d.Store.RecordInMemory(it.suspect) {

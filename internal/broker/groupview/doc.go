@@ -13,9 +13,6 @@
 // A lite group is a consumer group that reads lite topics. These are lightweight topics inside one ordinary topic,
 // their parent. For example, the parent "chats" can have one lite topic for each chat.
 //
-// To report the progress of a lite group in "chats", this package looks at all lite topics in "chats", including those
-// without a subscriber. It does not look at the ordinary queues of "chats".
-//
 // This package stores nothing. It computes its answers from the consumer offsets, the stored messages, and package
 // pop's record of the messages in flight.
 package groupview

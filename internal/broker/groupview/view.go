@@ -210,7 +210,10 @@ func (v *View) Queue(group, topic string, id int32) Queue {
 	return q
 }
 
-// Queues returns the progress of a group in the readable queues of a topic, or for a lite group in the lite topics.
+// Queues returns the progress of a group in the readable queues of a topic.
+//
+// For a lite group and its parent topic, Queues returns the progress in all lite topics of the parent instead. That
+// includes the lite topics without a subscriber.
 func (v *View) Queues(group, topic string) iter.Seq[Queue] {
 	return func(yield func(Queue) bool) {
 		if v.IsLite(group, topic) {

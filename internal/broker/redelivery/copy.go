@@ -37,9 +37,11 @@ type Target struct {
 	Reason    string // why the consumer failed; may be empty
 }
 
-// Copy returns the message to store after a consumer group failed to process r. Its properties have at most limit bytes. With
-// SYNC_FLUSH the append waits for the disk, although the property WAIT is false as in RocketMQ: the consumer commits the original
-// as soon as it is answered.
+// Copy returns the message to store after a consumer group failed to process r. Its properties have at most limit
+// bytes.
+//
+// As in RocketMQ, the copy has the property WAIT=false. With SYNC_FLUSH, its append still waits for the disk. The
+// consumer commits the original as soon as it is answered, so losing the copy would lose the message.
 func Copy(r *message.Record, to Target, limit int) (*store.Message, error) {
 	m := &store.Message{
 		Topic: to.Topic, QueueID: to.QueueID, Flag: r.Flag, SysFlag: r.SysFlag,

@@ -31,9 +31,12 @@ var address = []string{message.PropRealTopic, message.PropRealQueueID, message.P
 // it and delivers the properties as part of the body.
 const attachedPrefix = "ATTACHED="
 
-// Fit reduces the properties of a copy to limit bytes. It removes as few as possible, and only those that the broker and clients
-// have added. If the properties of a delayed message fit without its address, none is removed: they are attached to the body, and
-// RestoreDelayed detaches them. Fit returns an error if the properties of the application alone are too long.
+// Fit reduces the properties of a copy to limit bytes. It removes as few as possible, and only those that the broker
+// and clients have added. For a delayed message, it may attach properties to the body instead. It returns an error if
+// the properties of the application alone are too long.
+//
+// A copy has more properties than its original, for example the name of the original topic. These can push it over the
+// size limit for properties. Fit makes it possible to deliver every message that the broker has accepted.
 func Fit(m *store.Message, limit int) error {
 	if len(m.Properties) <= limit {
 		return nil
@@ -56,6 +59,8 @@ func Fit(m *store.Message, limit int) error {
 	case len(own)+len(to) <= limit:
 		m.Properties = message.AppendInMapOrder(nil, append(own, to...), nil)
 	default:
+		// The properties of this delayed message fit, but not together with those that say where to deliver it. Attach
+		// them to the body instead of removing more. RestoreDelayed detaches them.
 		m.Body = slices.Concat(m.Body, own)
 		m.Properties = append(to, attachedPrefix+strconv.Itoa(len(own))...)
 		m.Properties = append(m.Properties, propertyEnd)

@@ -27,8 +27,12 @@ type Store interface {
 	Released() int64 // physical offset below which all messages are in their queues
 }
 
-// Position is the offset of the next entry that a Follower reads. Its implementation saves it for the next start. It must call
-// Store.Sync before: with ASYNC_FLUSH a power failure may otherwise lose messages that the saved position has passed.
+// Position is the offset of the next entry that a Follower reads. It advances when the delivered messages are stored.
+// That normally means that they are written to the log with ASYNC_FLUSH, or synced to disk with SYNC_FLUSH.
+//
+// An implementation saves the position for the next start, and must call Store.Sync before it does so. After a crash,
+// the saved position may then be too low, but never too high. Without the sync, a power failure with ASYNC_FLUSH could
+// lose messages that the saved position has passed.
 type Position interface {
 	Load() int64
 	Store(offset int64)

@@ -12,11 +12,5 @@
 // Before it decodes the request, it reserves the memory that decoding will need. It estimates that amount by counting
 // the request's values and nested messages.
 //
-// The Reader makes no such estimate for a small SendMessage request with one message. That request goes to the decoder
-// in send.go, which needs little memory because it accepts at most 24 keys and 24 user properties.
-//
-// If the budget has too few free bytes for a request, the Reader waits before it reads that request. The client does
-// not wait: it sends until the call's HTTP/2 flow control window is full, and package grpc buffers these bytes outside
-// the budget. Two limits keep this uncounted memory low: the window is small, and only a limited number of calls may
-// wait.
+// If the budget has too few free bytes for a request, the Reader waits before it reads that request.
 package intake

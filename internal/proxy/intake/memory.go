@@ -114,6 +114,9 @@ func (r *Reader) hold(ctx context.Context, n int) error {
 		defer cancel()
 		return r.memory.GrowOrOverdraw(ctx, n)
 	}
+	// While the Reader waits for memory, the client keeps sending until the call's HTTP/2 flow control window is full.
+	// Package grpc buffers these bytes outside the budget. To keep this uncounted memory low, the window is small
+	// (WindowBytes), and only a limited number of calls may wait.
 	if !r.limits.beginWait(r.conn) {
 		return fmt.Errorf("too many requests wait: %w", budget.ErrNoMemory)
 	}

@@ -130,6 +130,8 @@ func (r *Reader) unmarshal(ctx context.Context, encoded []byte, req proto.Messag
 		}
 		r.free(int(r.size()) + cap(encoded) - len(encoded))
 	}
+	// Try the fast decoder for a small send with one message. It needs so little memory that the estimate below can be
+	// skipped (see maxUsualEntries).
 	if send, ok := req.(*pb.SendMessageRequest); ok && decodeUsualSend(encoded, send) {
 		return nil
 	}

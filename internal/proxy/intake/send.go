@@ -27,11 +27,10 @@ const (
 	// protobuf's generated decoder. For a large request, the two decoders are almost equally fast, because both spend
 	// most of their time on the message body.
 	maxUsualBytes = 32 << 10
-	// maxUsualEntries limits which messages the fast decoder, decodeUsualSend, handles. A message with more keys than
-	// this, or with more user properties than this, goes to protobuf's slower generated decoder instead.
+	// maxUsualEntries is the largest number of keys, and also of user properties, that decodeUsualSend accepts.
 	//
-	// With so few keys and properties, decoding fits into the 4 KiB that the proxy reserves for every request on top of
-	// the request's size. So the fast decoder does not have to estimate first how much memory it will need.
+	// With so few entries, decoding fits into the 4 KiB that a Reader reserves in addition to the size of every request
+	// (usualOverhead). So decodeUsualSend does not have to estimate first how much memory it will need.
 	maxUsualEntries = 24
 )
 
@@ -55,8 +54,7 @@ type usualSend struct {
 //   - The request has a field that this decoder does not support.
 //
 // decodeUsualSend copies the input once, and the body and the strings of the message all point into that copy. So code
-// that keeps one string, such as the tag, also keeps the whole body in memory. Only the topic gets a separate copy,
-// because caches keep its name as a key.
+// that keeps one string, such as the tag, also keeps the whole body in memory. Only the topic gets a separate copy.
 func decodeUsualSend(encoded []byte, req *pb.SendMessageRequest) bool {
 	if len(encoded) > maxUsualBytes {
 		return false
@@ -106,6 +104,7 @@ func decodeResource(encoded []byte, r *pb.Resource) bool {
 		case 1:
 			r.ResourceNamespace = strings.Clone(f.text())
 		case 2:
+			// Caches keep the topic's name as a key. Copy the name, so that it does not keep the body in memory.
 			r.Name = strings.Clone(f.text())
 		default:
 			return false

@@ -44,12 +44,7 @@
 //
 // # Running the simulation
 //
-// Each run keeps a log of its events, called the history. The last line of the history shows, for each exception in the
-// manual, how many messages the checker has accepted because of it.
-//
-// A seed determines the schedule of faults and operations, but not the order of goroutines, so a failure may need
-// several runs to appear again. A failed run prints the history of what happened, and saves the logs of all servers and
-// clients in a file.
+// These commands run the simulation:
 //
 //	go test ./test/simulation/cluster                                     one run, and tests of the checker
 //	go test ./test/simulation/cluster -tags testall                       also the fixed seeds and the scenarios
@@ -60,6 +55,13 @@
 //	go test ./test/simulation/cluster -run Seeds -v -history              print the history even if the run passes
 //
 // A scenario is a test that follows a fixed script instead of random operations and faults; see scenario_*_test.go.
+//
+// A seed determines the schedule of faults and operations, but not the order of goroutines. So a failure may need
+// several runs to appear again.
+//
+// Each run keeps a log of its events, called the history. A failed run prints its history, and saves the logs of all
+// servers and clients in a file. The last line of the history counts the messages that the checker has accepted under
+// each exception to the guarantees.
 //
 // # Extending the simulation
 //
