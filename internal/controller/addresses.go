@@ -27,8 +27,8 @@ import (
 //  2. While it has no leader, it greets all servers that it knows of, also those of --join. Greetings, their responses
 //     and raft messages contain the address of their sender: a hint.
 //  3. A controller follows a hint if the server answers there with its id, and does not answer at its old address. So a
-//     copy of a data directory cannot displace a server that runs. This needs no leader, because all servers may have
-//     moved.
+//     copy of a data directory cannot displace a server that runs. This needs no leader. If all servers have moved
+//     together, they must find each other before they can elect one.
 //  4. The leader stores the address in the raft log, by a change of controllers that all releases understand.
 //
 // Safety does not depend on any of this: raft messages name their receiver by its id.

@@ -12,11 +12,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 
-// assemble creates the parts of a controller and connects them. Each part is created after the parts that it uses. The
-// exception is c.consensus, the loop that runs raft. It is created early, and gets these three parts at the end:
-//   - the state machine
-//   - the outbox, which sends raft messages to the other controllers
-//   - the driver, which runs the other parts after each step of raft
+// assemble creates the parts of a controller and connects them. Each part is created after the parts that it uses,
+// except c.consensus, the loop that runs raft.
 func assemble(cfg Config, s *storage) *Controller {
 	log := cfg.Logger
 	wire := remoting.DefaultConfig()
@@ -140,6 +137,10 @@ func assemble(cfg Config, s *storage) *Controller {
 		received:  received,
 	}
 
+	// c.consensus uses three parts that did not exist yet when it was created. Attach them now:
+	//   - the state machine
+	//   - the outbox, which sends raft messages to the other controllers
+	//   - the driver, which runs the other parts after each step of raft
 	c.consensus.attach(machine, c.outbox, &driver{
 		log:         log,
 		view:        v,

@@ -97,6 +97,9 @@ func (j *joiner) join(ctx context.Context) error {
 			})
 			switch {
 			case time.Since(called) < callWait, alone && time.Since(began) < callWait:
+				// Do not create a cluster yet, even if --join lists only this server. The server may be a member of a
+				// cluster, and have lost its disk. The other controllers then still have its address, and contact it
+				// within callWait. So the server rejoins them, and creates no second cluster.
 			case !unlisted:
 				return j.create(others)
 			case time.Since(logged) > joinLogged:
@@ -235,6 +238,8 @@ func (j *joiner) create(others []protocol.ControllerJoinResponse) error {
 		s.fitToStores(j.cfg, servers)
 	}
 	s.addHolders(servers)
+	// A new cluster normally has the newest data format from the start. But State.Format stays 0 if the cluster is a
+	// mirror, or if one of its first servers already has messages or runs an older version.
 	if j.beginsEmpty(others) {
 		s.finishUpgrade(dataformat.Current)
 	}

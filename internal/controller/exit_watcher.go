@@ -18,7 +18,9 @@ type exitWatcher struct {
 // takeOverDelay is the time that the voter with the lowest id has to become leader before the next one tries.
 const takeOverDelay = 100 * time.Millisecond
 
-// ended is called when the process at an address has ended.
+// ended is called when a server's port refuses connections, which is taken to mean that its process has ended. If that
+// server was the leader, the other controllers start an election at once, the lowest id first. Waiting for raft's
+// timeout would take up to a second.
 func (w *exitWatcher) ended(addr string) {
 	w.view.mu.Lock()
 	for _, g := range w.view.state.Groups {

@@ -37,7 +37,9 @@ const (
 
 var errOtherCluster = &protocol.Error{Code: protocol.ControllerNotLeader, Remark: protocol.OtherCluster}
 
-// ofThisCluster returns a handler that refuses requests of brokers of another cluster.
+// ofThisCluster returns a handler that refuses requests from the brokers of another cluster. A broker sends its
+// cluster's id with its requests. Without this check, a controller that was started with another cluster's data
+// directory could tell the broker to follow the wrong master.
 func (f *forwarder) ofThisCluster(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		if id, ok := x.Request.Fields.Get(protocol.ControllerClusterField); ok {

@@ -73,8 +73,13 @@ func (reg *registry) registerBroker(x *remoting.Exchange, done func(*remoting.Co
 			h.Since = r.Replica.Since
 		}
 		if isCode(r.Err, protocol.ControllerBrokerIDInvalid) {
+			// State.register has refused the broker, whose store may be an old copy. The broker can still register if
+			// the process that registered last is no longer alive. In that case, send the broker the Instance string of
+			// that process, so that it can retry with that string.
+			//
+			// The retry also reports that the broker may have lost messages, so the broker is normally not elected with
+			// its old data.
 			reg.view.mu.Lock()
-			// with it, the sender can replace the present process
 			if !reg.view.live.Alive(time.Now(), r.Group, r.Replica) {
 				h.Instance = r.Replica.Instance
 			}

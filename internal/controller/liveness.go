@@ -225,9 +225,10 @@ func (l *Liveness) fault(now time.Time, g *Group, r *Replica) string {
 	return ""
 }
 
-// Check detects pauses of this process. It must be called once per interval, before NeedsMaster. A late call means that
-// the process was paused, and has neither read nor answered the heartbeats that arrived. Check then restarts all
-// timeouts.
+// Check detects pauses of this process. It must be called once per interval, before NeedsMaster.
+//
+// A late call means that the process was paused, and has neither read nor answered the heartbeats that arrived. Running
+// brokers would look as if they had failed, so Check then restarts all timeouts.
 func (l *Liveness) Check(now time.Time, interval time.Duration) {
 	if now.Sub(l.last) > interval+latePause {
 		l.Restart(now)
@@ -463,8 +464,11 @@ func (l *Liveness) best(now time.Time, g *Group, from []*Replica, except int64) 
 	})
 }
 
-// chooseFirst returns the event that elects the first master of a group. If exactly one broker has messages, that
-// broker is elected. If several brokers have messages, an operator has to decide, because the messages may differ.
+// chooseFirst returns the event that elects the first master of a group.
+//
+// A broker may already have messages, for example because it ran alone before. It would lose them as a follower,
+// because a follower must copy the master's log. So if exactly one broker has messages, that broker is elected. If
+// several have messages, an operator has to decide, because the messages may differ.
 func (l *Liveness) chooseFirst(now time.Time, g *Group) (*Elect, error) {
 	var live, filled, held []*Replica
 	holders := g.Holders
@@ -515,9 +519,11 @@ func (l *Liveness) chooseFirst(now time.Time, g *Group) (*Elect, error) {
 	return &Elect{Group: g.Name, Master: l.best(now, g, live, 0).ID}, nil
 }
 
-// allLostMemory handles a group in which all members of the in-sync set have lost power, and had confirmed messages
-// that were not on disk yet. When all members run again, it returns the event that elects the member with the most
-// data. ASYNC_FLUSH accepts this loss. In all other cases allLostMemory returns nil.
+// allLostMemory handles a power cut that has hit all members of the in-sync set. With ASYNC_FLUSH, each of them may
+// have lost confirmed messages that were not on disk yet. When all members run again, allLostMemory returns the event
+// that elects the member with the longest log. In all other cases it returns nil.
+//
+// Even the longest log may be incomplete. An operator who chooses ASYNC_FLUSH accepts this loss.
 func (l *Liveness) allLostMemory(now time.Time, g *Group) *Elect {
 	var members []*Replica
 	for _, id := range g.InSync {

@@ -397,7 +397,7 @@ func TestStallEndsWithTheRequests(t *testing.T) {
 		}
 		before := e.stranded(e.now, e.g)
 		event(e)
-		if after := e.stalled(e.now, e.g); !before || after != 0 {
+		if after := e.stalledFor(e.now, e.g); !before || after != 0 {
 			t.Errorf("%s: stranded before is %t, and the stall afterwards %s", situation, before, after)
 		}
 	}

@@ -49,8 +49,8 @@ func (ms *membership) beginChange(now time.Time) { ms.changing = now }
 // endChange is called when the pending change is applied.
 func (ms *membership) endChange() { ms.changing = time.Time{} }
 
-// voters returns how many of n controllers should vote. Two would tolerate no failure, like one, but both would have to
-// work.
+// voters returns how many of n controllers should vote. In a cluster of two servers, only one votes. With two voters,
+// raft would need both votes, so the failure of either server would stop it.
 func voters(n int) int {
 	switch {
 	case n < 3:
@@ -166,7 +166,9 @@ func (ms *membership) admit(now time.Time, n Node) bool {
 	if slices.Contains(ms.consensus.conf.GetVoters(), n.ID) { // only its address has changed
 		changes[0].Type = raftpb.ConfChangeAddNode.Enum()
 	}
-	// A server with the same address has lost its disk. It must not vote as before, so it gets a new id.
+	// If the cluster lists another id at the same address, the server has lost its disk, and has returned with a new
+	// id. Remove the old id. The server must not use it again: it has forgotten how it voted under that id, and could
+	// vote twice in the same election.
 	if i := slices.IndexFunc(ms.view.state.Nodes,
 		func(old Node) bool { return ms.view.addrOfNode(old) == n.Addr && old.ID != n.ID }); i >= 0 {
 		old := ms.view.state.Nodes[i].ID

@@ -59,6 +59,9 @@ type serverReport struct {
 
 // newPlacement returns the placement of the cluster that this server creates with others, or nil if none of them has
 // asked for one.
+//
+// The flag --replicas takes effect only here, when a cluster is created. A changed flag or an upgraded Helm chart must
+// not delete replicas later, and servers with different flags must not work against each other.
 func newPlacement(replicas, groups int, others []protocol.ControllerJoinResponse) *Placement {
 	p := &Placement{Replicas: replicas, Rate: DefaultRate, Founding: &Founding{Groups: groups}}
 	for _, h := range others {

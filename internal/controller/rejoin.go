@@ -7,6 +7,9 @@ package controller
 // it could vote twice in a term, or help to elect a leader that lacks committed entries. So it does what a server with
 // an empty disk does: it takes a new id and joins the cluster, whose leader removes the old id (membership.admit).
 // Unlike a server with an empty disk, it knows that its cluster exists, so it never creates one.
+//
+// The controller does not use the intact rest of its log, because nobody can tell whether the damaged part held a vote
+// or a confirmed entry.
 
 import (
 	"context"

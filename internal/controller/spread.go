@@ -25,10 +25,10 @@ type Handover struct {
 	Urgent bool  // the present master is not healthy, see protocol.HealthAdvice
 }
 
-// Spread returns the next planned switch, so that all servers have masters and accept messages; nil if there is none now. A server hands
-// over a group only to one that is the master of at least two groups less. So each switch makes the difference smaller, and none is
-// reverted by the next one. A placed group goes to its preferred master instead. Switches for the health of a master come first, see
-// relieve. Spread must be called regularly.
+// Spread returns the next planned switch of a master, or nil if there is none now. It must be called regularly.
+//
+// The switches spread the masters over the servers, so that all servers accept messages. isBetter decides where a
+// master role should go. A switch away from an unhealthy master comes before all others (see relieve).
 func (l *Liveness) Spread(now time.Time, groups []*Group) (next *Handover) {
 	clear(l.masters)
 	clear(l.copying)
@@ -92,8 +92,14 @@ func (l *Liveness) isBetter(now time.Time, g *Group, r *Replica) bool {
 	if l.masterLeaves(g) && l.preference(g, r) < 2 {
 		return true
 	}
+	// If every server has every group, no group has a preferred master. A master role then moves from server A to
+	// server B if A has at least two more masters than B. So 3 and 1 masters become 2 and 2, but 2 and 1 stay as they
+	// are. Each move makes the difference smaller, so masters never move back and forth.
 	wanted := l.masters[serverOf(master)]-l.masters[serverOf(r)] >= 2
 	if l.placed[g.Name] != nil {
+		// The group is on only some of the servers, and has a preferred master (see placement/masters.go). Balancing
+		// two servers at a time would not work here. A server can hand a master role only to a server that runs the
+		// same group, and two servers may have no group in common.
 		wanted = l.preference(g, r) == 0
 	}
 	return wanted && next.Priority <= old.Priority && !l.copying[r.Server]

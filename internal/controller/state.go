@@ -44,8 +44,8 @@ type State struct {
 	// Placement assigns the broker groups to servers. If it is nil, every server has every group.
 	Placement *Placement `json:"placement,omitempty"`
 	// Released lists the broker stores that servers may delete, because their replicas have moved to other servers.
-	// Each entry is a random id that the old broker generated at its start (Replica.Instance). The broker also saved
-	// that id in its store, so a server can use the id to find the store.
+	// Each entry is the random string that the old broker generated at its start (Replica.Instance). That string is
+	// also saved in the store, so a server can find the store by it.
 	Released []string `json:"released,omitempty"`
 
 	// Mirror is set if this cluster was created as a mirror, a cluster that copies another one. It holds the state of
@@ -63,16 +63,12 @@ type State struct {
 	// key "groupCount". It expects an int, finds a string, and fails.
 	RefuseOlder string `json:"GroupCount,omitempty"`
 
-	// Format is the number of the highest data format that the servers may write. If it is not set (0), a default limit
-	// applies: dataformat.LastAutomatic, which is 4. Up to that default, a server moves to a newer format as soon as a
-	// feature needs it.
+	// Format is the number of the highest data format that the servers may write. Installing a new version of Goddard
+	// does not raise it at once, so the operator can still return to the previous version. Format rises to the newest
+	// format when the operator declares the upgrade finished, or automatically after a delay.
 	//
-	// Installing a new version of Goddard does not raise Format at once, so the operator can still return to the
-	// previous version. Format rises to the newest format when the operator declares the upgrade finished, or
-	// automatically after a delay.
-	//
-	// A new cluster normally has the newest format from the start. But it starts with 0 if it is a mirror of another
-	// cluster, or if one of its first servers already has messages or runs an older version.
+	// The value 0 allows the formats up to dataformat.LastAutomatic, which is 4. Up to that limit, a server moves to a
+	// newer format as soon as a feature needs it.
 	Format int `json:"dataFormat,omitempty"`
 	// RefuseFormat4 keeps old releases of Goddard, which know only the data formats up to 4, from loading this state.
 	// These releases do not have the field Format. Whenever Format is set, RefuseFormat4 is set too.
@@ -103,19 +99,18 @@ type Group struct {
 	// Replicas lists the brokers of the group, sorted by id.
 	Replicas []*Replica `json:"replicas"`
 	// Origin is the id of the server that created the cluster, if that server already had messages of this broker
-	// group. For example, it may have been a standalone server before. The group's first election waits for the broker
-	// on that server, so that these messages are not lost. The id has the same format as Replica.Server.
+	// group. Otherwise it is "". It also becomes "" when the server is removed. The id has the same format as
+	// Replica.Server.
 	//
-	// Origin is "" if the server had no messages. It also becomes "" when the server is removed from the cluster.
-	//
-	// The field Holders does the same for several servers, but earlier releases read only Origin.
+	// The group's first election waits for this server, just as for the servers in Holders. Origin is needed besides
+	// Holders because earlier releases read only Origin.
 	Origin string `json:"origin,omitempty"`
 	// Holders lists the ids of the servers that already had messages of this broker group before the cluster was
 	// created. For example, a server ran broker-a alone, and then formed a cluster with two empty servers. Only the
 	// first server is listed.
 	//
 	// The group's first election waits until a broker has registered from each listed server. Otherwise an empty broker
-	// could register first and become the master.
+	// could register first and become the master, and these messages could be lost.
 	Holders []string `json:"holders,omitempty"`
 }
 
@@ -133,10 +128,7 @@ type Replica struct {
 	// with a controller uses the controller's id (Node.ID). A server without a controller uses a random number.
 	Server string `json:"server"`
 	// Suspect is the reason why the broker may have lost messages, or "" if there is none. It normally prevents the
-	// broker's election as master.
-	//
-	// Only a member of the in-sync set needs this mark, so clearSuspects removes it from all other brokers. That is
-	// safe: normally only members are elected, and a broker must copy all missing messages before it joins the set.
+	// broker's election as master. Only members of the in-sync set keep this mark (see Group.clearSuspects).
 	Suspect string `json:"suspect"`
 	// Epoch is the newest epoch that the broker had on its disk when it registered.
 	Epoch int32 `json:"epoch"`
@@ -145,17 +137,13 @@ type Replica struct {
 	// Lease is true if the broker, as master, needs a lease: a permission from the controllers to acknowledge messages
 	// for a limited time. Brokers that run with allAckInSyncStateSet=false need a lease.
 	Lease bool `json:"lease"`
-	// Since keeps a broker that has lost messages from continuing as the master. It holds an epoch, which is the number
-	// of an election in the group. The broker may be the master only in higher epochs. For example, the value 5
-	// prevents this sequence:
+	// Since keeps a broker that has lost messages from continuing as the master. The broker may be the master only in
+	// epochs that are higher than Since. For example, the value 5 prevents this sequence:
 	//  1. The broker is the master of epoch 5, and writes a message at offset 100. A follower copies it.
 	//  2. The broker loses that message, but continues as the master of epoch 5.
 	//  3. It writes another message at offset 100. The two logs now differ, although epoch and offset are the same.
 	//
-	// The field is set to the present epoch when the broker is added to the group, because it could be a former master
-	// that has lost its disk. The field is also set when clearSuspects removes the mark "may have lost messages"
-	// (Suspect) from the broker. Removing the mark does not bring the messages back, so the broker still needs this
-	// limit.
+	// Group.addReplica and Group.clearSuspects set the field to the group's present epoch.
 	Since int32 `json:"since"`
 }
 
@@ -168,9 +156,8 @@ type Node struct {
 	NameServer bool `json:"nameServer"`
 }
 
-// MaxGroups is the highest allowed value of State.GroupCount. That field says how many broker groups each server runs.
-// For example, with the value 2, each server runs one broker of broker-a and one of broker-b. The limit does not apply
-// to a cluster that assigns each group to only some of its servers (State.Placement).
+// MaxGroups is the highest number of broker groups that each server can run (State.GroupCount). The limit does not
+// apply to a cluster that assigns each group to only some of its servers (State.Placement).
 const MaxGroups = 16
 
 // ServerGroups returns the names of the broker groups that a server runs, usually broker-a, broker-b and so on. The
@@ -194,13 +181,11 @@ func (s *State) setNode(n Node) {
 }
 
 // removeNode removes a server from the cluster, and adds its id to State.Removed.
-//
-// removeNode also deletes the server from Group.Origin and Group.Holders, so that no broker group waits forever for it.
-// These fields name the servers that already had messages when the cluster was created, such as former standalone
-// servers. A group's first election waits until a broker has registered from each of these servers.
 func (s *State) removeNode(id uint64) {
 	s.Nodes = slices.DeleteFunc(s.Nodes, func(n Node) bool { return n.ID == id })
 	for _, g := range s.Groups {
+		// A group's first election waits for the servers in Origin and Holders, which already had messages when the
+		// cluster was created. It must not wait forever for a removed server.
 		if g.Origin == nodeName(id) {
 			g.Origin = ""
 		}
@@ -211,10 +196,6 @@ func (s *State) removeNode(id uint64) {
 }
 
 // ServerOf returns the entry of s.Nodes for the server on which the broker r runs, or nil if that is unclear.
-//
-// It first searches by the server id that the broker has reported. But s.Nodes lists only processes that run a
-// controller, so this search fails for a broker in a separate process. ServerOf then searches by the broker's host, and
-// returns the entry with that host if there is exactly one.
 func (s *State) ServerOf(r *Replica) *Node {
 	var onHost []*Node
 	for i := range s.Nodes {
@@ -226,6 +207,9 @@ func (s *State) ServerOf(r *Replica) *Node {
 			onHost = append(onHost, n)
 		}
 	}
+	// No entry has the server id that the broker has reported. That happens if the broker runs in a separate process,
+	// because s.Nodes lists only processes with a controller. Use the entry on the broker's host, if there is exactly
+	// one.
 	if len(onHost) != 1 {
 		return nil
 	}
@@ -273,6 +257,8 @@ func (g *Group) IsInSync(id int64) bool { return slices.Contains(g.InSync, id) }
 
 // addReplica adds a broker with the next free id.
 func (g *Group) addReplica() *Replica {
+	// The new broker could be a former master that has lost its disk. The field Since keeps it from continuing as the
+	// master of the present epoch.
 	r := &Replica{ID: g.NextID, Since: g.Epoch}
 	g.NextID++
 	g.Replicas = append(g.Replicas, r)
@@ -312,6 +298,8 @@ func (e *Register) check(newest int32) error {
 		len(e.Previous) > maxPrevious:
 		return protocol.Errorf(protocol.ControllerInvalidRequest, "the registration is too long")
 	case e.Epoch < 0 || e.Epoch > max(maxEpoch, newest) || e.LogEnd < 0:
+		// Elections can raise a group's epoch above maxEpoch. Its brokers must still be able to register, so the limit
+		// is then the group's newest epoch.
 		return protocol.Errorf(protocol.ControllerInvalidRequest, "epoch %d or log end %d is invalid", e.Epoch,
 			e.LogEnd)
 	}
@@ -373,9 +361,6 @@ func (s *State) hasRoom() error {
 
 // maxEpoch limits the epoch that a broker may report in its registration. The next election must use a higher epoch, so
 // a reported epoch near the maximum of int32 would leave no room for further elections.
-//
-// Elections can raise a group's epoch above maxEpoch. The brokers of that group must still be able to register, so they
-// may report any epoch up to the group's present one.
 const maxEpoch = 1 << 30
 
 // Register is the event that records the start of a broker process (request CONTROLLER_REGISTER_BROKER, 1003). For
@@ -399,6 +384,8 @@ type Register struct {
 	//  2. The broker restarts, and registers with "B". The controllers save "B" in Replica.Instance.
 	//  3. The operator restores the backup. At its next start, the broker sends only "A" in Previous.
 	//  4. The controllers see that "B" is missing, so they know that the broker's data is old.
+	//
+	// Counting the starts would not be enough: a restored broker could reach the expected count just by starting again.
 	Previous []string
 	Suspect  string
 	Epoch    int32
@@ -457,15 +444,12 @@ func (s *State) register(e *Register) (*Group, *Replica, error) {
 	case r.Instance == e.Instance: // This process is already registered, and has only repeated its request.
 		return g, r, nil
 	case r.Registration > 0 && !slices.Contains(e.Previous, r.Instance):
-		// Refuse the request, because the broker does not know of its own latest registration. Each start of a broker
-		// has a random id. r.Instance is the id that was registered last, so e.Previous should contain it. The id can
-		// be missing for two reasons:
+		// The broker does not know of its own latest registration: e.Previous lacks r.Instance, the random string of
+		// the process that registered last. There are two possible reasons:
 		//   - The request is from an earlier start, and the network has delayed it.
 		//   - The broker runs on a copy or an old backup of its store.
 		//
-		// A broker with an old store can still register when the process that registered last is no longer alive. The
-		// response then contains the missing id, and the broker retries with that id. The retry also reports that the
-		// broker may have lost messages, so the broker is normally not elected with its old data.
+		// Refuse the request. registry.registerBroker explains how a broker with an old store can still register.
 		return g, r, protocol.Errorf(protocol.ControllerBrokerIDInvalid, "broker %d has an old copy of its data", r.ID)
 	}
 	r.Registration++
@@ -587,9 +571,9 @@ type Alter struct {
 //   - The set has got a new version.
 //   - A broker that the request adds to the set has restarted.
 //
-// An outdated request never becomes valid again, because epochs, versions of the set and registration numbers only
-// grow. So after such a refusal, the master can be sure that a delayed duplicate of its request will not change the set
-// either.
+// So a delayed duplicate of a request cannot change the set. If the original was accepted, the set has a new version,
+// and the duplicate is outdated. If the original was outdated, the duplicate is too, because epochs, versions of the
+// set and registration numbers only grow.
 func (s *State) alter(e *Alter) (*Group, error) {
 	g := s.Group(e.Group)
 	if g == nil {
@@ -628,12 +612,14 @@ func (s *State) alter(e *Alter) (*Group, error) {
 
 // clearSuspects clears Replica.Suspect ("may have lost messages") for each broker outside the in-sync set.
 //
-// The only purpose of Suspect is to prevent the broker's election, and a broker outside the set cannot be elected
-// anyway. Before it can rejoin the set, it must copy all missing messages from the master.
+// That is safe, because the only purpose of Suspect is to prevent the broker's election. Normally only members of the
+// set are elected, and a broker must copy all missing messages from the master before it rejoins the set.
 func (g *Group) clearSuspects() {
 	for _, r := range g.Replicas {
 		if r.Suspect != "" && !g.IsInSync(r.ID) {
 			r.Suspect = ""
+			// Clearing the mark does not bring the messages back. So the broker still must not continue as the master
+			// of the present epoch, or of an earlier one.
 			r.Since = g.Epoch
 		}
 	}

@@ -56,27 +56,21 @@ type loneMaster struct {
 	// logEnds maps each broker id to the offset at which that broker's log ended when the master last asked to remove
 	// its followers. If a follower's log is longer when the master asks again, that follower is still copying.
 	logEnds map[int64]int64
-	// copyingUntil is when a follower was last seen copying the master's log, plus the time that this follower needs
-	// for two disk syncs. The extra time lets a slow disk finish its next write. Liveness.stalled uses the field to
-	// measure how long ago copying stopped.
-	//
-	// An in-sync follower that reports a hung disk counts as copying, because its delay is not the master's fault.
+	// copyingUntil is the time until which the followers count as copying the master's log. Liveness.stalledFor
+	// measures from this time how long they have copied nothing.
 	copyingUntil time.Time
-	// replacedEpoch is the epoch of the master that the controller has decided to replace because no follower can copy
-	// from it. It is 0 before that decision.
-	//
-	// The field keeps the controller from replacing the next master too. If the followers still copy nothing after one
-	// replacement, a second one would not help.
+	// replacedEpoch is 0 until the controller decides to replace a master from which no follower can copy. It then
+	// holds the epoch of that master, so that the next master is not replaced too (see Liveness.stranded).
 	replacedEpoch int32
 }
 
-// Keep returns the ids of the followers that must stay in the in-sync set, although the master's request e asks to
-// remove all followers. A follower must stay if it may still be running. For any other request, Keep returns nil.
+// Keep checks e, a master's request to change its in-sync set. If the master asks to remove all its followers, Keep
+// returns the ids of those that must stay in the set, because they may still be running. For any other request, it
+// returns nil.
 //
-// If trustTimeouts is true, Keep treats a follower whose heartbeat has timed out as failed. If it is false, Keep
-// assumes that such a follower still runs. Pass false if this controller may itself be cut off from the network,
-// because a missing heartbeat then proves nothing.
-func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trustTimeouts bool) (kept []int64) {
+// trustTimeouts says whether a follower whose heartbeat has timed out counts as failed. Pass false if this controller
+// may itself be cut off from the network, because a missing heartbeat then proves nothing.
+func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trustTimeouts bool) (mustStay []int64) {
 	master := g.Replica(g.Master)
 	if master == nil || e.Epoch != g.Epoch || e.SetEpoch != g.SetEpoch || !slices.Equal(e.InSync, []int64{g.Master}) {
 		return nil
@@ -90,18 +84,18 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trustTimeouts bool) (
 	for _, r := range g.Replicas {
 		if r != master && g.IsInSync(r.ID) && r.Suspect == "" && (l.Alive(now, g, r) || !trustTimeouts) &&
 			l.handicapOf(now, g, r) != disabled {
-			kept = append(kept, r.ID)
+			mustStay = append(mustStay, r.ID)
 		}
 	}
-	if len(kept) == 0 {
+	if len(mustStay) == 0 {
 		delete(l.lone, g.Name)
 		return nil
 	}
 	l.noteLoneRequest(now, g)
-	if trustTimeouts && l.stalled(now, g) >= unreachableAfter {
+	if trustTimeouts && l.stalledFor(now, g) >= unreachableAfter {
 		return nil
 	}
-	return kept
+	return mustStay
 }
 
 // noteLoneRequest records that a master has asked to remove all followers from the in-sync set. It also records whether
@@ -116,7 +110,10 @@ func (l *Liveness) noteLoneRequest(now time.Time, g *Group) {
 	m.epoch = g.Epoch
 	for _, r := range g.Replicas {
 		c := l.contactOf(now, g, r)
+		// A follower whose log has grown counts as copying for two more disk syncs. The extra time lets a slow disk
+		// finish its next write.
 		next := now.Add(2 * time.Duration(c.Health.SyncMillis) * time.Millisecond)
+		// An in-sync follower that reports a hung disk counts as copying, because its delay is not the master's fault.
 		copies := c.LogEnd > m.logEnds[r.ID] || (c.Health.HungMillis > 0 && g.IsInSync(r.ID))
 		if r.ID != g.Master && copies && next.After(m.copyingUntil) && l.Alive(now, g, r) {
 			m.copyingUntil = next
@@ -125,29 +122,28 @@ func (l *Liveness) noteLoneRequest(now time.Time, g *Group) {
 	}
 }
 
-// stalled returns how long ago the followers of a group stopped copying from their master. The controllers use the
-// result to decide when to replace the master, or when to remove the followers from the in-sync set.
-//
-// A master that has lost contact with its followers repeatedly asks the controllers to remove them. stalled returns 0
-// unless the master has asked recently, because followers also stop copying when there are simply no new messages.
-func (l *Liveness) stalled(now time.Time, g *Group) time.Duration {
+// stalledFor returns how long the followers of a group have been unable to copy from their master. It returns 0 for a
+// group that merely has no new messages. The controllers use the result to decide when to replace the master, or when
+// to remove the followers from the in-sync set.
+func (l *Liveness) stalledFor(now time.Time, g *Group) time.Duration {
 	m := l.lone[g.Name]
 	if m == nil || m.epoch != g.Epoch || now.Sub(m.lastRequest) > loneRequestWait {
+		// A master that has lost its followers asks repeatedly to continue without them. This master has not asked
+		// recently, so its followers may simply have nothing to copy.
 		return 0
 	}
 	return max(m.lastRequest.Sub(m.copyingUntil), 0)
 }
 
 // stranded reports whether the master of a group should be replaced because its followers cannot copy messages from it.
-//
-// The controllers replace only one master per outage. Suppose that they replace master A with B, and the followers
-// cannot copy from B either. The fault is then not at the master, so stranded returns false for B. The constant
-// loneRequestGap defines when an outage is over.
+// It returns true for only one master per outage (see loneRequestGap).
 func (l *Liveness) stranded(now time.Time, g *Group) bool {
-	if l.stalled(now, g) < strandedAfter {
+	if l.stalledFor(now, g) < strandedAfter {
 		return false
 	}
 	m := l.lone[g.Name]
+	// Suppose that master A was replaced with B, and the followers cannot copy from B either. The fault is then not at
+	// the master, and a second replacement would not help. So remember the epoch of A, and return false for B.
 	if m.replacedEpoch == 0 {
 		m.replacedEpoch = g.Epoch
 	}
@@ -157,22 +153,19 @@ func (l *Liveness) stranded(now time.Time, g *Group) bool {
 // proposeSet handles e, a master's request to change its in-sync set. It submits the change to raft, and calls done
 // with the result.
 //
-// A master that cannot reach any follower asks to remove them all, so that it can acknowledge messages alone. But the
-// followers may be healthy, and the fault may be in the master's own network link. So proposeSet normally leaves a
-// follower in the set if it still seems to run (see Liveness.Keep). The master must then keep waiting for that follower
-// before it acknowledges a message.
+// A master may ask to remove all its followers. If a follower still seems to run, proposeSet normally leaves it in the
+// set (see Liveness.Keep). The master must then keep waiting for that follower before it acknowledges a message.
 func (reg *registry) proposeSet(e *Alter, arrived time.Time, done func(Result)) {
 	now := time.Now()
-	var kept, before []int64
+	var mustStay, before []int64
 	if g := reg.view.state.Group(e.Group); g != nil {
 		before = slices.Clone(g.InSync)
 		reg.view.mu.Lock()
-		kept = reg.view.live.Keep(now, g, e, !reg.view.live.MissesMajority(now, reg.view.state))
+		mustStay = reg.view.live.Keep(now, g, e, !reg.view.live.MissesMajority(now, reg.view.state))
 		reg.view.mu.Unlock()
 	}
-	if len(kept) > 0 && now.Sub(arrived) < loneRequestWait {
-		// The master asks to remove all its followers from the in-sync set. New messages would then have only one copy,
-		// so the controllers agree only if the followers have failed. Some still seem to run, but may have crashed a
+	if len(mustStay) > 0 && now.Sub(arrived) < loneRequestWait {
+		// The master wants to continue alone, but some of its followers still seem to run. They may have crashed a
 		// moment ago. So do not answer the master yet, and check the followers again after a pause.
 		//
 		// The first pause is only 1 ms, because producers are waiting, and a crash is usually noticed within
@@ -181,9 +174,8 @@ func (reg *registry) proposeSet(e *Alter, arrived time.Time, done func(Result)) 
 		time.AfterFunc(pause, func() { reg.consensus.call(func() { reg.proposeSet(e, arrived, done) }) })
 		return
 	}
-	// The variable kept lists the followers that the master wants to remove from the in-sync set, but that may still
-	// run. Put them back into the requested set, so that new messages still get a second copy. The response tells the
-	// master which brokers are in the set.
+	// The master may have asked to remove followers that must stay. Put them back into the requested set, so that new
+	// messages still get a second copy. The response tells the master which brokers are in the set.
 	//
 	// Simply refusing the master's request would be unsafe:
 	//  1. The master gets the refusal, and continues with its followers.
@@ -192,7 +184,7 @@ func (reg *registry) proposeSet(e *Alter, arrived time.Time, done func(Result)) 
 	//
 	// Accepting the changed request increases the version of the set (SetEpoch). The request in step 2 then has an old
 	// version, and fails.
-	e.InSync = append(e.InSync, kept...)
+	e.InSync = append(e.InSync, mustStay...)
 	reg.proposer.propose(Event{Alter: e}, func(r Result) {
 		if r.Err == nil {
 			logSet(reg.log, r.Group, before)

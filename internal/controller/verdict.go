@@ -56,11 +56,10 @@ func (l *Liveness) Judge(now time.Time, s *State) bool {
 			}
 			b := health.Broker{ID: r.ID, Server: serverOf(r), Master: r.ID == g.Master, Report: new(c.Health)}
 			if b.Master {
-				// A master measures the replication lag only on new messages, so it can report a low lag although it
-				// has lost contact with its followers. In that case, count the time for which the followers have copied
-				// nothing as lag. This does not affect a group that merely has nothing to copy: stalled is 0 unless the
-				// master has told the controllers that it has lost its followers.
-				stalled := l.stalled(now, g).Milliseconds()
+				// A master that has lost contact with its followers can still report a low replication lag, because it
+				// measures the lag only on new messages. So also count as lag the time for which the followers have
+				// been unable to copy.
+				stalled := l.stalledFor(now, g).Milliseconds()
 				b.LagMillis = max(b.LagMillis, stalled)
 				b.LagFloorMillis = max(b.LagFloorMillis, stalled)
 			}
@@ -97,13 +96,8 @@ func (l *Liveness) handicapOf(now time.Time, g *Group, r *Replica) handicap {
 	return healthy
 }
 
-// healthier reports whether broker a is healthier than broker b.
-//
-// Brokers have one of three ratings, from best to worst: healthy, impaired (the server works much worse than the
-// others) and disabled (the broker cannot store messages, or cannot read them). The better rating wins.
-//
-// If both are healthy or both are impaired, disk usage decides. Broker a wins if b is above its disk usage limit, and a
-// is at least 3 percentage points below its own (health.HasRoom).
+// healthier reports whether broker a is healthier than broker b. The broker with the better rating wins (see
+// handicapOf). If the ratings are equal, disk usage can decide.
 //
 // The controllers replace a master if another broker is healthier. So code that changes the master for another reason,
 // such as balancing, must not choose a less healthy broker. The controllers would undo that change at once.
@@ -112,9 +106,11 @@ func (l *Liveness) healthier(now time.Time, g *Group, a, b *Replica) bool {
 	if ratingA != ratingB || ratingA == disabled {
 		return ratingA < ratingB
 	}
-	// Equal ratings can hide a nearly full disk, so compare the disk usage too. health.Judge never rates half or more
-	// of the servers as impaired. For example, if two of three servers lack space, at least one of those two is still
-	// rated healthy.
+	// Both brokers are healthy, or both are impaired. Broker a then wins if b is above its disk usage limit, and a is
+	// at least 3 percentage points below its own limit.
+	//
+	// Equal ratings can hide a nearly full disk, because health.Judge never rates half or more of the servers as
+	// impaired. For example, if two of three servers lack space, at least one of those two is still rated healthy.
 	return health.LacksRoom(&l.contactOf(now, g, b).Health) && health.HasRoom(&l.contactOf(now, g, a).Health)
 }
 
@@ -134,15 +130,11 @@ func (l *Liveness) electable(now time.Time, g *Group) []*Replica {
 	})
 }
 
-// reliefWait is how long a follower must have been healthier than the master before it replaces the master.
+// reliefWait is how long a follower must normally have been healthier than the master before it replaces the master.
+// The wait keeps a brief difference in health from changing the master.
 //
-// Waiting for reliefWait keeps a brief difference in health from causing a change of the master. For example, the disks
-// of a group often fill up together, but are measured up to a second apart. For that second, a follower seems to have
-// more free space than the master.
-//
-// The master is replaced without this wait in two cases:
-//   - The health check has confirmed that the master's server has a lasting problem (health.Record.Acute).
-//   - No follower can copy from the master.
+// For example, the disks of a group often fill up together, but are measured up to a second apart. For that second, a
+// follower seems to have more free space than the master.
 const reliefWait = 1500 * time.Millisecond
 
 // relieve decides whether the master of group g, which still runs, should be replaced. The possible reasons are that a
@@ -166,6 +158,9 @@ func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 	if next == nil {
 		t.fittest = now
 	} else if stranded || l.verdict[serverOf(master)].Acute || now.Sub(t.fittest) >= reliefWait {
+		// The follower has been healthier for reliefWait, or there is a reason to replace the master at once:
+		//   - No follower can copy from the master (stranded).
+		//   - The health check has confirmed that the master's server has a lasting problem (Acute).
 		t.relief = &Handover{Group: g.Name, Epoch: g.Epoch, To: next.ID, Urgent: true}
 	}
 	return t.relief
@@ -180,16 +175,16 @@ func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 // If too few brokers would remain, startingSet returns all live brokers. The minimum is two, or the number of copies
 // that the new master requires (MinCopies) if that is higher.
 func (l *Liveness) startingSet(now time.Time, g *Group, master *Replica, live []*Replica) []int64 {
-	prompt := slices.DeleteFunc(slices.Clone(live), func(r *Replica) bool {
+	fast := slices.DeleteFunc(slices.Clone(live), func(r *Replica) bool {
 		if r == master {
 			return false
 		}
 		return l.verdict[serverOf(r)].Slows() || (r.ID == g.Master && l.handicapOf(now, g, r) != healthy)
 	})
-	if int64(len(prompt)) < max(2, l.contactOf(now, g, master).Health.MinCopies) {
+	if int64(len(fast)) < max(2, l.contactOf(now, g, master).Health.MinCopies) {
 		return idsOf(live)
 	}
-	return idsOf(prompt)
+	return idsOf(fast)
 }
 
 // advice returns the health information that the leading controller sends to the brokers of a group:
