@@ -54,6 +54,8 @@ func (s *Service) sweep(group string) error {
 	members := slices.Concat(present, departed)
 	switch {
 	case g.DeliversToAll():
+		// Set the group's own offsets to those of the slowest member that reads each topic. Leave out departed members,
+		// because otherwise the group's offsets could not advance.
 		s.follow(group, members, func(topic string) []string { return s.readers(group, topic) })
 		s.expire(group, g.MemberExpiry())
 	case g != nil && len(members) > 0:

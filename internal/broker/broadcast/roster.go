@@ -19,12 +19,19 @@ const MaxMembers = 1000
 // for clients that are not known from their heartbeats.
 const presentFor = 10_000
 
-// stored is the part of a member that is replicated, in subgroup.Subgroup.Data.
+// stored is the part of a member that is replicated in subgroup.Subgroup.Data. The random number that identifies the
+// member in its group is replicated too, as a part of the subgroup's name.
 type stored struct {
 	Client string `json:"client"`
 	Since  int64  `json:"since"` // the first receive of Client, in Unix milliseconds
-	// AdoptsBefore is the time at which the member began, as long as another member of its host has made no request
-	// since then. The client takes over that member if it departs. Otherwise AdoptsBefore is 0.
+	// AdoptsBefore is set while the client may still adopt an older member, and is 0 otherwise. It holds the time at
+	// which this member began. The older member must be from the same host, and must have had no request since then.
+	//
+	// Such a late adoption happens when the client's machine crashes and restarts:
+	//  1. The broker still sees the old client's connection as open, so the old member is still present.
+	//  2. The broker creates a second member for the restarted client, and sets AdoptsBefore in it.
+	//  3. The broker notices that the old connection is dead. The old member now counts as departed.
+	//  4. The client adopts the old member. The broker removes the second member.
 	AdoptsBefore int64 `json:"adoptsBefore,omitempty"`
 }
 
@@ -151,6 +158,8 @@ func (r *roster) adopt(m *member, by stored) {
 func (r *roster) predecessor(client string, before, now int64, observe func(*member)) (found *member, undecided bool) {
 	host := protocol.HostOfClient(client)
 	for _, m := range r.byClient {
+		// A restarted client cannot have run at the same time as its old process. So if the client of m still asked for
+		// messages after the new client's first request, they are two different consumers.
 		if m.host != host || m.Client == client || m.askedAt > before {
 			continue
 		}

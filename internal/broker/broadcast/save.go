@@ -51,7 +51,19 @@ func (s *Service) Save(g *group.Config) error {
 	return nil
 }
 
-// rewindAdopted moves each adopted member back to the first receive of its new client, and saves the offsets.
+// rewindAdopted moves the offsets of each adopted member back to the time of its new client's first request, and saves
+// them. It never moves an offset forward. It goes back by at most the group's MemberExpiry, the time for which a
+// departed member is kept.
+//
+// The broker can mistake a second consumer on the same host for a restart of the first. That happens if the first
+// consumer sends no more requests after the second has sent its first one. Moving the offsets back keeps the second
+// consumer from missing messages. For example, with the consumers A and B:
+//  1. At 9:59:59, A sends its last request. The request waits at the broker for a message.
+//  2. At 10:00:00, B sends its first request. A is still connected, so B gets a member of its own.
+//  3. At 10:00:05, a message is stored. A receives it through the waiting request, and then stops.
+//  4. The broker takes B for a restart of A, and B adopts A's member. With A's offsets, B would skip the message.
+//  5. rewindAdopted moves the offsets back to 10:00:00, so B receives the message. If B has already received it through
+//     its member from step 2, B gets it twice.
 func (s *Service) rewindAdopted(g *group.Config, batch []saving) error {
 	oldest := s.d.Now() - g.MemberExpiry().Milliseconds()
 	moved := false

@@ -59,6 +59,9 @@ func (s *Service) Lead() error {
 			continue
 		}
 		r := s.rosterLocked(g.Base)
+		// A new master does not know which members were present, so it treats all of them as present for a while.
+		// Nobody can adopt a present member, so each client has time to reconnect and keep its member. This also
+		// restarts the timeout after which a departed member is deleted.
 		m := &member{name: g.Name, presentUntil: now + presentFor, readsAllUntil: now + presentFor}
 		if err := javajson.Unmarshal([]byte(g.Data), &m.stored); err != nil {
 			s.d.Logger.Error("a member of a broadcasting group is unreadable, and is removed",
@@ -230,8 +233,14 @@ func (s *Service) Members(group string) (present, departed []string) {
 	return present, departed
 }
 
-// HasReader reports whether a member of a group, present or departed, has offsets in a topic. As long as none has, the
-// offsets of the group in that topic are from the time before deliver.to=all.
+// HasReader reports whether a member of a group, present or departed, has offsets in a topic.
+//
+// A group may already have a backlog in a topic when an operator sets deliver.to=all. The result of HasReader decides
+// which member gets that backlog:
+//  1. As long as the result is false, the group's own offsets stay at the beginning of the backlog. The broker needs no
+//     other state to remember the backlog.
+//  2. The first member that reads the topic starts at these offsets, and receives the backlog.
+//  3. The result is now true. Later members skip the backlog, like any new member.
 func (s *Service) HasReader(group, topic string) bool {
 	present, departed := s.Members(group)
 	return slices.ContainsFunc(slices.Concat(present, departed), func(name string) bool {

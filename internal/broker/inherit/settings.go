@@ -234,11 +234,19 @@ func (s *Settings[T]) inheritedLocked(key string, master map[string]string, mirr
 	value, found := master[key]
 	switch {
 	case config.ScopeOf(key) == config.Index:
+		// The setting is enableLmq or enableMultiDispatch. If it is on at the master, switch it on even against this
+		// broker's own setting. The broker needs it to build its queues from the copied log.
 		return value, value == "true"
 	case !found || s.own[key]:
 		return "", false
 	case slices.Contains(config.StorageLimits, key) && !mirrors && !config.Covers(key, value, s.defaults[key]) && !config.Covers(key, value, s.values[key]):
-		// Whoever shortens the retention of one broker has not agreed to delete the messages of the others.
+		// The master has a low storage limit, which makes a broker delete old messages. The operator who has set it may
+		// not want to delete messages on the replicas too. So a replica goes down only as far as the default.
+		//
+		// For example, the master has a fileReservedTime of 24 hours, and the default is 72 hours:
+		//   - A replica that has used 100 hours so far goes down to 72 hours.
+		//   - A replica that has used 48 hours, say from a flag that was removed since, keeps its 48 hours.
+		//   - A mirror is not a replica, so it inherits the 24 hours like any other setting.
 		return s.defaults[key], config.Covers(key, s.values[key], s.defaults[key])
 	}
 	return value, true

@@ -65,7 +65,14 @@ func (s *Settings[T]) AddOrigins(req, resp *remoting.Command) {
 	}
 }
 
-// Fetch asks a master for its settings, and adopts them. A master that refuses to show them can still be copied.
+// Fetch asks a master for its settings, and adopts them. It sends GET_BROKER_CONFIG, which Java brokers and earlier
+// releases answer too. If the master refuses to show its settings, Fetch returns nil, so that the log can still be
+// copied.
+//
+// A replica calls Fetch:
+//   - before it starts to copy the log,
+//   - after each copy of the master's tables (topics, offsets and so on),
+//   - when a record in the log announces a changed setting.
 func (s *Settings[T]) Fetch(ctx context.Context, master Call) error {
 	err := s.fetch(ctx, master)
 	if protocol.HasCode(err, protocol.RequestCodeNotSupported) || protocol.HasCode(err, protocol.NoPermission) || protocol.HasCode(err, protocol.SystemError) {
@@ -93,7 +100,11 @@ func (s *Settings[T]) fetch(ctx context.Context, master Call) error {
 // compare brings the result of lacks up to date.
 func (s *Settings[T]) compare(ctx context.Context, m state.Master) error { return s.fetch(ctx, m.Call) }
 
-// lacks names the differences from the last master. It does not block.
+// lacks returns an error that names the settings in which this broker differs from its last master. A more generous
+// limit than the master's, such as a longer retention time, does not count as a difference. lacks does not block.
+//
+// The error is reported before an operator makes a replica or a mirror the master. "goddard cluster elect" still elects
+// the replica. "goddard broker promote" and "goddard mirror promote" need the flag "--accept-loss settings".
 func (s *Settings[T]) lacks() error {
 	if left := s.left.Load(); left != nil && len(*left) > 0 && !s.d.Leads() {
 		return differenceError(*left)
@@ -152,7 +163,17 @@ func inheritedKeys(c content) (keys []string) {
 	return keys
 }
 
-// resetRemoved returns the settings to their defaults that some broker of the group has removed, and that are own at none. All must respond.
+// resetRemoved restores the default of each setting that an operator has removed from all brokers of the group. It
+// changes nothing if a broker does not answer.
+//
+// In a group with controllers, a removed setting keeps its value until resetRemoved finds it. For example:
+//  1. A broker has run with a flag for messageDelayLevel. An operator restarts it without that flag.
+//  2. The broker finds the old value in its file config/dataSettings.json. It keeps the value as an inherited setting,
+//     and marks the setting as removed.
+//  3. The master regularly calls resetRemoved, which asks all brokers for their own and their removed settings.
+//  4. No broker has messageDelayLevel as an own setting, so the master restores the default.
+//
+// A master without controllers uses the default as soon as it restarts without the flag (see Deps.Decides).
 func (s *Settings[T]) resetRemoved(ctx context.Context) {
 	members, err := s.d.Members()
 	if err != nil {
