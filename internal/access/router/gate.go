@@ -104,19 +104,19 @@ func (g Gate) reportRefusal(c Caller, what string, err error) error {
 	return err
 }
 
-// CheckSecretKeys returns an error unless the caller c may read or change the secret keys of users. It protects these
-// keys even while access control is not enforced. Otherwise anybody could read or set a key during that time, and use
-// it after an operator has turned access control on.
+// CheckSecretKeys checks that the caller c may read or change the secret keys of users, and returns an error otherwise.
+// fromServerMachine is true if c is on a machine that runs a server of the cluster.
 //
-// A caller with the cluster key passes. What other callers need depends on access control:
-//   - If it is on, or only logs violations, they need the role admin or a trusted address.
-//   - If it is off, there are no roles or trusted addresses. Callers then pass only from a machine that runs a server
-//     of the cluster (fromServerMachine), and only if g.AllowLocalAdmin is set.
+// The keys are protected even while access control is not enforced. Otherwise anybody could read or set a key during
+// that time, and use it after an operator has turned access control on.
 func (g Gate) CheckSecretKeys(c Caller, fromServerMachine bool, what string) error {
 	switch {
 	case g.Guard != nil:
+		// Access control is on, or only logs violations. In both modes, c needs the cluster key, the role admin or a
+		// trusted address.
 		return g.Check(c, Manage.On(Cluster), what)
 	case c.HasKey, fromServerMachine && g.AllowLocalAdmin:
+		// Access control is off, so there are no roles or trusted addresses to check.
 		return nil
 	}
 	return g.reportRefusal(c, what, protocol.Errorf(protocol.NoPermission,
@@ -157,10 +157,9 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	}
 	k := g.Guard.Begin(auth.Caller(c), r.codeName)
 	k.Signed(fields, req.Body)
-	// If the request names no user, identify the user by the connection's TLS certificate. There are two exceptions:
-	//   - c.HasKey: the caller has the secret that the cluster's servers share. Its certificate names no user.
-	//   - identityInHeader or forwarded: another server has forwarded the request for a client. The certificate belongs
-	//     to that server, not to the client.
+	// If the request names no user, take the user from the connection's TLS certificate. There are two exceptions:
+	//   - The caller has the cluster key. Its certificate names no user.
+	//   - Another server has forwarded the request. The certificate belongs to that server, not to the client.
 	if !c.HasKey && !identityInHeader && !forwarded && k.User() == "" {
 		if user, ok := g.certUser(x.Conn); ok {
 			k.Certified(user)
@@ -178,17 +177,12 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 			return err
 		}
 	}
-	// fromReplica is true if a slave broker seems to have forwarded this request for a client.
+	// A request that a replica has forwarded stays in effect even if its user later loses a permission (see
+	// Rights.Lasts). A client could get the same treatment by setting the remark ForwardedMark itself.
 	//
-	// A client can fake that by setting the remark of its request, to keep the request in effect after it has lost its
-	// permissions. A pull gains little from this, because with that remark it waits for at most one second. A heartbeat
-	// has no such limit. So ignore the remark on requests that slaves never forward (AnyServer), such as heartbeats.
+	// A pull gains little from that, because with this remark it waits for at most one second. A heartbeat has no such
+	// limit. So ignore the remark on requests that replicas never forward (AnyServer), such as heartbeats.
 	fromReplica := identityInHeader || (forwarded && r.Access.ServedBy != AnyServer)
-	// Some requests stay in effect after this permission check, such as a long-polling pull. Tell access control to
-	// close the connection if the user later loses a permission that such a request needs.
-	//
-	// Skip this for a request that a slave has forwarded. A forwarded pull, for example, ends soon anyway, because it
-	// waits for at most one second.
 	if r.Rights.Lasts && !fromReplica {
 		k.Lasts(x.Conn)
 	}

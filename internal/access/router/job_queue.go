@@ -61,7 +61,10 @@ func (q *jobQueue) popOldest() *job { return q.remove(q.conns[q.oldest.conn], 0)
 // connection with the highest load. The load is the number of jobs, or with byBytes their total size.
 //
 // popLargest returns nil if the given connection is itself heavily loaded: it has at least the average load, or nearly
-// the highest.
+// the highest. For example, the given connection is A, and the only other one is B:
+//   - A has 10 jobs and B has 90. popLargest removes the newest job of B.
+//   - A has 60 and B has 40. The result is nil, because A has at least the average number.
+//   - A has 49 and B has 50. The result is nil, because making room would only turn A into the busiest connection.
 func (q *jobQueue) popLargest(id uint64, byBytes bool) *job {
 	size, all := func(c *connJobs) int { return len(c.jobs) }, q.n
 	if byBytes {

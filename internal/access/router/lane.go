@@ -21,7 +21,8 @@ type LaneConfig struct {
 	// Capacity is the maximum number of waiting requests. If one more arrives, the lane refuses a request with the
 	// remark [OVERLOAD]. That can be the new request, or a waiting request of a busier connection.
 	Capacity int
-	// MaxBytes is the maximum total size of the waiting requests. The value 0 means 64 MiB.
+	// MaxBytes is the maximum total size of the waiting requests. The value 0 means 64 MiB. Capacity alone would not
+	// protect the memory: 10,000 waiting requests of 4 MiB each would take about 40 GiB.
 	MaxBytes int
 	// MaxWait is the time after which a waiting request is refused with the remark [TIMEOUT_CLEAN_QUEUE]. The value
 	// 0 means no limit.
@@ -112,20 +113,14 @@ func (l *Lane) submit(r *Router, route *route, x *remoting.Exchange) error {
 	l.mu.Lock()
 	waiting := l.queue.n
 	full := false
-	// If the lane is full, make room for x by refusing the newest requests of the busiest connection. So one client
-	// that floods the lane cannot lock out the others. The busiest connection is the one with the most waiting requests
-	// or, if only MaxBytes is exceeded, the most waiting bytes.
-	//
-	// If x comes from a busy connection too, popLargest returns nil, and x itself is refused. For example, x arrives on
-	// connection A, and the only other connection is B:
-	//   - A has 10 waiting requests and B has 90. The newest request of B is refused.
-	//   - A has 60 and B has 40. x is refused, because A has at least the average number.
-	//   - A has 49 and B has 50. x is refused, because making room would only turn A into the busiest connection.
+	// One client that floods the lane must not lock out the others. So if the lane is full, make room for x by refusing
+	// the newest requests of the busiest connection. That is the connection with the most waiting requests or, if only
+	// MaxBytes is exceeded, the most waiting bytes.
 	for !full && l.running >= l.cfg.Workers && (l.queue.n >= l.cfg.Capacity || l.queue.bytes+size > l.cfg.MaxBytes) {
 		if j := l.queue.popLargest(x.Conn.ID(), l.queue.n < l.cfg.Capacity); j != nil {
 			refused = append(refused, j)
 		} else {
-			full = true
+			full = true // x comes from a busy connection too, so refuse x itself
 		}
 	}
 	if !full {

@@ -25,8 +25,11 @@ type Rights struct {
 	Or auth.Actions
 	// Stored is true if the handler itself checks the right to the topic of the stored message. See Message.
 	Stored bool
-	// Lasts is true if the request stays in effect on its connection after the check, as a held pull does. See
-	// auth.Check.Lasts.
+	// Lasts is true if the request stays in effect after the permission check, as a long-polling pull does. If the user
+	// later loses a permission that the request needs, access control closes the connection (see auth.Check.Lasts).
+	//
+	// Lasts is ignored for a request that a replica has forwarded. A forwarded pull, for example, ends soon anyway,
+	// because it waits for at most one second.
 	Lasts bool
 	// Note is text that is appended to the description of the required rights in the generated documentation.
 	Note string

@@ -18,8 +18,11 @@ import (
 // the handler returns.
 type HandlerFunc func(x *remoting.Exchange) (*remoting.Command, error)
 
-// ErrWouldBlock is returned by Route.Inline if the request has to wait for something. The router then passes a copy of the
-// request to Route.Handle on Route.Lane.
+// ErrWouldBlock is returned by Route.Inline if the request has to wait for something. The router then passes a copy of
+// the request to Route.Handle on Route.Lane. The copy is needed because the original is valid only until Inline
+// returns.
+//
+// Most requests do not wait. By starting inline, they avoid both the copy and the change of goroutine.
 var ErrWouldBlock = errors.New("request would block the connection's reader")
 
 // Route maps a request code to its handler.

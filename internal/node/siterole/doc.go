@@ -13,10 +13,10 @@
 //
 // After a promotion, the flag --mirror often stays in the start command. The code calls it a kept flag. A kept flag can
 // look like a request for demotion. For example:
-//  1. Site A serves the clients, and site B is its mirror. Site A still has a --mirror flag that names site B, from an
-//     earlier time when the roles were reversed.
-//  2. An operator promotes site B, only to test disaster recovery. The clients stay at site A.
-//  3. Site A restarts. Its flag names a promoted site, just as in a demotion.
+//  1. Site A starts as a mirror, with a --mirror flag that names site B.
+//  2. An operator swaps the roles. Now site A serves the clients, and site B is its mirror. Site A keeps its flag.
+//  3. The operator promotes site B, only to test disaster recovery. The clients stay at site A.
+//  4. Site A restarts. Its flag names a promoted site, just as in a demotion.
 //
 // Site A has the real data, and must not become a mirror. So its servers ignore the flag if both conditions hold:
 //   - The flag names the same site as at the server's previous start.

@@ -108,15 +108,16 @@ func (c *Cache) fetch(ctx context.Context, topic string) (*Route, error) {
 // the template topic (normally TBW102), limited to the given number of queues per broker. Each broker in that route
 // auto-creates the topic when it receives its first message for the topic. GetOrTemplate blocks like Get.
 //
-// If the cached route is older than maxAge, GetOrTemplate requests it again. A maxAge of 0 accepts any age. After any
-// error, GetOrTemplate falls back to the cached route. It does so even if the topic is reported as missing, because the
-// topic's only broker may just be restarting.
+// If the cached route is older than maxAge, GetOrTemplate requests it again. If that fails, it returns the cached
+// route. A maxAge of 0 accepts any age.
 func (c *Cache) GetOrTemplate(
 	ctx context.Context, topic, template string, queues int32, maxAge time.Duration,
 ) (*Route, error) {
 	return c.get(ctx, topic, maxAge, func() (*Route, error) {
 		r, err := c.fetchOrTemplate(ctx, topic, template, queues)
 		if old, ok := c.Cached(topic); ok && err != nil {
+			// Use the cached route even if the error says that the topic does not exist. The topic's only broker may
+			// just be restarting.
 			return old, nil
 		}
 		return r, err

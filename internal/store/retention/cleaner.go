@@ -54,9 +54,8 @@ type Options struct {
 	// Undelivered returns the physical offset of the first message that the broker itself still has to deliver, such as
 	// a delayed message. The function may be nil if there are no such messages.
 	//
-	// The cleaner removes the log file with that message, or a later file, only if space is short. Age alone is not
-	// enough. Before the removal, the broker gets a chance to copy the undelivered messages to the end of the log (see
-	// Options.Free).
+	// The log file with that message and all later files stay even if they have expired. The cleaner removes them only
+	// if space is short. But the broker can release a file by copying its undelivered messages (see Options.Free).
 	Undelivered func() int64
 	// Free is a callback that asks the broker to copy undelivered messages, such as delayed ones, to the end of the
 	// log. The cleaner calls it before removing a log file that holds such messages. The argument is the physical
@@ -65,15 +64,14 @@ type Options struct {
 	// Free returns keep = true if the copying is not finished or has failed. The cleaner then keeps the file, even if
 	// the disk is full. If Free is nil, no messages are copied.
 	Free func(end int64) (keep bool)
-	// MayRemoveEarly returns the physical offset up to which unexpired log files may be removed when space is short. If
-	// the callback is nil, there is no such limit.
+	// MayRemoveEarly protects messages that the broker group still needs. When space is short, the cleaner removes
+	// unexpired log files only up to the physical offset that this callback returns. The argument diskFull is true if
+	// the disk is too full, and false if the store exceeds fileReservedBytes.
 	//
-	// The limit protects messages that the broker group still needs. For example, a slave must keep every message that
-	// its master has, or consumers would miss messages after a failover. So on a slave, the callback returns the offset
-	// at which the master's log starts.
+	// For example, a slave must keep every message that its master has, or consumers would miss messages after a
+	// failover. So a slave asks its master where the master's log starts, and returns that offset.
 	//
-	// diskFull is true if the disk is too full, and false if the store exceeds fileReservedBytes. The callback may
-	// block, for example while a slave asks its master.
+	// The callback may block. If it is nil, there is no limit.
 	MayRemoveEarly func(diskFull bool) int64
 	Tier           Tier // is nil if the store has no tiered storage
 	// Removed is called after each removal of messages, for example after each log file. One round of cleaning can call
@@ -285,14 +283,14 @@ func (r *round) removeLogFiles(ctx context.Context) {
 //   - The disk is filling up.
 //   - An operator has requested a cleaning (CleanSoon).
 //
-// For an operator's request, mayExpire also sets r.now to the time of the machine's clock. So if that clock has jumped
-// forward, this round removes the files that have expired by the new time. Other rounds ignore such a jump for a while
-// (see Cleaner.Now).
+// After an operator's request, mayExpire also sets r.now to the time of the machine's clock.
 func (r *round) mayExpire() bool {
 	c := r.c
 	day, _ := c.o.Clock()
 	if c.manualRoundsLeft.Load() > 0 {
 		c.manualRoundsLeft.Add(-1)
+		// Other rounds ignore a forward jump of the machine's clock for a while (see Cleaner.Now). A round that an
+		// operator has requested accepts the jump, and removes the files that have expired by the new time.
 		r.now = day
 		r.files = plausibleTimes(c.fileTimes(), day.UnixMilli())
 		return true
@@ -416,9 +414,8 @@ func startsOf(queues []Queue) []queueStart {
 	return list
 }
 
-// reportRemoved tells Options.Removed which messages were just removed from each queue. oldStarts holds the lowest
-// readable offset that each queue had before the removal. For example, if that offset was 10 and is now 25, the method
-// reports [10, 25). It then stores 25 in oldStarts, for the next call.
+// reportRemoved tells Options.Removed which messages were just removed from each queue. It finds them by comparing the
+// present start of each queue with the start in oldStarts. It then updates oldStarts for the next call.
 func (r *round) reportRemoved(oldStarts []queueStart, why Cause) {
 	var removals []Removal
 	for i, b := range oldStarts {

@@ -151,7 +151,8 @@ func (c *Cleaner) stillAbove(level int) bool {
 }
 
 // cleaningHelps reports whether removing log files, with their queue and index files, can lower the disk usage to the
-// given level, in percent. If a disk is full of other data, removing messages would not help.
+// given level, in percent. If a disk is full of other data, removing messages would not help. So on a full disk, the
+// cleaner removes unexpired messages only if that can bring the usage down to diskSpaceCleanForciblyRatio.
 func (c *Cleaner) cleaningHelps(level int) bool {
 	log, queues := c.DiskUsage()
 	files := c.log.Files()

@@ -12,24 +12,11 @@
 // forward as messages expire. Readers see only the topic's messages from that position on. The disk space is freed
 // later, when the log file is removed.
 //
-// The age of a message is computed with a special clock, the type ageClock, which ignores a sudden forward jump of the
-// machine's clock for some time. Otherwise a system time that is wrongly set far ahead would make all messages expire
-// at once.
+// A system time that is wrongly set far ahead could make all messages expire at once. So messages age by a special
+// clock, the type ageClock, which ignores a sudden forward jump for some time.
+//
+// Start reading at Cleaner.Clean. The file topics.go hides expired messages, log_times.go finds the age of a log file,
+// and disk.go measures the disks.
 //
 // The corresponding classes of RocketMQ are DefaultMessageStore.CleanCommitLogService and CleanConsumeQueueService.
-//
-// # Decisions
-//
-// To find a topic's expired messages, the cleaner searches the log for the position at which the unexpired messages
-// begin. That position is valid for all queues of the topic, so more queues cause no more work. It is also valid for
-// other topics with the same retention time. For example, one search serves all topics that keep messages for an hour.
-// The code is in topics.go.
-//
-// A log file is as old as its last record, but finding that record would need a search. So the cleaner uses the time of
-// the record that follows it, which is the first record of the next file. It does not use the file's modification time,
-// because copying the directory would change that time. The code is in log_times.go.
-//
-// On a full disk, messages are removed before they expire only if that can bring the usage down to
-// diskSpaceCleanForciblyRatio. Cleaner.cleaningHelps checks this. If other files fill the disk, removing messages would
-// not help.
 package retention

@@ -44,14 +44,17 @@ func plausibleTimes(files []fileTime, now int64) []fileTime {
 	return kept
 }
 
-// expired reports whether all messages of the log file that ends at next are old enough. The first message of the next
-// file is younger than all of them, and unlike the modification time of a file its store time survives copying.
+// expired reports whether all messages of the log file that ends at next have reached the age fileReservedTime.
 func (r *round) expired(next int64) bool {
 	age, known := r.age(next)
 	return known && age >= r.cfg.Reserved
 }
 
-// age returns how old the messages of the log file that ends at next are at least.
+// age returns the minimum age of the messages in the log file that ends at next.
+//
+// A log file is as old as its last record, but finding that record would need a search. So age uses the store time of
+// the record that follows it, which is the first record of the next file. The file's modification time would not do,
+// because copying the directory changes it.
 func (r *round) age(next int64) (age time.Duration, known bool) {
 	i := sort.Search(len(r.files), func(i int) bool { return r.files[i].start >= next })
 	if i == len(r.files) {

@@ -54,8 +54,11 @@ func (r *round) hideExpired() {
 // timeOffset is a physical offset at which the messages start that were stored after a time, ms.
 type timeOffset struct{ ms, offset int64 }
 
-// expiredEnd returns the physical offset at which the messages start that are younger than a retention time. It
-// searches for it once a minute.
+// expiredEnd returns the physical offset at which the unexpired messages begin, for the given retention time. It
+// searches the log for that offset once a minute.
+//
+// The offset is valid for all queues of all topics with this retention time, so more queues cause no more work. For
+// example, one search serves all topics that keep messages for an hour.
 func (r *round) expiredEnd(reserved time.Duration) (int64, error) {
 	ms := r.now.Add(-reserved).Truncate(time.Minute).UnixMilli()
 	if last, ok := r.c.expiredEnds[reserved]; ok && last.ms == ms {
