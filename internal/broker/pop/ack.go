@@ -99,6 +99,9 @@ func (s *Service) StartAck(h *protocol.AckHeader, from Peer, w Waiter) error {
 			return errExpired
 		}
 		s.mu.Lock() // the first ack may not be committed yet
+		// This broker expects no acknowledgement for the message. Another broker may have become the master and
+		// delivered it. So before answering with success, write to the log to confirm that this broker is still the
+		// master.
 		s.journal.forceWrite = true
 	}
 	s.commitAndUnlock(w)

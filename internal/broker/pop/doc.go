@@ -8,39 +8,36 @@
 // is "in flight": it is invisible to the group until a consumer acknowledges it or the lease ends. When a lease
 // ends, the message is copied to the retry topic, or after its last attempt to the dead-letter topic.
 //
-// For ordered consumption, the rules differ. While any message of a queue has a lease, the group gets no further
-// messages from that queue. When the lease ends, the message is delivered again from the same queue, not from the retry
-// topic. In a consumer group that orders messages by key, a lease blocks only the messages that have the same key. See
-// keys.go.
+// A group's consumer offset in a queue is the lowest offset that is not acknowledged yet. So it can be lower than the
+// cursor.
 //
-// A request passes through the types "Service", "table" and "journal":
-//  1. The Service changes the cursors and leases, which the table holds in memory.
-//  2. The journal appends these changes to the commit log, in an internal record called a state record.
+// Ordered consumption has its own rules. While any message of a queue has a lease, the group gets no further messages
+// from that queue. When the lease ends, the message is delivered again from the same queue, not from the retry topic.
+// If the group orders messages by key, a lease blocks only the messages that have the same key (keys.go).
+//
+// # The path of a request
+//
+// Start reading at the type Service. A request takes these steps:
+//  1. The Service changes the cursors and leases. The type "table" holds them in memory.
+//  2. The type "journal" appends these changes to the commit log, in an internal record called a state record.
 //  3. The client gets its response when the log has committed that record.
 //
-// A pop request that has to wait for a message (a long poll) is held by the type "polls".
+// The type "polls" holds the pop requests that wait for a message (long polls).
 //
-// A group's consumer offset in a queue is not its cursor, but the lowest offset that is not acknowledged yet.
+// After a restart, the broker loads a snapshot of the cursors and leases, and then replays their changes from the
+// commit log, in order (snapshot.go).
 //
-// The type "table" holds the cursors and leases of all consumer groups. It is a pure state machine: it uses no clock,
-// no lock and no store. Its code is in table.go, queue.go, leases.go and change.go.
+// Idle queues cost almost nothing. A pop skips the queues that have no new messages (ready.go), and the broker frees
+// the memory of idle lite topics (idle.go).
 //
-// After a restart, the broker rebuilds the cursors and leases in two steps. It loads a saved snapshot of them, and then
-// replays their changes from the commit log, in order.
+// # Lock order
 //
-// Pops may continue while a snapshot is taken, so the snapshot may lack some of their changes. The replay must
-// therefore cover everything that was appended to the log since the snapshot began. It may repeat changes that the
-// snapshot already contains. That is harmless, because each change sets or removes a value without reading the previous
-// value.
-//
-// Idle queues cost almost nothing. The file ready.go tracks which queues have new messages, so that a pop can skip the
-// others. The file idle.go frees the in-memory POP state of idle lite topics (lightweight topics inside an ordinary
-// topic). A lite topic is idle if nobody pops it and none of its messages waits for an acknowledgement.
-//
-// Lock order: queue.reading, then Service.mu, then the locks of the offset table and of the log. Under polls.mu, only
+// The order is queue.reading, then Service.mu, then the locks of the offset table and of the log. Under polls.mu, only
 // the lock of broadcast.Service is taken. No lock is acquired while readySets.mu is held.
 //
-// The package corresponds to RocketMQ's classes PopMessageProcessor, AckMessageProcessor, ChangeInvisibleTimeProcessor,
-// PopLongPollingService and ConsumerOrderInfoManager. It has no counterpart of RocketMQ's PopReviveService. Despite its
-// name, the file revive.go only imports the unacknowledged messages that a Java broker has left in the store.
+// # RocketMQ
+//
+// The corresponding classes are PopMessageProcessor, AckMessageProcessor, ChangeInvisibleTimeProcessor,
+// PopLongPollingService and ConsumerOrderInfoManager. PopReviveService has no counterpart here. The file revive.go only
+// imports the unacknowledged messages that a Java broker has left in the store.
 package pop

@@ -76,15 +76,11 @@ type expirer struct {
 	// earlierCopies caches the retries and dead letters that an earlier master has already stored, so that this master
 	// does not store them again. The method copiedBefore fills the cache.
 	//
-	// For each retry or dead-letter queue, there is one inner map:
-	//   - The key is the physical offset of the original message, plus 1.
-	//   - The value is the time at which the retry or dead letter was stored.
+	// There is one inner map for each retry or dead-letter queue. It maps a copy's PreparedOffset, which identifies the
+	// original message, to the time at which the copy was stored.
 	earlierCopies map[copyQueue]map[int64]int64
-	// wasReset holds the queues of the topic %RETRY%GROUP in which an operator has reset the group's offset.
-	//
-	// The expirer copies messages from %RETRY%GROUP to the group's POP retry topics (expirer.forward). Normally it
-	// skips a message that an earlier master has already copied. In these queues it does not, because the operator
-	// wants the messages delivered again.
+	// wasReset holds the queues of the topic %RETRY%GROUP in which an operator has reset the group's offset. The method
+	// forward uses it to copy their messages again.
 	wasReset map[key]bool
 	// unconfirmed prevents duplicates when messages are copied from %RETRY%GROUP to the group's POP retry topics (see
 	// forward.go). For example:
@@ -131,20 +127,17 @@ func (e *expirer) run(ctx context.Context) error {
 	return nil
 }
 
-// levelOf returns the level at which to log err, the failure of a background task.
-//
-// The level is a warning if the broker has refused the work with SERVICE_NOT_AVAILABLE because it is stopping, or
-// because its role forbids writes. That is normal during a planned change of master. Any other failure is logged as an
-// error, even SERVICE_NOT_AVAILABLE from a master that cannot write its log.
+// levelOf returns the level at which to log err, the failure of a background task. A refusal that is normal during a
+// planned change of master gets a warning. Any other failure is logged as an error.
 func (s *Service) levelOf(err error) slog.Level {
 	refusal, ok := errors.AsType[*protocol.Error](err)
 	if !ok || refusal.Code != protocol.ServiceNotAvailable {
 		return slog.LevelError
 	}
 	if refusal == errNotMaster || refusal == errClosed || s.d.Refusal() != nil {
-		return slog.LevelWarn
+		return slog.LevelWarn // The broker is stopping, or its role forbids writes.
 	}
-	return slog.LevelError
+	return slog.LevelError // For example, this broker is the master but cannot write its log.
 }
 
 // sleep blocks until ctx ends, or until it is time for one of the expirer's three jobs:
@@ -180,8 +173,8 @@ func (s *Service) retries(group string) int32 {
 	return protocol.DefaultRetryMaxTimes
 }
 
-// round copies messages to retry or dead-letter topics if they were not acknowledged within their invisible time. It
-// then removes them from the broker's list of unacknowledged messages, and returns how many it has removed.
+// round handles the messages whose invisible time has ended without an acknowledgement. It copies them to retry or
+// dead-letter topics, and then removes their leases. It returns the number of removed leases.
 //
 // One call handles at most expiryBatch messages. The result "full" is true if that limit was reached, so more messages
 // may be waiting.
@@ -239,11 +232,9 @@ type copying struct {
 }
 
 func (c *copying) Appended(a *store.Appended) {
-	// The broker is copying an unacknowledged message to the retry or dead-letter topic. This has succeeded as soon as
-	// the copy is in the log, even if it is not synced or replicated yet.
-	//
-	// That is safe, because the broker marks the original as finished later in the same log. If a crash loses the copy,
-	// it loses that mark too, and the original is copied again.
+	// A copy counts as successful as soon as it is in the log, even before it is synced or replicated. That is safe,
+	// because the broker marks the original message as finished later in the same log. If a crash loses the copy, it
+	// loses that mark too, and the original is copied again.
 	if !a.InLog() {
 		c.err = fmt.Errorf("append to topic %s: %s: %v", c.message.Topic, a.Status, a.Err)
 		return
@@ -335,6 +326,9 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	b := s.d.Broker()
 	group := x.queue.base()
 	topic, _ := protocol.SplitPopRetryTopic(group, x.queue.topic)
+	// The copy identifies its original in the field PreparedOffset, so that copiedBefore can find the copy. That field
+	// is meant for transactions, but a retry or dead letter is never part of one. The value is the original's physical
+	// offset plus 1, because 0 is a valid offset and ordinary messages have 0 in this field.
 	m := store.Message{
 		Flag:           r.Flag,
 		SysFlag:        message.WithTransaction(r.SysFlag, 0),
@@ -396,11 +390,8 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	return m, redelivery.Fit(&m, b.PropertyLimit)
 }
 
-// toRetryTopic addresses the message m to a queue of the consumer group's retry topic, and creates that topic if
-// necessary.
-//
-// It also makes sure that the group has a consumer offset in that queue. Lag is counted only in queues where the group
-// has an offset, so m would otherwise be missing from the group's lag.
+// toRetryTopic addresses the message m to a queue of the consumer group's retry topic. If necessary, it creates that
+// topic, and gives the group a consumer offset in that queue.
 func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
 	cfg := s.d.Config()
 	queues := int32(1)
@@ -418,6 +409,8 @@ func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
 	first, _ := s.d.Store.QueueRange(m.Topic, m.QueueID)
 	s.mu.Lock()
 	defer s.unlock()
+	// Lag is counted only in queues where the group has an offset. Make sure that it has one in this queue, so that its
+	// lag includes m.
 	s.openLocked(key{name{n.group, m.Topic}, m.QueueID}, first)
 	return nil
 }
@@ -426,13 +419,9 @@ func (s *Service) toRetryTopic(m *store.Message, n name, queueID int32) error {
 // dead-letter topic. That master may have stopped before it could record that the message was copied.
 //
 // copiedBefore searches the last expiryBatch messages of the target queue for one that meets three conditions:
-//   - Its field PreparedOffset identifies the original message.
+//   - Its field PreparedOffset identifies the original message (see Service.copyOf).
 //   - It is for the same consumer group. In a broadcasting group (deliver.to=all), it is also for the same member.
 //   - It was stored after the original's invisible time ended, and before this broker became the master.
-//
-// The field PreparedOffset is meant for transactions, but a retry or dead letter is never part of one. So the broker
-// reuses the field: it stores the physical offset of the original message there, plus 1. The 1 is added because
-// ordinary messages have 0 in this field, and 0 is also a valid offset.
 func (e *expirer) copiedBefore(c *copying) bool {
 	if c.visibleAt > e.leadsSince {
 		return false

@@ -138,6 +138,8 @@ func (e *expirer) forward(k key, topicSince int64, onlyPops bool) error {
 			break
 		}
 		c.visibleAt = r.StoreTimestamp // no copy can be older
+		// Skip a message that an earlier master has already copied. But if an operator has reset the group's offset in
+		// this queue, copy the message anyway: the operator wants it delivered again.
 		if !e.wasReset[k] && e.copiedBefore(c) {
 			continue
 		}

@@ -3,8 +3,11 @@
 
 package pop
 
-// A lite topic without leases is fully described by the offset of its group. So the master drops its state, and the next pop starts it again.
-// The offset is committed to the log before the drop: a later master that has the drop has the offset, too.
+// This file frees the in-memory POP state of idle lite topics. A lite topic is a lightweight topic inside an ordinary
+// topic. It is idle if none of its messages has a lease.
+//
+// The group's offset fully describes an idle lite topic. So the master can drop the topic's POP state, and the next pop
+// creates it again. The offset is committed to the log first, so a later master that sees the drop also has the offset.
 
 import (
 	"context"

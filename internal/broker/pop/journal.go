@@ -30,18 +30,11 @@ type waiterFunc func(error)
 func (f waiterFunc) Committed(err error) { f(err) }
 func (waiterFunc) Flush()                {}
 
-// journal tracks which changes of the POP state have been saved. Unsaved changes collect in the buffer table.out. One
-// goroutine writes them to the commit log, in internal records called state records. Service.mu guards the journal.
+// journal tracks which changes of the POP state have been saved in the commit log. Service.mu guards the journal.
 //
-// The goroutine waits for the result of each write before it starts the next one. Changes that are made during that
-// wait go into the next write.
-//
-// If a state record cannot be written, its changes stay in table.out, and the next record repeats them. Dropping them
-// could lose a message:
-//  1. A change says "message 5 is not acknowledged yet". Its write fails, and the change is dropped.
-//  2. A later change says "all messages before 7 have been popped". This change reaches the log.
-//  3. The broker restarts, and finds only the second change. It concludes that message 5 was popped and acknowledged,
-//     so it never retries that message.
+// Unsaved changes collect in the buffer table.out, and stay there until a write succeeds. One goroutine (Service.write)
+// writes them to the log, in internal records called state records. It waits for the result of each write before it
+// starts the next one. Changes that are made during that wait go into the next write.
 type journal struct {
 	// waiters holds the callers that wait until all changes made so far are committed to the log.
 	waiters []Waiter
@@ -51,11 +44,7 @@ type journal struct {
 	failed error
 	closed bool
 	// forceWrite makes the journal write to the log even if nothing has changed. Such a write tests whether the log
-	// works, and whether this broker is still the master. Two examples:
-	//   - After a failed write, the broker must find out when writing works again.
-	//   - A consumer acknowledges a message for which this broker expects no acknowledgement. Another broker may have
-	//     become the master and delivered that message. So before this broker answers the consumer with success, it
-	//     writes to the log to confirm that it is still the master.
+	// works, and whether this broker is still the master.
 	forceWrite bool
 }
 
@@ -143,6 +132,12 @@ func (s *Service) write() {
 		s.mu.Unlock()
 		err := wait()
 		s.mu.Lock()
+		// Remove the changes from the buffer only if the write has succeeded. After a failure, the next write repeats
+		// them. Dropping them could lose a message:
+		//  1. A change says "message 5 is not acknowledged yet". Its write fails, and the change is dropped.
+		//  2. A later change says "all messages before 7 have been popped". This change reaches the log.
+		//  3. The broker restarts, and finds only the second change. It concludes that message 5 was popped and
+		//     acknowledged, so it never retries that message.
 		if err == nil {
 			s.table.committed(size)
 		} else {

@@ -3,13 +3,13 @@
 
 package pop
 
-// This file handles the two cases in which it matters which member of a consumer group has sent a request: an operator
-// has paused the member, or the group has the attribute deliver.to=all, with which every member gets every message.
+// Usually it does not matter which member of a consumer group has sent a request. This file handles the two exceptions:
+//   - An operator has paused the member.
+//   - The group is a broadcasting group (attribute deliver.to=all), in which every member gets every message.
 //
-// With deliver.to=all, the broker must track for each member what it has popped and acknowledged. That state is stored
-// by group name, so each member gets an internal group name of its own (see package broadcast). The members still share
-// the settings, quotas, statistics, traces, and retry and dead-letter topics. For these, the code uses the real group
-// name.
+// In a broadcasting group, the broker must track what each member has popped and acknowledged. POP state is stored by
+// group name, so each member gets an internal group name of its own (see package broadcast). The code uses the real
+// group name for what the members share: settings, quotas, statistics, traces, and retry and dead-letter topics.
 
 import (
 	"context"
@@ -40,13 +40,13 @@ func (s *Service) groupExists(n name) bool {
 	return s.hasGroup(n.base()) && (n.base() == n.group || s.d.Broadcast.Label(n.group) != "")
 }
 
-// isPaused reports whether an operator has paused the consumer that sent the request. An operator can name the consumer
-// by its client id or by its IP address.
-//
-// A NOTIFICATION request without a client id is never paused. That request only asks whether there are messages, and a
-// proxy sends it for many clients at once. If the proxy's IP address matched a pause, all these clients would stall.
+// isPaused reports whether an operator has paused the consumer that sent the request r. An operator can name the
+// consumer by its client id or by its IP address.
 func (s *Service) isPaused(r *request) bool {
 	g := s.d.Groups.Get(r.base())
+	// Never pause a NOTIFICATION request (!r.takes) that has no client id. Such a request only asks whether there are
+	// messages, and a proxy sends it for many clients at once. If the proxy's IP address matched a pause, all these
+	// clients would stall.
 	if !g.HasPausedMembers() || (r.member.MemberID == "" && !r.takes) {
 		return false
 	}
@@ -59,17 +59,14 @@ func (s *Service) isPaused(r *request) bool {
 
 const (
 	// maxStarting limits how many requests from new members of broadcasting groups (deliver.to=all) may wait at once.
-	// Further requests get errNotStarted.
+	// Such a request waits until the member's own consumer offsets are saved and replicated. Further requests get
+	// errNotStarted.
 	//
-	// Each member of such a group has its own consumer offsets. A new member's pop waits until the broker has saved and
-	// replicated these offsets. Meanwhile the pop blocks one of the workers that serve pulls and pops. By default there
-	// are at least 18 workers, so this limit leaves most of them for other requests.
+	// Each waiting request blocks one of the workers that serve pulls and pops. By default there are at least 18
+	// workers, so this limit leaves most of them for other requests.
 	maxStarting = 8
-	// startPause is how long the broker delays its empty response to a pop that it cannot serve yet. The delay keeps
-	// the client from retrying in a busy loop.
-	//
-	// It applies to new members of a broadcasting group (deliver.to=all), for example when too many of them start at
-	// once (see errNotStarted).
+	// startPause is how long the broker delays its empty response to a new member that it cannot serve yet (see
+	// errNotStarted). The delay keeps the client from retrying in a busy loop.
 	startPause = 100 * time.Millisecond
 )
 
@@ -124,12 +121,11 @@ func (s *Service) admitMember(p *poll, c settings) error {
 // startMember sets the offsets at which a new member of a broadcasting group (deliver.to=all) starts to read a topic
 // and its retry topics. The call blocks until these offsets are saved in the commit log.
 //
-// A member starts at the first message that was stored at or after the Unix time sinceMillis.
-//
-// There is one exception, for a group that had offsets before an operator switched it to broadcasting. The first member
-// that reads the topic continues at those offsets, so that the group's unread messages are not skipped. All later
-// members start at sinceMillis.
+// Normally a member starts at the first message that was stored at or after the Unix time sinceMillis.
 func (s *Service) startMember(n name, sinceMillis int64) error {
+	// A group may have offsets from the time before an operator switched it to broadcasting. The first member that
+	// reads the topic continues at those offsets, so that the group's unread messages are not skipped. All later
+	// members start at sinceMillis.
 	continues := !s.d.Broadcast.HasReader(n.base(), n.topic)
 	starts := map[key]int64{}
 	for _, stored := range n.storedTopics() {
@@ -155,11 +151,11 @@ func (s *Service) startMember(n name, sinceMillis int64) error {
 	return s.commit()
 }
 
-// StartMember sets the offsets at which a new consumer starts. It is for groups that deliver every message to all
-// members (deliver.to=all), in which each member has its own offsets. It may block.
+// StartMember sets the offsets at which a new member of a broadcasting group (deliver.to=all) starts to read. It may
+// block.
 //
-// A member's first pop at this broker would set these offsets too. StartMember sets them earlier, so the group's lag
-// already counts the messages that wait here for the new member.
+// The member's first pop at this broker would set these offsets too. But with StartMember, the group's lag counts the
+// member's messages even before that pop.
 //
 // The handler of GET_CONSUME_MODE calls StartMember. The HTTP API sends that request to every broker of the topic when
 // an application first asks for messages.
@@ -175,9 +171,9 @@ func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader
 		return err
 	}
 	err = s.admitMember(p, c)
-	// In a broadcasting group (deliver.to=all), each member has its own consumer offsets. If the broker cannot set them
-	// now, it sets them at the member's first pop. The member misses no message because of this delay: the pop says
-	// when the application first asked for messages (MemberSince), and the broker looks up the offsets for that time.
+	// If the broker cannot set the member's offsets now, it sets them at the member's first pop. The member still gets
+	// all its messages: the pop carries the time at which the application first asked for messages (MemberSince), and
+	// the broker looks up the offsets for that time.
 	if errors.Is(err, errNotStarted) {
 		return nil
 	}
@@ -216,14 +212,12 @@ func (r *request) reviveQueue() int32 {
 // groupOfHandle returns the group name under which the broker tracks the message of a receipt handle. The arguments are
 // the consumer group in the request, and the handle's field ReviveQueue.
 //
-// Usually the result is group itself. In a broadcasting group (deliver.to=all), the broker tracks each member's
-// messages under an internal group name. reviveQueue then identifies the member, and the result is that member's
-// internal name.
-//
-// A client must not send an internal name as its group, and gets an error if it does. Rights are checked on the name in
-// the request, so the client would bypass the ACL of the real group.
+// Usually the result is group itself. In a broadcasting group (deliver.to=all), the result is the internal group name
+// of the member that reviveQueue identifies. If group is already such an internal name, groupOfHandle returns an error.
 func groupOfHandle(group string, reviveQueue int32) (string, error) {
 	if protocol.IsMemberGroup(group) {
+		// Rights are checked on the group name in the request. A client that sent a member's internal name would bypass
+		// the ACL of the real group.
 		return "", groupMissing(group)
 	}
 	if member := protocol.MemberOfReviveQueue(reviveQueue); member > 0 {

@@ -47,11 +47,9 @@ type queue struct {
 	// reading is a mutex that a pop holds while it reads messages from the store and moves the cursor past them. It
 	// keeps two pops from taking the same messages.
 	reading vsync.Mutex
-	// contendedSince is the time at which pops began to wait for another pop's read from tiered storage, or nil. The
-	// reading pop holds q.reading, and sets this field to nil when it is done.
-	//
-	// Tiered storage can be slow, and each waiting pop occupies a goroutine that could serve other requests. So the
-	// waiting pops give up on this queue after 250 ms (maxContention).
+	// contendedSince limits how long pops wait for q.reading while another pop reads from tiered storage, which can be
+	// slow. It is the time at which the wait began, or nil. The pop that holds q.reading sets it to nil when it is
+	// done. See taking.lockReading.
 	contendedSince atomic.Pointer[time.Time]
 	seen           observed
 	// users is the number of pops that are using this queue at this moment.
@@ -101,13 +99,12 @@ func (l *lease) nextRedeliveries(now int64) int32 {
 	return l.redeliveries
 }
 
-// locked reports whether an ordered pop must wait because an earlier message of q is not finished. That is the case if:
-//   - the invisible time of a delivered message has not ended yet, or
-//   - a message has used up its retries, and is about to move to the dead-letter topic.
-//
-// The first case does not apply to a pop with the same attempt id as the previous one. Its client has missed the
-// previous response, so no consumer is processing the invisible messages.
+// locked reports whether an ordered pop must wait because an earlier message of q is not finished. There are two cases:
+//   - A delivered message is still invisible. This does not stop a pop that repeats the previous one.
+//   - A message has used up its retries, and is about to move to the dead-letter topic.
 func (q *queue) locked(d *demand, now int64) bool {
+	// A client that has missed a response repeats its pop with the same attempt id. No consumer is processing the
+	// invisible messages then, so the pop need not wait for them.
 	repeated := q.ordered && d.attempt != "" && d.attempt == q.attempt
 	for l := range q.leases.from(0) {
 		held := l.visibleAt > now && !repeated
@@ -261,17 +258,14 @@ type renewal struct {
 }
 
 // renew changes how long a delivered message stays invisible. The offset and popTime come from the message's receipt
-// handle.
-//
-// renew refuses a renewal that arrives after the invisible time has run out, because the broker may already be copying
-// the message to the retry or dead-letter topic. It then changes nothing and returns the state "finished", which means
-// that the handle is no longer valid.
+// handle. If the invisible time has already run out, renew changes nothing and returns the handleState "finished".
 func (t *table) renew(q *queue, offset, popTime int64, r renewal, now int64) (lease, handleState) {
 	l, state := q.find(offset, popTime)
 	if state != current {
 		return l, state
 	}
 	if l.visibleAt <= now {
+		// The renewal is too late: the broker may already be copying the message to the retry or dead-letter topic.
 		return l, finished
 	}
 	if !q.ordered && !r.keepHandle {
@@ -297,13 +291,12 @@ type expiry struct {
 	deadLetter bool
 }
 
-// ended finds the popped messages whose invisible time is over. The argument "now" is the current time. There are two
-// results:
-//   - "list" holds up to limit messages to copy to a retry or dead-letter topic. The caller must pass each one to
-//     table.finish or table.postpone.
-//   - "ordered" holds queues that are consumed in order, and in which an invisible time may have ended. Such a queue
-//     delivers nothing while one of its messages is invisible. It may be able to deliver now, so the caller must wake
-//     the pops that wait for it.
+// ended finds the popped messages whose invisible time is over at the time "now". Each result needs an action from the
+// caller:
+//   - "list" holds up to limit messages. The caller must copy each one to a retry or dead-letter topic, and then pass
+//     it to table.finish or table.postpone.
+//   - "ordered" holds the ordered queues that may be able to deliver again, because an invisible time may have ended.
+//     The caller must wake the pops that wait for these queues.
 func (t *table) ended(now int64, limit int, maxRetries func(group string) int32) (list []expiry, ordered []*queue) {
 	for len(t.active) > 0 && t.active[0].checkAt <= now && len(list) < limit {
 		q := t.active[0]

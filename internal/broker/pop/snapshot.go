@@ -18,10 +18,15 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// snapshot is the file with the state. It has no backup: an older state would lack the changes that the log does not repeat.
-// The records of its journal are changes.
+// snapshot is the file that holds the cursors and leases. Later changes are appended to the file's journal. The file
+// has no backup, because an older state would lack changes that the log does not repeat. The layout is:
 //
 //	"goddard pop 1\n" | changes that create all queues | CRC-32 of everything before, big-endian
+//
+// Pops may continue while a snapshot is taken, so the snapshot may lack some of their changes. After a restart, the
+// broker must therefore replay everything that was appended to the commit log since the snapshot began. The replay may
+// repeat changes that the snapshot already contains. That is harmless, because each change sets or removes a value
+// without reading the previous value.
 type snapshot struct {
 	mu   vsync.Mutex // held while the file is written, outside Service.mu
 	file *statefile.Table

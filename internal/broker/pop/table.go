@@ -12,7 +12,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// table is the state of all POP consumers of a broker.
+// table holds the cursors and leases of all consumer groups of a broker. It is a pure state machine: it uses no clock,
+// no lock and no store. Its code is in this file, queue.go, leases.go and change.go.
 type table struct {
 	subscriptions map[name]*subscription
 	groups        map[string]int      // number of subscriptions

@@ -199,8 +199,9 @@ func (t *taking) takeFrom(from source) (err error) {
 	return err
 }
 
-// lockReading locks q.reading. The pop that holds it may be waiting for the tiered store. Then the others do not wait for long, because their
-// goroutines also serve local messages.
+// lockReading locks q.reading. The pop that holds this lock may be reading from tiered storage, which can be slow. Each
+// waiting pop occupies a goroutine that could serve other requests. So in that case lockReading gives up, and returns
+// an error, once pops have waited for maxContention.
 func (t *taking) lockReading(q *queue, cursor int64) error {
 	for !q.reading.TryLock() {
 		if local, _ := t.d.Store.Local().Range(q.topic, q.id); cursor >= local {
