@@ -13,11 +13,28 @@
 //     first copies the tables, and then applies the records that were written later.
 //   - To lead means to be the master. A broker that leads changes its tables directly, and applies no records.
 //
-// # The contract
+// This package does not decide whether a broker is the master, or which master a slave copies. Package role does.
 //
-// To add a table, fill in a Table and pass it to State.Add. Copies, backups and the other operations of State then
-// include the new table automatically. Use the questions below as a checklist. After each question come the fields of
-// Table that answer it. All of these fields are optional, and the type Table documents them.
+// The corresponding class of RocketMQ is SlaveSynchronize. That class copies the master's topics, offsets and other
+// tables to a slave at intervals.
+//
+// # Rules for all tables
+//
+// A missing file is never treated as an empty table, because that would silently lose data. A broker whose file is
+// missing or outdated must copy the tables from another broker before it can become the master. If no other broker can
+// supply them, it either rebuilds the table, or tells the operator which file is affected and what to do. See
+// lost_files.go.
+//
+// The deletion of a topic or a consumer group is recorded before it is carried out. If a crash or a failover interrupts
+// the deletion, the restarted broker or the next master can then finish it. See deletion.go.
+//
+// # Adding a table
+//
+// To add a table, fill in a Table, pass it to State.Add, and write a test case in test/contract. Copies, backups and
+// the other operations of State then include the new table automatically.
+//
+// Use the questions below as a checklist. After each question come the fields of Table that answer it. All of these
+// fields are optional, and the type Table documents them.
 //
 // Files:
 //   - How is the table saved, backed up and restored? Set Files, Open, Flush, Backup and Close. See State.Backup.
@@ -46,28 +63,6 @@
 // Deletions:
 //   - What must be removed with a topic or a consumer group? Set Dependents, RemoveTopic and RemoveGroup. See
 //     State.RemoveTopics and State.RemoveGroup.
-//   - Does the table store messages outside the commit log, as the table of compacted topics does? Set RemoveBefore,
-//     which deletes a topic's older messages from the table. It is called if the broker learns late that a topic was
-//     deleted. The newer messages must stay, because they may belong to a new topic with the same name. See
-//     State.RemoveBefore.
-//
-// The order of the calls of State.Add matters. If table B depends on table A, add A first. A is then copied before B,
-// and closed before B. When the broker becomes the master, A is also prepared before B.
-//
-// Each table that is registered with State.Add needs a test case in test/contract.
-//
-// Two rules hold for all tables.
-//
-// First, a missing file is never treated as an empty table, because that would silently lose data. A broker whose file
-// is missing or outdated must copy the tables from another broker before it can become the master. If no other broker
-// can supply them, it either rebuilds the table, or tells the operator which file is affected and what to do. See
-// lost_files.go.
-//
-// Second, the deletion of a topic or a consumer group is recorded before it is carried out. If a crash or a failover
-// interrupts the deletion, the restarted broker or the next master can then finish it. See deletion.go.
-//
-// This package does not decide whether a broker is the master, or which master a slave copies. Package role does.
-//
-// The corresponding class of RocketMQ is SlaveSynchronize. That class copies the master's topics, offsets and other
-// tables to a slave at intervals.
+//   - Does the table store messages outside the commit log, as the table of compacted topics does? Set RemoveBefore.
+//     See State.RemoveBefore.
 package state

@@ -116,8 +116,11 @@ type Table struct {
 	Dependents func(d *Deletion) (topics []string)
 	// RemoveTopic is called at every broker of the group when a topic is deleted.
 	RemoveTopic func(name string)
-	// RemoveBefore is called at every broker instead of RemoveTopic if the group learns of a deletion late: only the messages below a physical
-	// offset are deleted, and the queues continue. It is called again at each start, before Open, and must not block.
+	// RemoveBefore deletes a topic's messages below a physical offset from the table. Every broker calls it instead of
+	// RemoveTopic if the broker group learns late that the topic was deleted. The queues continue, and the newer
+	// messages must stay, because they may belong to a new topic with the same name.
+	//
+	// RemoveBefore is called again at each start, before Open, and must not block.
 	RemoveBefore func(topic string, physicalOffset int64)
 	// QueuesRemoved follows RemoveTopic at a master, when the queues of the topics have left the store.
 	QueuesRemoved func(topics []string)
@@ -125,7 +128,11 @@ type Table struct {
 	RemoveGroup func(name string, progress bool)
 }
 
-// Add appends tables to the list. It is called by the goroutine that opens the broker, and for a table with a Kind, Files or Lead before Open.
+// Add registers tables. It is called by the goroutine that opens the broker. A table that has a Kind, Files or Lead
+// must be added before Open.
+//
+// The order matters. If table B depends on table A, add A first. A is then copied before B, and closed before B. When
+// the broker becomes the master, A is also prepared before B.
 func (s *State) Add(tables ...Table) {
 	list := slices.Clone(s.tables()) // the store may be walking the list
 	for i := range tables {

@@ -31,11 +31,11 @@ func (s *State) Lacks() []protocol.Lack {
 }
 
 // Compare checks whether this broker could replace its master without losing data. It returns one entry for each
-// problem, such as data that only the master has.
+// problem, such as data that only the master has. It sends requests to the master, so it blocks. For the checks that
+// need no request, see [State.Lacks].
 //
-// For example, it compares the settings of the two brokers, and the offset ranges of their queues. Each part of the
-// broker supplies its own check in the field [Table.Compare]. The checks send requests to the master, so Compare
-// blocks. For the checks that need no request, see [State.Lacks].
+// Each table can supply its own check in the field [Table.Compare]. For example, such checks compare the settings of
+// the two brokers, and the offset ranges of their queues.
 func (s *State) Compare(ctx context.Context, m Master) (lacks []protocol.Lack) {
 	if !m.Copying() || !s.Copied() {
 		err := errors.New("the messages and topics of the master are not being copied, or are far behind")

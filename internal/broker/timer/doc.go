@@ -24,29 +24,8 @@
 //
 // The corresponding classes of RocketMQ are TimerMessageStore, TimerLog, TimerWheel and TimerCheckpoint.
 //
-// # Order of delivery
-//
-// The Scheduler delivers slot by slot. Within a slot, it sorts the messages by due time, and then by their position in
-// the Index. It remembers the last message that it has delivered, and continues after that message. These cases need
-// special handling:
-//
-//   - A message can be cancelled. Scheduler.Cancel stores the cancellation in the slot of that message. The Scheduler
-//     reads the cancellations of a slot first, and then skips the cancelled messages.
-//   - The clock can be set back, for example from 10:05 to 10:00. The Scheduler has already passed 10:02, so it would
-//     skip a new message for that time. It therefore keeps such a message in a separate list in memory until the
-//     message is due.
-//   - Reading or storing a due message can fail. The message is then added to a later slot, to be tried again.
-//
-// # Progress for slaves
-//
-// A slave has no Index, but it must know which messages are delivered when it becomes the master. So the master
-// describes its progress with a time and a position in the commit log (Scheduler.Progress). Together they mean: every
-// message that was due before this time, and was stored before this position, has been delivered.
-//
-// The time alone would not be enough. Suppose that the Scheduler has reached 10:00:05. A message that was due at
-// 10:00:00 may still be undelivered, because it reaches the Index only now, or because its delivery has failed. Such a
-// message is called late. The returned position stays before the first late message, so that a new master does not skip
-// it.
+// Start reading at the type Scheduler, which describes the order of delivery. The type Progress describes how a slave
+// learns which messages the master has delivered.
 //
 // # Retention and clock
 //

@@ -10,8 +10,15 @@ import (
 	"github.com/goddard-mq/goddard/internal/store/timerfile"
 )
 
-// Progress is the progress of the master of a replica group, for its slaves. A slave has no index. When it becomes the master, it builds
-// one from the messages that are not delivered.
+// Progress describes which timed messages a master has delivered, for its slaves. A slave has no Index. When it becomes
+// the master, it builds one from the messages that are not delivered.
+//
+// Progress has a time (ReadTime and Due) and a position in the commit log (Decided). Together they mean: every message
+// that was due before this time, and was stored at or before this position, has been delivered.
+//
+// The time alone would not be enough. Suppose that the Scheduler has reached 10:00:05. A message that was due at
+// 10:00:00 may still be undelivered, because it reaches the Index only now, or because its delivery has failed. Such a
+// message is called late. The position stays before the first late message, so that a new master does not skip it.
 type Progress struct {
 	ReadTime int64 `json:"readTime"` // ms; of the messages up to Decided, those that are due in earlier slots are delivered,
 	Due      int64 `json:"due"`      // ms; and those of this slot that are due before this time

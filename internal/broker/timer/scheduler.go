@@ -59,10 +59,20 @@ var wheelQueue = store.QueueName{Topic: protocol.TopicWheelTimer}
 //
 //	rmq_sys_wheel_timer ──add──> Index ──load, a slot ahead──> queue ──take, when due──> Deliverer ──> progress in the Index
 //
-// Messages are delivered in the order of their keys. The progress is the key of the last delivered message, so it covers all
-// messages before it. A message that is added when its turn is over gets the key after that of the last message that was taken. It
-// is in the queue of late messages, which is sorted by due time: if the clock was set back, it may have to wait. During a backlog,
-// messages of other topics are delivered ahead of the progress: see ahead.go.
+// The Scheduler delivers slot by slot. Within a slot, it sorts the messages by due time, and then by their position in
+// the Index. Slot, due time and position together are a message's key. The Scheduler records its progress as the key of
+// the last delivered message, and continues after that key.
+//
+// These cases need special handling:
+//   - A message can be added when its turn is already over. It then gets the key after that of the last message that
+//     was taken for delivery, and goes into a separate queue (the field late), which is sorted by due time.
+//   - The clock can be set back, for example from 10:05 to 10:00. The Scheduler has already passed 10:02, so it would
+//     skip a new message for that time. Such a message goes into the separate queue too, and waits there until it is
+//     due.
+//   - A message can be cancelled. Cancel stores the cancellation in the slot of that message. The Scheduler reads the
+//     cancellations of a slot first, and then skips the cancelled messages.
+//   - Reading or storing a due message can fail. The message is then added to a later slot, to be tried again.
+//   - During a backlog, topics take turns, so some messages are delivered ahead of the progress. See ahead.go.
 type Scheduler struct {
 	cfg       Config
 	store     Store

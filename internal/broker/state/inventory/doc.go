@@ -10,18 +10,11 @@
 //   - a second copy, in the directory "duplicates" (duplicate.go)
 //
 // The checksum shows which of the two copies is intact, so either copy can repair the other. The state files themselves
-// keep RocketMQ's format.
+// keep RocketMQ's format. If a state file has a journal, which holds its latest changes, the journal gets a checksum
+// and a second copy too (journal.go).
 //
-// The type Inventory wraps the file system, and the broker writes its state files through it. So Inventory can keep
-// each file's duplicate and checksum up to date. For example, topics.json is replaced in these steps, and each step is
-// synced to disk:
-//  1. The broker writes the new content to topics.json.tmp.
-//  2. In the file "inventory", Inventory replaces the checksum of topics.json with the word "changing".
-//  3. The file topics.json.tmp is renamed to topics.json.
-//  4. Inventory writes the duplicate and the new checksum.
-//
-// After a crash between steps 2 and 4, topics.json may have the old or the new content, and neither is damage. So a
-// file that is marked as "changing" is accepted with any content.
+// Start reading at the type Inventory. It wraps the file system, and the broker writes its state files through it. So
+// Inventory can keep each file's duplicate and checksum up to date.
 //
 // The file "inventory" can itself be damaged. If the checksum of a state file is missing or unreadable there, the state
 // file is accepted with any content. So damage to the inventory cannot make an intact state file unusable.
@@ -35,9 +28,6 @@
 //
 // A file that cannot be repaired is reported as a Fault. Package broker/state then copies the file's data from the
 // master, or rebuilds it.
-//
-// A state file can have a journal, which holds its latest changes. Journals are protected like state files: each is
-// listed in the file "inventory", and has a second copy in the directory "duplicates". The code is in journal.go.
 //
 // RocketMQ has nothing like this package. A Java broker ignores the file "inventory" and the directory "duplicates".
 package inventory

@@ -23,6 +23,15 @@ const FileName = "inventory"
 
 // Inventory is a file system that keeps checksums and duplicates of the state files. Except for journals, these files
 // must be replaced by Rename and SyncDir, and not written in place. Its methods may be called concurrently.
+//
+// The following steps replace a state file, here topics.json. Everything except the duplicate is synced to disk.
+//  1. The broker writes the new content to topics.json.tmp.
+//  2. In the file "inventory", Rename replaces the checksum of topics.json with the word "changing".
+//  3. Rename then moves topics.json.tmp to topics.json.
+//  4. SyncDir writes the duplicate and the new checksum.
+//
+// After a crash between steps 2 and 4, topics.json may have the old or the new content, and neither is damage. So a
+// file that is marked as "changing" is accepted with any content.
 type Inventory struct {
 	vfs.FS
 	root         string
