@@ -82,7 +82,7 @@ func (n *node) background(name string, task func(context.Context) error) {
 		defer close(ended)
 		return task(ctx)
 	})
-	n.stops = append(n.stops, func() error {
+	n.stopFuncs = append(n.stopFuncs, func() error {
 		cancel()
 		<-ended
 		return nil

@@ -59,7 +59,7 @@ func (n *node) startEviction(c *controller.Controller) {
 			}
 		}
 	})
-	n.stops = append(n.stops, func() error {
+	n.stopFuncs = append(n.stopFuncs, func() error {
 		cancel()
 		return nil
 	})

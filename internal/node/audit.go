@@ -29,7 +29,7 @@ func (n *node) openAudit() {
 	n.audit = audit.New(n.cfg.AuditDir, n.log)
 	n.audit.Now = n.now
 	n.registry.MustRegister(n.audit)
-	n.stops = append(n.stops, n.audit.Close)
+	n.stopFuncs = append(n.stopFuncs, n.audit.Close)
 	n.cfg.TLS.Refused = func(addr string, reason error, logOnly bool) {
 		host, _, _ := net.SplitHostPort(addr)
 		n.audit.Add(refusalEntry(audit.Entry{Address: host, Action: "connect", Via: audit.ViaTLS}, reason.Error(), logOnly))

@@ -55,7 +55,7 @@ func (n *node) startBrokers(ctx context.Context) error {
 		own := n.cfg.NameServer.Listen
 		cfg.Names.Addrs = []string{reachable(own.Bind, own.Port)}
 	}
-	n.stops = append(n.stops, n.stopBrokers)
+	n.stopFuncs = append(n.stopFuncs, n.stopBrokers)
 	first := true
 	if n.assigned() {
 		a, ok := n.waitForAssignment(ctx)
@@ -132,6 +132,8 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 	}
 	var opened atomic.Bool
 	defer pace.beginLoad()()
+	// Recovering the message store can take minutes, and an orchestrator would kill a stopping server before that is
+	// done. So the end of ctx cancels the recovery. Nothing is lost, because the next start repeats it.
 	b, err := broker.Open(ctx, *cfg, broker.Deps{
 		Logger:  n.log,
 		FS:      n.cfg.Env.FS(),

@@ -75,7 +75,7 @@ func (n *node) startConsole(context.Context) error {
 		defer close(ended)
 		return c.Run(ctx)
 	})
-	n.stops = append(n.stops, func() error {
+	n.stopFuncs = append(n.stopFuncs, func() error {
 		cancel()
 		<-ended
 		return c.Close()

@@ -21,7 +21,8 @@ import (
 )
 
 // moveTime limits how long the requests in progress at the listeners and the gRPC endpoint may take, if their clients
-// can move to another server. It is longer than finishTime, because these requests may wait for an election.
+// can move to another server. It comes in addition to finishTime. It is longer, because these requests are relayed to
+// brokers, and may have to wait for an election.
 const moveTime = 2 * time.Second
 
 // listenerHold is how long a stopping listener holds back the responses to clients that do not support GO_AWAY, such as
@@ -37,8 +38,11 @@ type DrainSettings struct {
 // DefaultDrainSettings returns the defaults for a process that usually runs behind a load balancer.
 func DefaultDrainSettings() *DrainSettings { return &DrainSettings{Time: 10 * time.Second} }
 
-// UsuallyBalanced reports whether a process with this configuration usually runs behind a load balancer. Other
-// processes drain only if drainTimeSeconds is set.
+// UsuallyBalanced reports whether operators usually put a process with this configuration behind a load balancer. That
+// applies to a server with extra ports for clients (Config.Listeners), and to a gRPC endpoint without a broker.
+//
+// By default, such a process drains at every planned stop. Other processes have a DrainTime only if drainTimeSeconds is
+// set.
 func (c *Config) UsuallyBalanced() bool {
 	return len(c.Listeners) > 0 || (c.Proxy != nil && c.Broker == nil)
 }
@@ -47,6 +51,10 @@ func (c *Config) UsuallyBalanced() bool {
 // roles when they are stopped. If a part fails, drain does not wait for the rest of Config.DrainTime.
 func (n *node) drain() {
 	n.health.stopping.Store(true)
+	// A drain helps only if clients can move, and the clients of a single server cannot. So a server without a
+	// DrainTime drains only if both of these conditions hold:
+	//   - RocketMQ's remoting clients are connected directly to one of its masters (HasSlowClients).
+	//   - Another broker takes over from that master. The broker's method Drain checks this.
 	if n.cfg.DrainTime == 0 && !slices.ContainsFunc(n.brokers, (*brokerPart).HasSlowClients) {
 		return
 	}
@@ -67,7 +75,7 @@ func (n *node) drain() {
 // listeners accept connections for the gRPC endpoint: a gRPC client that has got GOAWAY must find their ports closed.
 func (n *node) startEntrance(name string, r role, listeners ...net.Listener) {
 	if len(n.entrances) == 0 {
-		n.stops = append(n.stops, n.stopEntrances)
+		n.stopFuncs = append(n.stopFuncs, n.stopEntrances)
 	}
 	n.entrances = append(n.entrances, n.run(name, r, listeners...))
 }

@@ -57,7 +57,11 @@ func (n *node) canGrow() bool {
 	return n.cfg.Cluster == nil && n.cfg.ControllerDir != "" && n.cfg.NameServer != nil && b != nil && len(b.Names.Addrs) == 0 && b.Identity.Role != broker.Slave
 }
 
-// growRoutes returns the routes of a controller that does not exist before another server wants to join.
+// growRoutes returns placeholders for the controller's routes, for a server that starts alone. Such a server starts its
+// controller only when a second server asks to join.
+//
+// The controller receives its requests through the name server's port, and a running name server cannot add handlers.
+// So the name server starts with the placeholders, which look up the real handlers in n.controllerHandlers.
 func (n *node) growRoutes() []router.Route {
 	routes := new(controller.Controller).Routes() // the handlers are not used
 	for i := range routes {
@@ -146,7 +150,8 @@ func (n *node) becomeCluster(ctx context.Context, q protocol.ControllerJoinReque
 	n.followMetadata(c)
 	n.self.controller.Store(c)
 	p := n.run(RoleController, controllerRole{c})
-	n.stops = slices.Insert(n.stops, 0, func() error { return n.stopParts(p) }) // after the broker, which needs it to resign
+	// Stop the controller after the broker, which needs it to resign.
+	n.stopFuncs = slices.Insert(n.stopFuncs, 0, func() error { return n.stopParts(p) })
 	info, err := c.WaitJoined(ctx)
 	if err != nil {
 		return // the node stops

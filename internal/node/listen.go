@@ -177,9 +177,8 @@ func listenTwice(ctx context.Context, env environ.Env, host string, port int32) 
 	return main, nil, nil
 }
 
-// listenForSlaves opens the port to which slaves connect. Without haListenPort, it uses the port after the main port.
-// If that is in use, any free port will do, because slaves learn the number from the name server. A slave opens the
-// port too, because it may become the master.
+// listenForSlaves opens the port to which slaves connect. If haListenPort is not set, it tries the main port plus 1. A
+// slave opens the port too, because it may become the master.
 func (p *brokerPorts) listenForSlaves(ctx context.Context, env environ.Env, cfg *broker.Config) (err error) {
 	c := &cfg.Identity
 	host := cmp.Or(c.HABind, c.Bind)
@@ -190,6 +189,8 @@ func (p *brokerPorts) listenForSlaves(ctx context.Context, env environ.Env, cfg 
 	if c.Port != 0 { // with a random main port, nobody expects a particular replication port
 		p.slavesFault = err
 	}
+	// A port that the operator has not chosen must not make the start fail, so take any free port. That works because
+	// slaves learn the number from the name server.
 	p.slaves, err = listen(ctx, env, RoleBroker, hostPort(host, 0))
 	return err
 }

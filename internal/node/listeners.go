@@ -153,7 +153,7 @@ func (n *node) ownView(context.Context) (listener.View, error) {
 
 // remoteView returns the function with which a process without a name server asks for the brokers. The node closes conns when it stops.
 func (n *node) remoteView(conns *remoting.Client) (_ func(context.Context) (listener.View, error), err error) {
-	n.stops = append(n.stops, conns.Close)
+	n.stopFuncs = append(n.stopFuncs, conns.Close)
 	var addrs route.Addresses
 	if n.cfg.Broker == nil && n.cfg.Proxy != nil {
 		addrs, err = route.ParseAddresses(n.cfg.Proxy.NameServers...)

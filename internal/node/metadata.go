@@ -27,7 +27,7 @@ func (n *node) openMetadata() (err error) {
 		return err
 	}
 	n.stopFollowing = func() {}
-	n.stops = append(n.stops, func() error {
+	n.stopFuncs = append(n.stopFuncs, func() error {
 		n.stopFollowing()
 		return n.metadata.Close()
 	})

@@ -37,7 +37,7 @@ func (n *node) openMirror(ctx context.Context) error {
 	if err := n.mirror.Open(n.cfg.Mirror, deps); err != nil || n.cfg.Mirror == nil {
 		return err
 	}
-	n.stops = append(n.stops, n.mirror.Close)
+	n.stopFuncs = append(n.stopFuncs, n.mirror.Close)
 	return n.mirror.CheckDirectory(ctx, n.oldSite())
 }
 

@@ -59,9 +59,12 @@ const (
 	RoleProxy      = "gRPC endpoint"
 )
 
-// finishTime limits how long requests in progress may take when the node stops. Requests that are still running after
-// this time are cut off. No acknowledged message is lost, because the broker stores a message before it acknowledges
-// the send. Long polls do not delay the stop, because they are answered at once.
+// finishTime limits how long requests in progress may take when the node stops, with or without a drain. It is short,
+// because a single server should end within a second. Long polls do not delay the stop, because they are answered at
+// once.
+//
+// Requests that are still running after this time are cut off. No acknowledged message is lost, because the broker
+// stores a message before it acknowledges the send.
 const finishTime = 700 * time.Millisecond
 
 // assignmentRetry is how long a running server waits before it tries again, after one of these steps has failed:
@@ -129,8 +132,9 @@ type node struct {
 	// configured.
 	key   *clusterkey.Key
 	audit *audit.Log // nil if the process keeps no audit log
-	// process is a random id of this process. Responses with audit log entries or diagnostics include it. A tool that
-	// queries two addresses can then detect that both belong to the same process, and ignore one response.
+	// process is a random id of this process, which is sent in responses with audit log entries or diagnostics. A tool
+	// may query two addresses that belong to the same process. The id lets the tool notice this, and ignore one
+	// response.
 	process    uint64
 	backups    *schedule.Scheduler // nil if no backups are scheduled
 	quotas     *quota.Limiter
@@ -151,11 +155,8 @@ type node struct {
 	// joinRequests carries the requests of other servers that want to join this server while it runs alone. The node's
 	// main loop, followChanges, receives such a request and turns this server into a member of a cluster.
 	joinRequests chan protocol.ControllerJoinRequest
-	// controllerHandlers holds the controller's request handlers, by request code. It is used only on a server that
-	// starts alone, and is nil until a second server asks to join. Only then does such a server start its controller.
-	//
-	// A controller receives its requests through the name server's port, and a running name server cannot add handlers.
-	// So the name server starts with placeholders, which look up the real handlers in this field (see growRoutes).
+	// controllerHandlers holds the controller's request handlers, by request code, on a server that has started alone.
+	// Such a server starts its controller only when a second server asks to join. Until then the field is nil.
 	controllerHandlers atomic.Pointer[map[int32]router.HandlerFunc]
 	// ownID identifies this server to the other servers. It is the id of the server's controller. If the server runs no
 	// controller, it is a random number.
@@ -195,7 +196,7 @@ type node struct {
 	slavesPort     int32          // the configured replication port of the first broker
 	deleteFailures faultlog.Fault // limits the log lines about a store that cannot be deleted
 	removalTimer   *time.Timer    // schedules the next check whether the cluster has removed this server
-	stops          []func() error // one function for each started part; stop calls them in reverse order
+	stopFuncs      []func() error // one function for each started part; stop calls them in reverse order
 	// finishTimeLeft is how long requests in progress may still take while the node stops. All roles share this time:
 	// it starts at finishTime, and each role's shutdown uses up some of it.
 	finishTimeLeft time.Duration
@@ -465,7 +466,7 @@ func (n *node) startPush() {
 			Logger:   n.log,
 		})
 	})
-	n.stops = append(n.stops, func() error {
+	n.stopFuncs = append(n.stopFuncs, func() error {
 		cancel()
 		return nil
 	})
@@ -520,7 +521,7 @@ func (n *node) startNameServer(context.Context) (err error) {
 // stopped when the node stops.
 func (n *node) start(name string, r role, listeners ...net.Listener) {
 	p := n.run(name, r, listeners...)
-	n.stops = append(n.stops, func() error { return n.stopParts(p) })
+	n.stopFuncs = append(n.stopFuncs, func() error { return n.stopParts(p) })
 }
 
 // part is a role that the node has started, such as a broker or the name server, with what is needed to stop it.
@@ -633,8 +634,8 @@ func (n *node) fault(err error) {
 // stop returns the joined errors of all parts, whether a part failed while it ran or while it stopped.
 func (n *node) stop() error {
 	n.health.stopping.Store(true)
-	for i := len(n.stops) - 1; i >= 0; i-- {
-		if err := n.stops[i](); err != nil {
+	for i := len(n.stopFuncs) - 1; i >= 0; i-- {
+		if err := n.stopFuncs[i](); err != nil {
 			n.fault(err)
 		}
 	}

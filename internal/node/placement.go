@@ -40,17 +40,15 @@ func MostPlacedGroups(replicas int) int { return controller.MostPlacedGroups(rep
 // stops.
 const removalPoll = 500 * time.Millisecond
 
-// storedBrokers finds the message stores on this server's disk, and returns a list of instance ids for each store. An
-// instance id is a random id that a broker generates at each start, and saves in its store. The controllers use these
-// ids to identify the store.
+// storedInstanceIDs returns the instance ids of each message store on this server's disk. A broker generates a random
+// instance id at each start, and saves it in its store. The controllers identify the store by these ids.
+//
+// The map key is the broker group in the store's directory name, such as "broker-b" for "store-broker-b". The server's
+// first store, in the directory "store", has the key "".
 //
 // Each list begins with the id that the broker last registered with the controllers. Any further ids are from later
 // starts, at which the broker has not registered.
-//
-// The map key is the broker group, which is taken from the store's directory name:
-//   - The directory "store-broker-b" has the key "broker-b".
-//   - The server's first store is in the directory "store", and has the key "".
-func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
+func storedInstanceIDs(fsys vfs.FS, b *broker.Config) map[string][]string {
 	stores := map[string][]string{}
 	add := func(group, root string) {
 		if instances := replication.StoredInstances(fsys, root); len(instances) > 0 {
@@ -68,14 +66,13 @@ func storedBrokers(fsys vfs.FS, b *broker.Config) map[string][]string {
 }
 
 // serverReport returns a description of this server, which the controllers need to decide where brokers run. It
-// includes the server's rack, and an id for each message store on its disk (see storedBrokers).
+// includes the server's rack, and an id for each message store on its disk (see storedInstanceIDs).
 //
-// For group, pass this server's setting brokerName, or protocol.AnyGroup if that is not set. The controllers assign
-// broker groups to the server only if group is AnyGroup or the name of the cluster's first broker group, usually
-// "broker-a".
+// For group, pass this server's setting brokerName, or protocol.AnyGroup if that is not set. The name determines
+// whether the controllers assign broker groups to this server: see node.assigned.
 func (n *node) serverReport(group string) protocol.ServerReport {
 	var storeIDs []string
-	for _, ids := range storedBrokers(n.cfg.Env.FS(), n.cfg.Broker) {
+	for _, ids := range storedInstanceIDs(n.cfg.Env.FS(), n.cfg.Broker) {
 		// A store gets a new id at each start of its broker. Report the first id in the list, which is the last one
 		// that the controllers have accepted.
 		storeIDs = append(storeIDs, ids[0])
@@ -86,9 +83,9 @@ func (n *node) serverReport(group string) protocol.ServerReport {
 // assigned reports whether the controllers choose the brokers that this server runs. That is the normal case for a
 // server with a controller and a broker.
 //
-// An operator can instead give a server a broker group of its own, with the setting brokerName. Any name other than
-// that of the cluster's first broker group has this effect. For example, the first group is broker-a, and this server
-// has brokerName=payments. The server then runs only a broker of the group "payments", and assigned returns false.
+// The result is false if the setting brokerName differs from the name of the cluster's first broker group, which is
+// usually broker-a. The server then has a broker group of its own. For example, a server with brokerName=payments runs
+// only a broker of the group "payments".
 func (n *node) assigned() bool {
 	return n.controller != nil && n.cfg.Broker != nil && n.inServerGroup()
 }
@@ -158,7 +155,7 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 			return nil
 		}
 		isReleased := func(instance string) bool { return slices.Contains(a.Released, instance) }
-		for group, instances := range storedBrokers(n.cfg.Env.FS(), n.cfg.Broker) {
+		for group, instances := range storedInstanceIDs(n.cfg.Env.FS(), n.cfg.Broker) {
 			if slices.ContainsFunc(instances, isReleased) {
 				groups = append(groups, cmp.Or(group, first))
 			}
@@ -183,9 +180,9 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 	}
 	undeleted := map[string]error{}
-	// Call deletableGroups again instead of using toDelete. A broker may have rejoined its group just before the loop
-	// above stopped it, and must then keep its store. When a broker rejoins, it replaces the ids in its store with a
-	// new one. The new id is not in a.Released, so this second call no longer returns that group.
+	// A broker may have rejoined its group just before the loop above stopped it, and must then keep its store. So call
+	// deletableGroups again instead of using toDelete. That call omits the broker's group: by rejoining, the broker has
+	// replaced the ids in its store with a new id, which is not in a.Released.
 	for _, group := range deletableGroups() {
 		// Load the broker's settings to find its store. The first argument of ownSettings only selects the broker's
 		// ports, which do not matter here, so pass 0.
@@ -258,11 +255,8 @@ func (n *node) copying(group string) func() (moving bool, rate int64) {
 	return func() (bool, int64) { return c.Copying(group) }
 }
 
-// wasRemoved reports whether 'goddard cluster remove' has finished removing this server from the cluster.
-//
-// The node's main loop, followChanges, calls wasRemoved whenever it is woken by a change of the cluster. If this
-// server's brokers are gone but the removal is not complete yet, wasRemoved sets a timer that wakes the loop again
-// after removalPoll.
+// wasRemoved reports whether 'goddard cluster remove' has finished removing this server from the cluster. The node's
+// main loop, followChanges, calls it after each change of the cluster.
 func (n *node) wasRemoved(ctx context.Context) bool {
 	if !n.assigned() || len(n.brokers) > 0 {
 		return false
@@ -275,6 +269,8 @@ func (n *node) wasRemoved(ctx context.Context) bool {
 			"To let it join again, start it with an empty data directory")
 		return true
 	}
+	// This server's brokers are gone, but the removal is not complete yet. Wake followChanges after removalPoll, so
+	// that it checks again.
 	if n.removalTimer == nil {
 		n.removalTimer = time.AfterFunc(removalPoll, n.clusterChanged)
 	}

@@ -103,7 +103,8 @@ func (n *node) newProxy() (err error) {
 	if n.proxy, err = proxy.New(cfg, deps); err != nil {
 		return fmt.Errorf("start the %s: %w", RoleProxy, err)
 	}
-	n.stops = append(n.stops, func() error { return n.proxy.Shutdown(context.Background()) }) // after the brokers have stopped
+	// This call of Shutdown runs after the brokers have stopped.
+	n.stopFuncs = append(n.stopFuncs, func() error { return n.proxy.Shutdown(context.Background()) })
 	return nil
 }
 

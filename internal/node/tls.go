@@ -79,7 +79,7 @@ func (n *node) serveHTTP(name string, server *http.Server, l net.Listener) {
 		}
 		return nil
 	})
-	n.stops = append(n.stops, server.Close)
+	n.stopFuncs = append(n.stopFuncs, server.Close)
 }
 
 // connKey is the key of the *httpsConn in the context of a request.

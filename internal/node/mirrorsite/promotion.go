@@ -30,10 +30,9 @@ type promotion struct {
 // run promotes the mirrored broker group g, so that it stops copying and serves clients itself. run chooses the server
 // that becomes the first master, and stores that choice in the controllers' state. It then blocks until the group has a
 // master that serves clients.
-//
-// If an earlier promotion has already chosen a server, run only waits. The exception is 'goddard mirror promote
-// --force' for a group that still has no master: the chosen server may be lost, so run chooses again.
 func (p *promotion) run(ctx context.Context, g controller.MirroredGroup) error {
+	// If an earlier promotion has already chosen a server, keep that choice. But choose again if the group still has no
+	// master and the operator has passed --force, because the chosen server may be lost.
 	if g.Phase != protocol.MirrorPromoted || (p.request.Force && p.master() == "") {
 		if !p.request.Force {
 			// Copy the users and settings of the source cluster one last time. Use a short timeout, because at this
@@ -45,7 +44,7 @@ func (p *promotion) run(ctx context.Context, g controller.MirroredGroup) error {
 					"err", err)
 			}
 		}
-		first, err := p.chooseFirst(ctx)
+		first, err := p.chooseFirstMaster(ctx)
 		if err != nil {
 			return err
 		}
@@ -89,23 +88,16 @@ func (p *promotion) leads(ctx context.Context) bool {
 	})
 }
 
-// lastServerWait keeps a slow server from delaying a promotion, in which a mirror takes over from the cluster that it
-// copies. The promotion chooses a master among the mirror's servers that have finished copying. lastServerWait limits
-// two waits in chooseFirst:
-//  1. When the first server has finished, chooseFirst waits for the others.
-//  2. chooseFirst prefers the local server as the master. If step 1 has led to another server, chooseFirst waits once
-//     more for the local server to finish.
+// slowServerWait keeps a slow server from delaying a promotion. Once one server of the mirror has finished copying the
+// source, chooseFirstMaster waits this long for the others. It may then wait this long again for the local server.
 //
 // 'goddard mirror promote --force' does not use this limit. It waits up to 3 s (reportTimeout) for all servers.
-const lastServerWait = 300 * time.Millisecond
+const slowServerWait = 300 * time.Millisecond
 
-// chooseFirst returns the server of the mirror that will become the group's first master. Normally it asks all servers
-// to finish copying the source, and chooses one that has finished.
-//
-// With 'goddard mirror promote --force', it may have to choose a server that lacks some of the source's data. It then
-// takes the server with the longest log among those that have copied the source's topics, consumer groups and offsets.
-// If no server has copied these, it takes the longest log of all.
-func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
+// chooseFirstMaster returns the server of the mirror that will become the group's first master. Normally it asks all
+// servers to finish copying the source, and chooses one that has finished. With 'goddard mirror promote --force', it
+// may have to choose a server that lacks some of the source's data.
+func (p *promotion) chooseFirstMaster(ctx context.Context) (finished, error) {
 	timeout := finishTimeout + reportTimeout
 	if p.request.Force {
 		timeout = reportTimeout
@@ -138,12 +130,14 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 		}
 		candidates = append(candidates, a.finished)
 		if !p.request.Force {
-			time.AfterFunc(lastServerWait, cancel)
+			time.AfterFunc(slowServerWait, cancel)
 		}
 	}
 	if len(candidates) == 0 {
 		return finished{}, fmt.Errorf("no server of the mirror can lead %s: %w", p.request.Group, errors.Join(errs...))
 	}
+	// Prefer the servers that have copied the source's topics, consumer groups and offsets (HasTables), and among them
+	// take the one with the longest log. If no server has copied these, take the longest log of all.
 	rank := map[bool]int{true: 1}
 	first := slices.MaxFunc(candidates, func(a, b finished) int {
 		return cmp.Or(
@@ -153,19 +147,19 @@ func (p *promotion) chooseFirst(ctx context.Context) (finished, error) {
 			rank[a.Server == self]-rank[b.Server == self],
 		)
 	})
-	// Prefer the local server as the master, because clients may already be connected to it. It leads the controllers,
-	// and until the promotion, the mirror's routes list that leader as the master.
+	// Prefer the local server as the master, because clients may already be connected to it. Until the promotion, the
+	// mirror's routes list the leader of the controllers as the master, and the local server is that leader.
 	//
-	// So if another server was chosen above, repeat the request FinishMirror at the local server. Success means that it
-	// has all messages and consumer offsets, because the source cluster no longer accepts messages. Its log may still
-	// be shorter than another server's, but it lacks only internal records, whose changes it already has.
-	//
-	// With --force, skip this step, because FinishMirror then succeeds even if data is missing.
+	// So ask the local server once more to finish copying. Skip this with --force, because FinishMirror then succeeds
+	// even if data is missing.
 	if first.Server != self && !p.request.Force {
-		again, cancel := context.WithTimeout(ctx, lastServerWait)
+		again, cancel := context.WithTimeout(ctx, slowServerWait)
 		defer cancel()
 		own, err := askMirror[finished](again, p.client, p.controller.Info().Addr, protocol.FinishMirror, p.request)
 		if err == nil {
+			// The local server has all messages and consumer offsets, because the source cluster no longer accepts
+			// messages. Its log may still be shorter than another server's. But it lacks only internal records, and it
+			// already has the changes that these records describe.
 			return own, nil
 		}
 	}
