@@ -213,12 +213,12 @@ func (r roles) nameServerDefault() string {
 	return ""
 }
 
-// fromEnvironment sets flags from environment variables. A flag that is not on the command line takes the value of
-// the variable GODDARD_<FLAG>, if that variable exists.
+// fromEnvironment sets flags from environment variables. A flag that is not on the command line takes the value of the
+// variable GODDARD_<FLAG>, if that variable exists.
 //
-// The result lists the variable names of the flags, such as GODDARD_DATA for --data, whether or not these variables
-// exist. The caller needs the list so that it does not treat these variables as settings, which have similar names
-// (GODDARD_BROKER_NAME for brokerName).
+// Variables for flags (GODDARD_DATA for --data) look like variables for settings (GODDARD_BROKER_NAME for brokerName).
+// So that the caller can tell them apart, fromEnvironment returns the names of all variables for flags, including those
+// that are not set.
 func (f *serverFlags) fromEnvironment(flags *pflag.FlagSet, environ []string) (names []string, err error) {
 	if f.byEnv != nil { // An earlier call has already set the flags.
 		return f.envNames, nil

@@ -157,14 +157,13 @@ func (f *serverFlags) setRoleDefaults(s *settings, r roles) {
 	s.targets = append(s.node.Targets(), s.extras.targets(r)...)
 }
 
-// layers returns one config.Layer for each source of settings, except for the changes that admin requests have made at
-// run time. A later source overrides an earlier one, so the caller must apply them in this order:
-//  1. The first result, "below", which includes the configuration file.
-//  2. The changes made at run time.
-//  3. The second result, "above", which holds the environment, the flags and finally the argument "overrides".
+// layers returns the sources of settings in two lists, to be passed to applyLayers. The lists are named for their
+// priority, compared with the changes that admin requests have made at run time:
+//   - "below" has a lower priority. It includes the configuration file.
+//   - "above" has a higher priority. It holds the environment, the flags and finally the argument "overrides" (see
+//     load).
 //
-// The argument "overrides" holds the settings in which an additional broker differs from the server's first broker,
-// such as the port.
+// The changes made at run time are in neither list.
 func (f *serverFlags) layers(
 	s *settings, flags *pflag.FlagSet, r roles, environ, flagNames []string, overrides []config.KV,
 ) (below, above []config.Layer, err error) {
@@ -244,13 +243,8 @@ func (f *serverFlags) completeNode(s *settings, flags *pflag.FlagSet, r roles, e
 	return nil
 }
 
-// completeBroker sets the parts of the broker's configuration that depend on the loaded settings.
-//
-// It also records which settings the operator has set for this server, so that values from elsewhere do not replace
-// them:
-//   - s.node.Pinned lists those from flags or the environment. Cluster-wide values do not override them.
-//   - s.node.InFile lists those from the configuration file or Java options. A slave does not take its master's values
-//     for them.
+// completeBroker sets the parts of the broker's configuration that depend on the loaded settings. It also records which
+// settings the operator has set for this server, so that values from elsewhere do not replace them.
 func (s *settings) completeBroker() {
 	b := s.node.Broker
 	// The setting metricsExporterType is loaded into two structs. Use the broker's value in both, because only that one
@@ -260,8 +254,10 @@ func (s *settings) completeBroker() {
 		source, _ := s.loaded.Source(config.Target{Config: b}, kv.Key)
 		switch source {
 		case config.FromFlag, config.FromEnvironment:
+			// Cluster-wide values do not override the settings in Pinned.
 			s.node.Pinned = append(s.node.Pinned, kv.Key)
 		case config.FromFile, config.FromJavaOptions:
+			// A slave does not take its master's values for the settings in InFile.
 			s.node.InFile = append(s.node.InFile, kv.Key)
 		}
 	}
@@ -294,12 +290,11 @@ func (f *serverFlags) warnOfCombinations(s *settings, flags *pflag.FlagSet, r ro
 
 // auditDir returns the directory of the audit log. Processes with different roles, such as a broker and a name server,
 // may share a data directory. So each role has its own directory for the audit log.
-//
-// A process that runs a console keeps its audit log in the console's directory, whatever other roles it has. Do not
-// change this: existing installations already have their audit log there.
 func (s *settings) auditDir() string {
 	switch {
 	case s.node.Console != nil:
+		// A process with a console uses the console's directory, whatever other roles it has. Do not change this:
+		// existing installations already have their audit log there.
 		return s.node.Console.Dir
 	case s.node.Broker != nil:
 		return filepath.Join(filepath.Dir(s.node.MetadataDir), "audit")
@@ -335,9 +330,9 @@ func (f *serverFlags) loadConsole(s *settings, flags *pflag.FlagSet, environ []s
 	return nil
 }
 
-// javaStoreWarning returns a warning if the user probably meant to continue with a Java broker's store, but forgot to
-// set storePathRootDir. It assumes so if the broker would start with an empty store, although there is a store in
-// $HOME/store. That directory is the default of a Java broker, but not of Goddard.
+// javaStoreWarning returns a warning if the broker would start with an empty store, although there is a store in
+// $HOME/store. That directory is the default of a Java broker, but not of Goddard. So the user probably meant to
+// continue with that store, and forgot to set storePathRootDir.
 func (s *settings) javaStoreWarning() []string {
 	b := s.node.Broker
 	home, err := os.UserHomeDir()
@@ -434,15 +429,10 @@ func (f *serverFlags) layersAbove(
 	return layers, nil
 }
 
-// setHTTP sets the address of the HTTP port, which serves the console, the health checks and the metrics.
-//
-// The user can request the port with --http-listen, or by explicitly asking for the console. There are three cases:
-//   - The user has requested the port. The server opens it, and fails to start if the port is in use.
-//   - The user has not requested it, and the server runs in place of a RocketMQ script, such as mqbroker. The server
-//     opens no HTTP port.
-//   - Otherwise the server tries port 8080. Other programs often use that port, so if it is in use, the server starts
-//     without HTTP.
+// setHTTP sets the address of the HTTP port, which serves the console, the health checks and the metrics. A server that
+// runs in place of a RocketMQ script, such as mqbroker, opens this port only if the user asks for it.
 func (f *serverFlags) setHTTP(s *settings, flags *pflag.FlagSet) error {
+	// The user can ask for the port with --http-listen, or by explicitly asking for the console.
 	askedForConsole := s.node.Console != nil && (s.node.Broker == nil || flags.Changed("console"))
 	asked := flags.Changed("http-listen") || askedForConsole
 	if f.httpListen == "" || (f.asScript && !asked) {
@@ -450,6 +440,8 @@ func (f *serverFlags) setHTTP(s *settings, flags *pflag.FlagSet) error {
 	}
 	host, port, err := splitListen("--http-listen", f.httpListen)
 	s.node.HTTP = net.JoinHostPort(cmp.Or(host, f.listen, f.defaultHost()), port)
+	// Other programs often use the default port, 8080. So a port in use makes the start fail only if the user has asked
+	// for the port. Otherwise the server starts without HTTP.
 	s.node.HTTPOptional = !asked
 	return err
 }
@@ -457,13 +449,12 @@ func (f *serverFlags) setHTTP(s *settings, flags *pflag.FlagSet) error {
 // nameServersOf returns the setting namesrvAddr, taken from the Java property rocketmq.namesrv.addr or from the
 // environment variable NAMESRV_ADDR. If both are set, the Java property wins. As in RocketMQ, the configuration file
 // overrides both.
-//
-// A broker with a name server in the same process ignores the property and the variable. The user may have set them to
-// point client commands at another cluster, and the broker must not register with that cluster by accident.
 func nameServersOf(environ []string, java config.JavaOptions, r roles) config.Layer {
 	const name = "NAMESRV_ADDR"
 	layer := config.Layer{Source: config.FromEnvironment}
 	i := slices.IndexFunc(environ, func(v string) bool { return strings.HasPrefix(v, name+"=") })
+	// A broker with a name server in the same process ignores both the variable and the Java property. The user may
+	// have set them to point client commands at another cluster, and the broker must not register there by accident.
 	if i >= 0 && r.broker && !r.nameServer {
 		addrs := command.SplitAddrs(strings.TrimPrefix(environ[i], name+"="))
 		layer.Add(name, "namesrvAddr", strings.Join(addrs, ";"))
@@ -474,10 +465,9 @@ func nameServersOf(environ []string, java config.JavaOptions, r roles) config.La
 	return layer
 }
 
-// checkReach returns an error if the broker would register an address that remote clients cannot reach. This happens if
-// the user has configured a name server on another machine, but has left the broker on its default address, 127.0.0.1.
-// The name server would pass that address to clients, and they would connect to their own machine instead of the
-// broker.
+// checkReach returns an error if the user has configured a name server on another machine, but has left the broker on
+// its default address, 127.0.0.1. The name server would pass that address to clients, and they would connect to their
+// own machine instead of the broker.
 func (s *settings) checkReach() error {
 	b := s.node.Broker
 	if b == nil || b.Identity.IP != "" || !isLocal(b.Identity.Bind) {
@@ -488,9 +478,8 @@ func (s *settings) checkReach() error {
 		return nil
 	}
 	source, where := s.loaded.Source(target, "namesrvAddr")
-	// The loop below refuses to start the broker if a name server is on another machine, because remote clients could
-	// not reach this broker at 127.0.0.1. Skip that check if an admin request set namesrvAddr in an earlier run. The
-	// broker accepted and saved the value then, so it must be able to start with it.
+	// An admin request may have set namesrvAddr in an earlier run. The broker accepted and saved the value then, so it
+	// must be able to start with it, even if the name server is on another machine.
 	if source == config.FromRequest {
 		return nil
 	}
