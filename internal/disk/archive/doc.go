@@ -9,8 +9,9 @@
 //   - An object consists of a header and blocks. It is written only once, and its name ends with a hash of its content.
 //   - A block is the smallest part of an object that is read. Each block has its own checksum.
 //
-// An object's name contains a hash of its content, so a second write to the same name stores the same bytes. No writer
-// can destroy what another writer has stored, not even a former master that does not know yet that it was replaced.
+// Because of the hash in an object's name, a second write to the same name stores the same bytes. So no writer can
+// destroy what another writer has stored. This also holds for a former master that has not yet noticed that it was
+// replaced.
 //
 // Storing an object does not yet make it part of a backup or of a tiered topic. The object is in use only after it has
 // been added to a list of objects. Package backup keeps such a list for each backup (the manifest), and package tier

@@ -5,6 +5,7 @@
 // docs/internals/formats/compacted.md describes the format, and package broker/compact describes how a broker uses the
 // files.
 //
+// The package uses these terms:
 //   - A segment is an immutable file with records of one queue, in the order of their queue offsets. Its name is the
 //     hash of its content.
 //   - A block is a part of a segment. When a consumer reads, the broker loads and checks a whole block at a time.

@@ -5,7 +5,7 @@
 // alphabetical order, nulls are omitted, and map keys can be unquoted numbers or objects. The decoder also accepts the
 // JSON of clients that do not use fastjson.
 //
-// The encoder has two dialects, which differ in how they write map keys:
+// The encoder has two dialects, which differ mainly in how they write map keys:
 //   - Standard writes only valid JSON, so every key is a quoted string.
 //   - Bare writes keys that are numbers or objects without quotes, as fastjson does by default. An example with a
 //     number as the key is {0:"a"}. An example with an object as the key is {{"topic":"t"}:1}.
