@@ -36,12 +36,8 @@ type Decision struct {
 // tool never contacts it.
 func (d *Decision) Covers(group string) bool { return slices.Contains(d.Groups, group) }
 
-// withScope returns a copy of an admin request with extra header fields, which protocol.Scope defines. A tool uses
-// these fields to make a change in two steps:
-//  1. The tool sends the request to one broker, and lists the broker groups to change in Scope.Groups. That broker asks
-//     the controllers to record the change.
-//  2. The tool sends the request to each affected broker, with Scope.Decided. Each broker responds once it has applied
-//     the recorded change.
+// withScope returns a copy of an admin request that also has the header fields of scope. protocol.Scope describes how a
+// tool uses these fields to make a change through the controllers.
 func withScope(req *remoting.Command, scope *protocol.Scope) *remoting.Command {
 	fields := header.Collect(header.Of(scope))
 	if req.Header != nil {
@@ -68,14 +64,15 @@ func (d *Decision) Request(req *remoting.Command) *remoting.Command {
 // given brokers then apply the change by themselves. With includeAbsent, so do the broker groups that the name servers
 // do not list at the moment.
 //
-// Decide sends req to one broker after another, until one has passed it on to the controllers. If a broker refuses the
-// change, Decide returns that error.
+// Fetch the list of brokers before calling Decide. From that list, the Conn learns whether the cluster has shared
+// metadata (see Conn.Shared).
 //
-// The result's field Position is set if the controllers have confirmed the change. If that field is empty and there is
-// no error, the caller must send req to each broker itself. That happens, for example, in these cases:
-//   - The controllers do not answer. Set mustRecord to get an error instead.
-//   - The cluster has no controllers that store its topics and consumer groups. Conn learns whether it has any when it
-//     fetches the list of brokers, so fetch that list before calling Decide.
+// Decide has three possible outcomes:
+//   - The controllers have confirmed the change. Decision.Position is set.
+//   - The controllers have not confirmed the change, for example because they do not answer, or because the cluster has
+//     no shared metadata. Decision.Position is empty, and the caller must send req to each broker itself.
+//   - Decide returns an error, for example because a broker has refused the change. With mustRecord, it is also an
+//     error if the controllers do not answer.
 func (a *Conn) Decide(
 	ctx context.Context, brokers []Broker, includeAbsent, mustRecord bool, req *remoting.Command,
 ) (*Decision, error) {
@@ -97,14 +94,15 @@ func (a *Conn) Decide(
 	hasMaster := slices.ContainsFunc(brokers, func(b Broker) bool { return b.Addr != "" })
 	if req.Code == protocol.UpdateAndCreateTopic && len(brokers) > 0 && !hasMaster {
 		// The request creates or changes a topic, but none of the topic's broker groups has a master now. Only a master
-		// can pass the request on to the controllers, so use the master of some other broker group. That group does not
-		// get the topic as a result, because the request lists the broker groups that it is for.
+		// can pass the request on to the controllers, so use the master of some other broker group. This does not
+		// create the topic in that other group, because the group is not listed in Scope.Groups.
 		masters, _ := a.Masters(ctx, AllClusters)
 		if _, other := a.topicDefinition(ctx, masters, scoped.Fields.Text("topic")); other != nil {
 			brokers = []Broker{*other}
 		}
 	}
 	answered := false
+	// Try one broker after another, until one has passed the request on to the controllers.
 	for i, b := range brokers {
 		resp, err := a.Ask(ctx, b.Addr, scoped)
 		if err != nil && (NeedsOtherMaster(err) || a.isNoLongerMaster(ctx, b, req)) && ctx.Err() == nil {
@@ -215,6 +213,11 @@ func (a *Conn) Confirm(
 			return nil
 		}
 		err := send(b)
+		// A master can be slow to apply the change. Wait for it, because reporting success too early could lose
+		// messages:
+		//  1. An admin tool reports a topic as deleted.
+		//  2. Clients send messages to a new topic of the same name.
+		//  3. The slow master applies the deletion, and removes the new messages.
 		for d.Covers(b.Name) && a.isApplying(ctx, b, err) {
 			if time.Now().After(end) {
 				return err
@@ -227,12 +230,11 @@ func (a *Conn) Confirm(
 			err = send(b)
 		}
 		if err != nil && ctx.Err() == nil && d.Covers(b.Name) && NeedsOtherMaster(err) {
+			// This broker group has no master now. That is no error, because the controllers have recorded the change,
+			// and the next master will apply it.
 			later <- b.Name
-			// The broker group b.Name has no master now. That is no error, because the controllers have recorded the
-			// admin request, and the next master will apply it.
-			//
-			// Confirm must return only the masters that have already applied the request. It omits entries with an
-			// empty name, so clear the name.
+			// Confirm must return only the masters that have already applied the change. changeMasters omits entries
+			// with an empty name, so clear the name.
 			b.Name = ""
 			return nil
 		}
@@ -247,11 +249,6 @@ func (a *Conn) Confirm(
 // isApplying reports whether err means that the master b is still applying a change that the controllers have recorded,
 // so that the caller should ask again. That is the case if b has answered SYSTEM_BUSY. It is also the case if the
 // request has timed out but b answers other requests, as it does when its disk is slow.
-//
-// Reporting success without waiting for a slow master could lose messages:
-//  1. An admin tool reports a topic as deleted.
-//  2. Clients send messages to a new topic of the same name.
-//  3. The slow master applies the deletion, and removes the new messages.
 func (a *Conn) isApplying(ctx context.Context, b *Broker, err error) bool {
 	if !errors.Is(err, context.DeadlineExceeded) {
 		return IsCode(err, protocol.SystemBusy)
