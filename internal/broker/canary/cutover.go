@@ -16,10 +16,17 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// cutOver changes the rules of a family at the end of the log. It pauses the family, and calls change with the physical
-// offset of the cut-over. change modifies next, which is then stored. The family continues when that is committed.
+// cutOver changes the rules of a family at the end of the log. It calls change with the physical offset of the
+// cut-over. change modifies next, which is then stored.
+//
+// Delivery to the whole family is paused during the change. Consumers read under the new rules only after these rules
+// are on disk and on the replicas.
 func (r *reconciler) cutOver(next *entry, change func(at int64) error) error {
 	base := next.base()
+	// If consumers could read while the new rule is being stored, a message could be lost:
+	//  1. The new rule gives a message to a lane, so the base skips the message.
+	//  2. The master fails. The new master has the message, but not the new rule.
+	//  3. The message belongs to the base again, but the base has already moved past it.
 	r.sides.Pause(base)
 	before := r.d.Subgroups.Get(next.row.Name)
 	err := change(r.d.Subgroups.LogEnd())
@@ -177,7 +184,12 @@ func (s *Service) checkReturnOfRetries(e *entry) error {
 		e.name(), topic, e.base())
 }
 
-// whyNoReturn returns why the base cannot take the unread messages of a lane, or "" if it can.
+// whyNoReturn returns why the base cannot take the unread messages of a lane, or "" if it can. The messages would go to
+// the retry topic of the base, which does not work in two cases:
+//   - The base or one of its lanes consumes in order. The retry topic would deliver the messages out of order.
+//   - The base's consumers read no retry topic, as with lite pull or broadcasting.
+//
+// In these cases, the lane stays active until one of its consumers reads the messages, or an operator skips them.
 func (s *Service) whyNoReturn(e *entry) string {
 	switch {
 	case e.Orderly || s.readsInOrder(e.base(), e.name()):

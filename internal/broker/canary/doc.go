@@ -23,57 +23,35 @@
 //     the master has deleted its offsets and retry topics. If the lane only had no consumers, it is Fallen back, and
 //     becomes Active again when a consumer joins it.
 //
-// In two cases, the master cannot return unread messages. The lane then stays Active until one of its consumers reads
-// them, or an operator skips them:
-//   - The base or one of its lanes consumes in order. The retry topic would deliver the messages out of order.
-//   - The base's consumers read no retry topic, as with lite pull or broadcasting.
+// A lane stays Active while it has unread messages that cannot be returned (see Service.whyNoReturn).
 //
-// # Changing a rule
+// The user can create a deleted lane again, even before it is Retired. It then becomes Active again.
 //
-// A rule, such as "5 percent", says which messages a lane takes. A new rule applies only to new messages, so the master
-// remembers which rule applies to which range of the commit log. Such a range is called a period. Its bounds are
-// physical offsets, so they are the same for all queues.
-//
-// To "roll back" a lane only means to change its rule to 0 percent. The lane stays Active, and keeps the messages that
-// it has already taken.
-//
-// When a rule changes, cutover.go pauses delivery to the base and all its lanes. Delivery continues when the new rule
-// is on disk and on the replicas. Without this pause, a message could be lost:
-//  1. The new rule gives a message to a lane, so the base skips the message.
-//  2. The master fails. The new master has the message, but not the new rule.
-//  3. The message belongs to the base again, but the base has already moved past it.
-//
-// Groups that consume in order need one more step when a lane is added or its rule changes. The later messages of a key
-// may then go to a different group than the earlier ones, and could overtake them. So in each queue, order.go holds
-// back the later messages until the base and all its lanes have finished the earlier ones.
-//
-// # Deleting a lane or its base
-//
-// Deleting a lane takes time: the lane goes from Active through Returning to Retired. The user can create the lane
-// again, during or after these steps, and it then becomes active again.
-//
-// The master keeps the periods of a deleted lane, because the base must still skip the messages that the lane took. If
-// the user later deletes the base together with its offsets, Service.RemoveGroup drops these periods.
-//
-// Deleting a base does not delete its lanes. They continue to exist, and keep their periods.
-//
-// # Where the state is stored
-//
-// The configuration that the user has asked for is the lane's definition. It is stored in the attributes of the lane's
-// consumer group (see protocol.LaneDefinition). Each master stores the actual state of its lanes in a subgroup.Table.
-// The code in reconcile.go compares that state with the definition, and moves each lane to its next state.
-//
-// All progress is stored in that table and in the consumer offsets, so a new master continues where the previous master
-// has stopped.
-//
-// A single background goroutine changes the state of the lanes. The only exception is RemoveGroup, which runs on the
-// goroutine of the request.
-//
-// # Names in the code
+// # Terms
 //
 //   - A family is a base with all its lanes. Each consumer group in a family is called a side.
 //   - A message is unfinished if the side that gets it has not read it yet, or has not acknowledged it yet.
+//   - A rule, such as "5 percent", says which messages a lane takes. A new rule applies only to new messages.
+//   - A period is the range of the commit log to which one rule applies. Its bounds are physical offsets, so they are
+//     the same for all queues.
 //   - A cut-over is the physical offset at which a period begins or ends. The manual calls it a switch point.
+//   - A rollback changes the rule of a lane to 0 percent. The lane stays Active, and keeps the messages that it has
+//     already taken.
 //
-// The lanes of package router (worker pools) and the cut-over to a mirror cluster have nothing to do with this package.
+// # Where the state is stored
+//
+// The definition of a lane is the configuration that the user has asked for. It is stored in the attributes of the
+// lane's consumer group (see protocol.LaneDefinition).
+//
+// Each master stores the actual state of its lanes in a subgroup.Table. All progress is in that table and in the
+// consumer offsets, so a new master continues where the previous master has stopped.
+//
+// A single background goroutine changes the state of the lanes. The only exception is Service.RemoveGroup, which runs
+// on the goroutine of the request.
+//
+// # Where to start reading
+//
+//   - reconcile.go compares the state of each lane with its definition, and moves the lane to its next state.
+//   - cutover.go changes rules. For groups that consume in order, order.go keeps the order across such a change.
+//   - return.go returns the messages of a lane to its base, and retire.go removes deleted lanes.
 package canary

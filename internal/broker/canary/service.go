@@ -151,7 +151,12 @@ func (s *Service) Reserved(name string) bool {
 }
 
 // RemoveGroup is state.State.RemoveGroup for any group. A lane keeps its progress until its messages are returned, and
-// then always loses it. The progress of a base includes the rules of its deleted lanes.
+// then always loses it.
+//
+// Removing a base does not remove its lanes. They continue to exist, and keep their periods.
+//
+// A base can have lanes that were deleted earlier. The master keeps their periods, because the base must still skip the
+// messages that those lanes took. If progress is true, removing the base drops these periods.
 func (s *Service) RemoveGroup(name string, progress bool) error {
 	err := s.d.State.RemoveGroup(name, progress && s.view().lanes[name] == nil)
 	if err != nil || !progress || s.Families().ByBase[name] == nil {

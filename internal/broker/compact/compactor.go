@@ -278,7 +278,10 @@ func (c *Compactor) local(name store.QueueName) (low, end int64) {
 	return c.store.Load().Local().Range(name.Topic, name.QueueID)
 }
 
-// gap returns where the segments of a queue end, and where the log begins. There is a gap if from < to.
+// gap returns where the segments of a queue end, and where the log begins. If from < to, the queue has a gap: a range
+// of queue offsets that is neither in the segments nor in the log.
+//
+// A new replica can have a gap, because it cannot copy the part of the log that the master has already deleted.
 func (c *Compactor) gap(name store.QueueName) (from, to int64) {
 	to, _ = c.local(name) // first: both only grow
 	return c.next(name), to

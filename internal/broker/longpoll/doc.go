@@ -7,15 +7,10 @@
 // take it out of the list and run it again. That happens when a message with a wanted tag arrives, at the pull's
 // deadline, or when the broker stops, whichever comes first. If its connection closes, the pull is dropped.
 //
-// A held pull is also resumed a few seconds after a message arrives that its tag filter rejects. The response is empty,
-// but it moves the consumer's offset past that message. Otherwise the message would count as lag until the pull's
-// deadline.
+// A message with an unwanted tag resumes the pull too, but only after a few seconds (see [DefaultMissDelay]).
 //
-// A held pull needs memory, but no goroutine. One goroutine watches all deadlines.
-//
-// Resumed pulls run on a limited number of workers, which exist only while there is work. [PendingPulls.Arrived],
-// which announces a new message, never runs a pull itself. Pulls with slow filters have separate workers, so that they
-// do not delay other pulls.
+// A held pull needs memory, but no goroutine. One goroutine watches all deadlines, and a limited number of workers run
+// the resumed pulls.
 //
 // The package corresponds to RocketMQ's classes PullRequestHoldService and NotifyMessageArrivingListener.
 package longpoll

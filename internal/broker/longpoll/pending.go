@@ -21,9 +21,11 @@ var (
 	ErrClosed = errors.New("the broker is stopping and holds no more pulls")
 )
 
-// DefaultMissDelay limits how long a pull stays held after a miss: a new message that the pull's tag filter rejects.
-// The pull then gets an empty response, so that the consumer can move its offset past the rejected message. Without
-// that response, the message would count as lag until the pull times out.
+// DefaultMissDelay is the default of Config.MissDelay.
+//
+// While a pull is held, a message can arrive that its tag filter rejects. This is called a miss. The message counts as
+// lag until a response lets the consumer move its offset past the message. So at most MissDelay after a miss, the pull
+// gets an empty response.
 //
 // RocketMQ responds after 2.5 s on average, because its broker checks held pulls every 5 s.
 const DefaultMissDelay = 3 * time.Second
@@ -99,13 +101,18 @@ func (l *PendingPulls) shard(topic string, queueID int32) *shard {
 	return &l.shards[h%shardCount]
 }
 
-// Hold adds p to the held pulls. A message that arrives from now on resumes p. A message that arrived just before the
-// call does not. So after Hold, the caller must check the queue again, and call Wake if there is a new message.
+// Hold adds p to the held pulls. A message that arrives from now on resumes p. Hold returns ErrFull if the connection
+// of p has used up its share of Config.Capacity.
 //
-// All connections share Config.Capacity slots for held pulls. To leave room for other connections, Hold returns ErrFull
-// if the connection of p already uses at least as many slots as are still free. For example, with 1000 slots, a single
-// connection can hold at most 500 pulls.
+// Hold does not notice what happened just before the call. So after each Hold, the caller must check two things:
+//   - If the queue has a new message, call Wake.
+//   - If the connection is closed, call DropConn, even if it has already been called for that connection.
+//
+// Without these checks, p could stay held until its deadline.
 func (l *PendingPulls) Hold(p *Pull) error {
+	// All connections share Config.Capacity slots. To leave room for the others, a connection gets another slot only if
+	// it uses fewer slots than are still free. For example, with 1000 slots, a single connection can hold at most 500
+	// pulls.
 	if !l.held.Take(p.ConnID, l.cfg.Capacity()) {
 		return ErrFull
 	}
@@ -128,7 +135,7 @@ func (l *PendingPulls) Hold(p *Pull) error {
 }
 
 // Arrived resumes the pulls that wait for a new message in a queue. nextOffset is the queue offset that follows the
-// message, and tagsCode is the hash code of its tag. Arrived does not block.
+// message, and tagsCode is the hash code of its tag. Arrived does not block, and never runs a pull itself.
 func (l *PendingPulls) Arrived(topic string, queueID int32, nextOffset, tagsCode int64) {
 	if l.held.Used() == 0 {
 		return
@@ -222,9 +229,8 @@ func (l *PendingPulls) WakeConn(connID uint64) {
 
 // DropConn removes all held pulls of a closed connection. They are not resumed, and get no response.
 //
-// A connection can close while another goroutine is about to call Hold for it. DropConn then runs too early to see that
-// pull, and the pull would stay until its deadline. So after each call of Hold, the caller must check whether the
-// connection is closed, and if so call DropConn again.
+// Another goroutine may be about to call Hold for the same connection. DropConn does not see that pull, so the caller
+// of Hold must check for a closed connection itself (see Hold).
 func (l *PendingPulls) DropConn(connID uint64) {
 	if l.held.Used() == 0 {
 		return

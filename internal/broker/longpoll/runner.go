@@ -10,7 +10,7 @@ import (
 )
 
 // runner is a pool of goroutines that resume pulls whose wait is over. They call Owner.Resume for each pull, in the
-// order in which the pulls were added.
+// order in which the pulls were added. The goroutines exist only while there is work.
 //
 // The queued pulls are linked through their field Pull.next. So queuing a pull never blocks, and needs no extra memory.
 type runner struct {

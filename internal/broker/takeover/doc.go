@@ -7,9 +7,6 @@
 //
 // The type Queues implements the check, by comparing the offset ranges of the queues at the two brokers.
 //
-// The check is one of several that must pass before the switch. Package state runs them all, in State.Compare. To add
-// this check to them, pass the result of Queues.Table to State.Add.
-//
 // The master may be a Java broker or run an earlier release of Goddard. The check sends only requests that these
 // brokers also serve.
 //

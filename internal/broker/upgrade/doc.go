@@ -18,33 +18,17 @@
 // # New installations
 //
 // A new installation has no previous version to return to, so it may use all formats from the beginning. For a new
-// cluster with controllers, see package controller.
-//
-// A broker group without controllers is new if its master starts on an unused data directory. This master is allowed to
-// write the newest format. But it moves to a higher format only when a record needs it, so that Java slaves can copy
-// its log for as long as possible.
+// broker group without controllers, see Open. For a new cluster with controllers, see package controller.
 //
 // # Copied data
 //
-// Whether an upgrade is finished is passed on together with the data:
+// The state of an upgrade, finished or not, is copied together with the data:
 //   - from a master to its slaves
 //   - from a cluster to its mirror
 //   - from a backup to the restored store
-//   - from a broker group to the cluster that an operator makes by adding controllers to it (groups that join later
-//     have no effect)
 //
-// # Counting the delay
-//
-// Each broker counts how much of Config.Delay has passed. It counts only while it runs. It uses the monotonic clock, so
-// a wrong time of day cannot shorten the delay. The count restarts from zero in three cases:
-//   - The broker learns that another server runs an older version.
-//   - The broker has crashed.
-//   - An operator has rolled the broker back to the previous version, and then upgraded it again.
-//
-// The broker detects a crash or a rollback as follows:
-//  1. At every clean stop, the broker saves two values: the counted time, and the offset at which its log ends.
-//  2. A run that crashes, or uses the previous version, appends to the log but does not save these values.
-//  3. The next start finds that the log no longer ends at the saved offset, and discards the counted time.
+// An operator can turn a broker group into a cluster, by adding controllers to it. The cluster then takes the state of
+// the upgrade from that group. Groups that join later have no effect on it.
 //
 // RocketMQ has nothing like this package. The page docs/operate/upgrade.md describes upgrades for operators.
 package upgrade

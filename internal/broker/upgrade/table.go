@@ -62,6 +62,12 @@ func (u *Upgrade) load() {
 		u.d.Logger.Warn("cannot read how long the upgrade has waited: its delay begins again", "err", err)
 	}
 	u.d.Format.Finish(saved.Finished)
+	// The delay should begin again if the broker has crashed, or has been rolled back to the previous version and then
+	// upgraded again. The end of the log normally reveals both cases:
+	//  1. At a clean stop, Upgrade.close saves the time waited so far, and the offset at which the log ends.
+	//  2. A run that crashes, or that uses the previous version, does not save these values.
+	//  3. If that run has appended to the log, the log no longer ends at the saved offset. The saved time is then
+	//     ignored.
 	if saved.Newest == dataformat.Current && saved.LogEnd == u.d.LogEnd() {
 		u.waited.Store(int64(time.Duration(saved.WaitedSeconds) * time.Second))
 	}

@@ -57,6 +57,10 @@ type Upgrade struct {
 }
 
 // Open reads the state of the upgrade. The store must be open.
+//
+// A broker group without controllers is a new installation if its master starts on an unused data directory (Deps.New).
+// Open allows such a master to write the newest format. But the master moves to a higher format only when a record
+// needs it, so that Java slaves can copy its log for as long as possible.
 func Open(d Deps) *Upgrade {
 	u := &Upgrade{d: d, wake: make(chan struct{}, 1)}
 	if u.load(); d.New {
@@ -152,7 +156,11 @@ func (u *Upgrade) decide(ctx context.Context) error {
 // Limits of the pause between two looks at an unfinished upgrade. The pause doubles, because a new cluster needs only a moment.
 const minPause, maxPause = 100 * time.Millisecond, 30 * time.Second
 
-// Run counts the delay, and finishes the upgrade when that is due. It returns when ctx ends.
+// Run counts how much of Config.Delay has passed, and finishes the upgrade when that is due. It returns when ctx ends.
+//
+// Each broker has its own count, which advances only while the broker runs. The count uses the monotonic clock, so a
+// wrong time of day cannot shorten the delay. It restarts from zero when the broker learns that another server runs an
+// older version. A crash or a rollback can restart it too (see Upgrade.load).
 func (u *Upgrade) Run(ctx context.Context) error {
 	for pause, last := minPause, time.Now(); ; {
 		var again <-chan time.Time
