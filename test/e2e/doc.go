@@ -3,13 +3,7 @@
 
 // Package e2e tests the built binary from outside: real processes and sockets on loopback, real files, kill -9.
 //
-// Each test starts the servers it needs on their own ports and data directories, and stops them. If a test fails, the
-// output of its servers is printed. A test also fails if one of its servers panics. Requests are sent with package
-// remoting. To send a frame that no real client would produce, a test writes raw bytes to the socket.
-//
-// A test that calls virtual.Test starts no processes. It runs the same command lines inside the test process, with a
-// simulated clock, an in-memory network and real files. So it cannot freeze a server, block a server in a system call,
-// or give a server its own environment variables.
+// # Running the tests
 //
 // A plain 'go test ./...' runs only TestTutorial from this package. All other tests need the build tag testall:
 //
@@ -18,4 +12,18 @@
 // The binary is built once per run from the source in this repository. To test another binary, set the environment
 // variable E2E_BINARY to its path. Tests with many messages, topics or clients run at a reduced size unless you set
 // GODDARD_LONG=1.
+//
+// # How a test works
+//
+// Each test starts its own servers, with their own ports and data directories, and stops them. A test fails if one of
+// its servers panics. If a test fails for any reason, the output of its servers is printed.
+//
+// Requests are sent with package remoting. To send a frame that no real client would produce, a test writes raw bytes
+// to the socket.
+//
+// # Tests without processes
+//
+// A test that calls virtual.Test starts no processes. It runs the servers' command lines inside the test process, with
+// a simulated clock, an in-memory network and real files. So it cannot freeze a server, block a server in a system
+// call, or give a server its own environment variables.
 package e2e

@@ -30,6 +30,8 @@ type poll struct {
 // agree returns the agreed time, and whether it is settled. The arguments are the values before the poll.
 func (p *poll) agree(agreed time.Time, settled bool) (time.Time, bool) {
 	for _, s := range p.samples {
+		// A starting server copies the agreed time from a server where it is already settled. If there is no such
+		// server, the code below compares the clocks of the machines.
 		if !settled && !s.Agreed.IsZero() {
 			agreed, settled = s.nearest(s.Agreed, p.machine), true
 		}
@@ -52,10 +54,16 @@ func (p *poll) agree(agreed time.Time, settled bool) (time.Time, bool) {
 	case p.clocks == 1:
 		return p.machine, false
 	case settled || latest.Sub(earliest) < Tolerance:
+		// Correct the agreed time only as far as a majority of the clocks requires. For example, if three machines show
+		// 10:00, 10:05 and 10:20, an agreed time of 10:00 becomes 10:05. It moves no further, because only a minority
+		// is ahead of 10:05. With an odd number of machines that all answer, the result is the median of their clocks.
 		return clamp(agreed, earliest, latest), true
 	case p.partial: // the servers that could decide still follow their machines, too
 		return agreed, false
 	}
+	// The clocks disagree, and this server cannot tell which time is right. Use the earlier time, which does less harm.
+	// With a time that is ahead, delayed messages would be delivered too early, and old messages would be deleted too
+	// early.
 	return earliest, false
 }
 

@@ -23,7 +23,8 @@ const (
 	askTimeout    = 2 * time.Second
 )
 
-// ErrNoTime is returned by Peers.Ask for a server that does not know the request.
+// ErrNoTime is returned by Peers.Ask for a server of an older release, which does not know the request. Such a server
+// is left out when the clocks are compared.
 var ErrNoTime = errors.New("the server does not report its time")
 
 // Peers is how a Clock reaches the other servers.

@@ -18,6 +18,10 @@ import (
 
 // Config is the configuration of single sign-on. Each field is set by a flag --oidc-*, and errors name these flags.
 // A Config contains no secret, only the paths of files.
+//
+// Two of the files hold secrets. The console authenticates itself to the provider with the client secret, and protects
+// its cookies with the session key. If one secret served both purposes, anybody who can read the client secret at the
+// provider could forge a session cookie for any person.
 type Config struct {
 	Issuer           string // the URL of the provider, exactly as in its tokens
 	ClientID         string

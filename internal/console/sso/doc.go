@@ -17,12 +17,5 @@
 // people can log in while the controllers have no quorum. The only state on the servers is the time of each person's
 // last logout, which is in the cluster's metadata.
 //
-// The session key is separate from the client secret, with which the console authenticates itself to the provider. If
-// the two were the same, anybody who can read the client secret at the provider could forge a session cookie for any
-// person.
-//
-// Service.Run fetches the provider's endpoints and signing keys in the background. So a provider that is down delays
-// neither the start of a server, nor the requests of local users.
-//
 // RocketMQ has no counterpart to this package. docs/operate/single-sign-on.md describes single sign-on for operators.
 package sso

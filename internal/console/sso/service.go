@@ -67,7 +67,8 @@ func New(cfg Config, d Deps) (*Service, error) {
 	return s, nil
 }
 
-// Run keeps the provider's addresses and keys up to date until ctx ends.
+// Run fetches the provider's endpoints and signing keys, and keeps them up to date until ctx ends. Because this happens
+// in the background, a provider that is down delays neither the start of a server, nor the requests of local users.
 func (s *Service) Run(ctx context.Context) { s.provider.run(ctx) }
 
 // URL returns the address at which browsers reach a path of the console. The path must begin with a slash.

@@ -106,7 +106,12 @@ func (c *Cache) nameLocked(host string) *name {
 	return c.names[host]
 }
 
-// beginLocked starts a look-up.
+// beginLocked starts a look-up in the background. The look-up continues after the connection attempt that needed it has
+// timed out, so the next attempt can use a late answer. For example, if the first of two DNS servers is down:
+//  1. The operating system waits five seconds for the first DNS server.
+//  2. Meanwhile, the connection attempt times out.
+//  3. The operating system asks the second DNS server, and the answer goes into the cache.
+//  4. The next connection attempt uses the cached address.
 func (c *Cache) beginLocked(host string, n *name) {
 	if time.Since(n.ended) > 2*maxPause { // nobody has tried again and again
 		n.pause = 0
@@ -123,7 +128,8 @@ func (c *Cache) beginLocked(host string, n *name) {
 	}()
 }
 
-// answered stores the result of a look-up.
+// answered stores the result of a look-up. If the look-up has failed or has returned the same addresses as before, the
+// pause before the next look-up doubles, up to maxPause.
 func (n *name) answered(host string, addrs []netip.Addr, err error) {
 	if len(addrs) == 0 {
 		err = cmp.Or[error](err, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true})
