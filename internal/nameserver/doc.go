@@ -8,10 +8,14 @@
 // only in memory. A restarted name server has all routes again after at most a minute, because brokers repeat their
 // registration regularly. The key-value settings are stored on disk.
 //
-// routes.go maps request codes to handlers. The handlers call the route table (routetable.go, registration.go,
-// unregistration.go, route.go, listing.go), which opens no sockets and reads no clock. expiry.go unregisters a broker
-// when its heartbeat times out or its connection closes. outdated.go sends clients to another name server if the
-// routes disagree with the elected masters. That check needs a controller in the same process.
+// # Where to start reading
+//
+//   - routes.go maps request codes to handlers.
+//   - routetable.go defines the route table, which the handlers call. Its methods are also in registration.go,
+//     unregistration.go, route.go and listing.go.
+//   - expiry.go unregisters a broker when its heartbeat times out or its connection closes.
+//   - outdated.go sends clients to another name server if the routes disagree with the elected masters. This needs a
+//     controller in the same process.
 //
 // # Terms
 //

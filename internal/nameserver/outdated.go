@@ -75,10 +75,9 @@ type masterCheck struct {
 	// controller.
 	masters Masters
 	last    comparison
-	// since is when the name server first found that its routes may be wrong, or zero if they seem right. They may be
-	// wrong if they disagree with the elected masters, or if this server's controller has no contact with the raft
-	// leader. If that lasts for outdatedTime, the name server treats the routes as outdated.
-	since time.Time
+	// problemSince is when the name server first found that its routes may be wrong, or zero if they seem right.
+	// masterCheck.compare uses it to tell whether the problem has lasted for outdatedTime.
+	problemSince time.Time
 	// waitUntil is the time until which route queries may wait for brokers that have not registered yet.
 	waitUntil time.Time
 	// clients holds the ids of the connections that have sent a query.
@@ -111,6 +110,10 @@ func (s *Server) SetMasters(masters Masters) {
 //   - Should route queries wait? wait is true if a broker is likely to register soon, for example just after the
 //     controllers have elected a new master.
 //   - Should clients ask another name server? If so, outdated is the reason. Otherwise it is nil.
+//
+// The routes count as outdated if they have seemed wrong for outdatedTime, and one of these is true now:
+//   - A broker group in the routes has a wrong master or none.
+//   - This server's controller has no contact with the raft leader.
 func (m *masterCheck) compare() (wait bool, outdated error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -137,12 +140,12 @@ func (m *masterCheck) compare() (wait bool, outdated error) {
 	}
 	wait = now.Before(m.waitUntil)
 	if !c.noLeader && c.noMaster == "" && (c.absent == 0 || !wait) {
-		m.since = time.Time{}
+		m.problemSince = time.Time{}
 		return false, nil
 	}
-	m.since = cmp.Or(m.since, now)
+	m.problemSince = cmp.Or(m.problemSince, now)
 	switch {
-	case now.Sub(m.since) < outdatedTime:
+	case now.Sub(m.problemSince) < outdatedTime:
 	case c.noLeader:
 		outdated = errNoLeader
 	case c.noMaster != "":
@@ -191,16 +194,11 @@ func (t *routeTable) compare(masters map[string]string) (c comparison) {
 }
 
 // query wraps the handler of a request that reads the route table, such as a client's query for a topic. The result is
-// ready to be registered with package router. The wrapper adds these steps to the handler:
-//   - It marks the connection as a client's. If the routes become outdated, closeClients can then close the connection,
-//     so that the client asks another name server.
-//   - It delays the request for at most queryWait if a broker is likely to register soon, for example just after the
-//     controllers have elected a new master.
-//   - It adds protocol.OutdatedField to the response if this name server's routes may be outdated. The field tells the
-//     client that another name server may have newer routes.
+// ready to be registered with package router.
 //
-// The wrapped handler can delay a request too, by returning router.ErrWouldBlock. The wrapper then calls it again at
-// intervals of pollEvery, until it returns a response or another error.
+// The wrapper delays a request for at most queryWait if a broker is likely to register soon, for example just after the
+// controllers have elected a new master. The given handler can delay the request too, by returning
+// router.ErrWouldBlock. The wrapper then calls the handler again until it returns a response or another error.
 func (m *masterCheck) query(
 	code int32, name string, access router.Access, handle router.HandlerFunc, lane *router.Lane,
 ) router.Route {
@@ -219,6 +217,8 @@ func (m *masterCheck) query(
 		if outdated == nil {
 			return resp, err
 		}
+		// This name server's routes may be outdated. Add protocol.OutdatedField to the response, even to a refusal. The
+		// field tells the client that another name server may have newer routes.
 		if refusal, ok := errors.AsType[*protocol.Error](err); ok {
 			resp = &remoting.Command{Code: refusal.Code, Remark: refusal.Remark}
 		} else if err != nil {
@@ -233,6 +233,8 @@ func (m *masterCheck) query(
 		Access: access,
 		Lane:   lane,
 		Inline: func(x *remoting.Exchange) (*remoting.Command, error) {
+			// Remember that this connection belongs to a client, so that closeClients can close it if the routes become
+			// outdated.
 			m.addClient(x.Conn)
 			return try(x)
 		},
@@ -266,11 +268,8 @@ func (m *masterCheck) isClient(c *remoting.Conn) bool {
 	return ok
 }
 
-// watchRoutes disconnects clients while this name server's routes are outdated, so that they ask another name server.
-// It runs until ctx ends.
-//
-// The routes count as outdated if a broker group in them has a wrong master or none, or if this server's controller
-// cannot reach the raft leader. The problem must have lasted for outdatedTime. masterCheck.compare makes that decision.
+// watchRoutes disconnects clients while masterCheck.compare reports this name server's routes as outdated, so that the
+// clients ask another name server. It runs until ctx ends.
 func (s *Server) watchRoutes(ctx context.Context) {
 	select {
 	case <-s.masterCheck.mastersSet:
@@ -303,22 +302,24 @@ func (s *Server) watchRoutes(ctx context.Context) {
 	}
 }
 
-// closeClients closes the connections of clients, so that they send their next route query to another name server. It
-// skips registered brokers. It also skips Go clients, which switch to another name server by themselves.
+// closeClients closes the connections of clients, so that they send their next route query to another name server. If
+// closeUnused is true, it also closes connections that have never sent anything.
 //
 // A connection is not closed at once. It stays open for at least 500 ms (clientTime), and until all its requests are
-// answered. So call closeClients repeatedly while the routes are outdated, and pass each result to the next call as
-// firstSeen. That map holds the time at which each connection's 500 ms began.
+// answered. So call closeClients repeatedly while the routes are outdated.
 //
-// A Java client of version 5 does not stay away after it is disconnected. It reconnects within 3 s, and could later
-// send a query over the new connection. Until that query, the new connection is silent. So if closeUnused is true,
-// closeClients also closes connections that have never sent anything.
+// The result holds the connections that still wait to be closed, each with the time at which its wait began. Pass it to
+// the next call as firstSeen.
 func (s *Server) closeClients(firstSeen map[uint64]time.Time, closeUnused bool) map[uint64]time.Time {
 	now := time.Now()
 	open := map[uint64]time.Time{}
 	s.server.Each(func(c *remoting.Conn) {
 		language, _ := c.Peer()
+		// Skip registered brokers. Also skip Go clients, which switch to another name server by themselves.
 		client := s.masterCheck.isClient(c) && language != remoting.LanguageGo && !s.conns.has(c.ID())
+		// A Java client of version 5 reconnects within 3 s after it is disconnected, and could later send a query over
+		// the new connection. Until that query, the connection is silent, and is not known to belong to a client.
+		// closeUnused exists to close such connections too.
 		if !client && (!closeUnused || c.Received() > 0) {
 			return
 		}

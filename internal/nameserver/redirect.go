@@ -166,8 +166,8 @@ func (r *redirector) serveSet(x *remoting.Exchange) (*remoting.Command, error) {
 }
 
 // addTo extends the request handlers of a name server, so that it can redirect its clients to a mirror cluster. It
-// appends the handlers of GET_REDIRECT and SET_REDIRECT, and returns the new list. It also wraps the handlers of
-// queries, so that they forward each query to the mirror while a redirect is set.
+// wraps the handlers of queries with wrapQuery, appends the handlers of GET_REDIRECT and SET_REDIRECT, and returns the
+// new list.
 func (r *redirector) addTo(routes []router.Route, disk *router.Lane) []router.Route {
 	for i := range routes {
 		switch q := &routes[i]; q.Code {
@@ -193,19 +193,17 @@ func (r *redirector) addTo(routes []router.Route, disk *router.Lane) []router.Ro
 	)
 }
 
-// wrapQuery returns a handler that either forwards a client's query to the name servers of another cluster, or passes
-// it to the given handler.
-//
-// Forwarding lets an operator move clients from this cluster to a mirror, which is a cluster that copies this one.
-// Which queries are forwarded depends on the stage of this move:
-//  1. At first, none are forwarded.
-//  2. Once SET_REDIRECT has supplied the addresses of the mirror's name servers, route queries are forwarded.
-//  3. Once the mirror has taken over from this cluster (Redirect.Complete), queries for the lists of brokers and topics
-//     are forwarded too.
+// wrapQuery returns a handler for a client's query. If a redirect is set and applies to the query, the handler forwards
+// the query to the name servers of the mirror cluster. Otherwise it calls handle.
 func (r *redirector) wrapQuery(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		to := r.now.Load()
 		req := &x.Request
+		// Clients are moved to the mirror in stages, and each stage forwards more queries:
+		//  1. At first, none are forwarded.
+		//  2. Once SET_REDIRECT has supplied the addresses of the mirror's name servers, route queries are forwarded.
+		//  3. Once the mirror has taken over from this cluster (Redirect.Complete), queries for the lists of brokers
+		//     and topics are forwarded too.
 		applies := !to.To.IsZero() && (to.Complete || req.Code == protocol.GetRouteInfoByTopic)
 		// Even with a redirect, this name server answers two kinds of queries itself:
 		//   - A query that explicitly asks for the brokers that are registered here (OwnBrokersField).

@@ -254,8 +254,11 @@ func (t *routeTable) dropOtherIDsLocked(g *brokerGroup, r *registration) (ids []
 // setTopicsLocked stores the topics of a master or acting master and reports whether they changed since its last registration.
 func (t *routeTable) setTopicsLocked(g *brokerGroup, r *registration, first, complete bool) (changed bool) {
 	topics := &r.body.Topics
+	// If the registration is a full list of the group's topics, remove the topics that it lacks. An elected Goddard
+	// master marks its full lists. With the setting deleteTopicWithBrokerRegistration, no mark is needed. As in
+	// RocketMQ, a registration that contains a static topic never counts as a full list.
 	if complete && len(topics.TopicQueueMappingInfoMap) == 0 {
-		g.complete = true
+		g.prunesTopics = true
 		defer t.forgetLostLocked(r.name) // not before its topics are back
 		for name := range g.topics {
 			if topics.TopicConfigTable[name] == nil {

@@ -16,11 +16,9 @@ import (
 // routeTable holds the live brokers, and records which brokers have the queues of each topic. It opens no sockets and
 // reads no clock.
 //
-// One change, such as the registration of a broker, can affect a hundred thousand topics. So that it does not hold up
-// route queries, the table has two mutexes:
-//   - changeMu is held from the start of a change to its end, which keeps other changes out.
-//   - mu is released after every few hundred topics, which lets queries run. So a query may see a change that is only
-//     partly applied.
+// One change, such as the registration of a broker, can affect a hundred thousand topics. A long change lets route
+// queries run in between (see pauseLocked), so a query may see a change that is only partly applied. Two changes never
+// overlap.
 //
 // These invariants hold between changes:
 //   - Each topic has queues on at least one broker.
@@ -105,13 +103,10 @@ type brokerGroup struct {
 	// group is outdated if it was cached at a lower value.
 	changed  uint64
 	replaced replacementLog
-	// complete is true if a deleted topic disappears from this group's routes by itself, when the master registers
-	// without it. deleteTopic can then ignore a delete request that may be outdated.
-	//
-	// The field is set by the first registration that the name server treats as the full list of the group's topics. An
-	// elected Goddard master marks such registrations. With the setting deleteTopicWithBrokerRegistration, no mark is
-	// needed. As in RocketMQ, a registration that contains a static topic never counts as a full list.
-	complete bool
+	// prunesTopics is true if a deleted topic disappears from this group's routes by itself, when the master registers
+	// without it. The field is set by the first registration that is a full list of the group's topics (see
+	// routeTable.setTopicsLocked).
+	prunesTopics bool
 }
 
 // brokerKey identifies one broker process.
@@ -286,10 +281,8 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 // deleteTopic removes a topic's queues in the given cluster from the route table. The cluster name "" means all
 // clusters. If a broker still has the topic, the broker's next registration adds it again.
 //
-// abandoned is true if the sender of the delete request has already disconnected. Such a request may be old, and
-// somebody may have created the topic again since then. So deleteTopic ignores it where that is safe: in broker groups
-// whose registrations remove deleted topics anyway (brokerGroup.complete). For other groups, such as Java brokers by
-// default, it executes the request, because a deleted topic would otherwise stay in the routes.
+// abandoned is true if the sender of the delete request has already disconnected. deleteTopic then skips the broker
+// groups whose registrations remove deleted topics anyway.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()
@@ -304,7 +297,10 @@ func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	for _, q := range slices.Clone(p.queues) {
 		g := t.brokers[q.BrokerName]
 		_, inCluster := t.clusters[cluster][q.BrokerName]
-		if (cluster != "" && !inCluster) || (abandoned && g.complete) {
+		// If the sender has disconnected, its request may be old, and somebody may have created the topic again since
+		// then. Ignoring the request is safe only if the group's registrations remove deleted topics. In other groups,
+		// such as those of Java brokers by default, a deleted topic would stay in the routes.
+		if (cluster != "" && !inCluster) || (abandoned && g.prunesTopics) {
 			continue
 		}
 		t.removeQueuesLocked(name, q.BrokerName)
