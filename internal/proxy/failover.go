@@ -52,11 +52,8 @@ type masterCalls struct {
 	wake chan<- struct{}
 }
 
-// begin counts a request to this master as in progress. When the request has finished, call m.end with the result of
-// begin. m may be nil.
-//
-// The result is the value of m.closeCount before the request. If end finds a different value, the proxy has closed its
-// connections to this master during the request.
+// begin counts a request to this master as in progress. When the request has finished, pass the result of begin to
+// m.end. m may be nil.
 func (m *masterCalls) begin(r *remote) (closesBefore uint32) {
 	if m == nil {
 		return 0

@@ -48,7 +48,8 @@ func withNamespace(ctx context.Context, headers metadata.MD) context.Context {
 //   - The call's header. The Node client sometimes sets only this header.
 //   - The field ResourceNamespace of each topic and group in the request. The Rust client sets only this field.
 //
-// The second return value is normally "". If the request names two different namespaces, namespaceOf returns both.
+// If the request names two different namespaces, name is one of them and conflicting is the other. Otherwise
+// conflicting is "".
 func namespaceOf(ctx context.Context, req any) (name, conflicting string) {
 	name, _ = ctx.Value(namespaceKey{}).(string)
 	eachResource(req, func(r **pb.Resource, _ resourceKind) {
@@ -116,10 +117,7 @@ func nameRefusal(code pb.Code, err error) error {
 }
 
 // leaveNamespace removes the given namespace from the topic and group names in a response, and returns the response to
-// send. For example, "test%orders" becomes "orders".
-//
-// leaveNamespace may modify resp, but never a pb.Resource in it, because handlers share one pb.Resource among many
-// responses. It replaces each with a new one.
+// send. For example, "test%orders" becomes "orders". It may modify resp.
 func leaveNamespace(name string, resp any) any {
 	if name == "" {
 		return resp
@@ -130,6 +128,7 @@ func leaveNamespace(name string, resp any) any {
 		resp = proto.CloneOf(command)
 	}
 	eachResource(resp, func(r **pb.Resource, _ resourceKind) {
+		// Handlers share one pb.Resource among many responses, so it must not be modified. Replace it with a new one.
 		*r = &pb.Resource{ResourceNamespace: name, Name: namespace.Short(name, (*r).Name)}
 	})
 	m := messageIn(resp)
@@ -144,10 +143,9 @@ func leaveNamespace(name string, resp any) any {
 
 // enterNamespace adds the client's namespace to the topic and group names in a request of the stream. It remembers the
 // namespace, so that SendMsg can remove it from the responses.
-//
-// It skips all telemetry commands except the client's settings. The other commands name no topic or group, and must not
-// clear the remembered namespace.
 func (r *readingStream) enterNamespace(req any) error {
+	// Of the telemetry commands, only the client's settings name topics and groups. Skip the other commands, which
+	// would clear the remembered namespace.
 	if command, ok := req.(*pb.TelemetryCommand); ok && command.GetSettings() == nil {
 		return nil
 	}
@@ -205,10 +203,8 @@ func (c *cluster) fetchNamespaces(ctx context.Context, _ struct{}) (bool, error)
 
 // namespacesAtNameServer asks a name server whether the brokers have the setting enableNamespaces turned on. The
 // brokers report that setting to the name servers. The request needs no access rights.
-//
-// The request is a route query with the extra field namespace.QueryField. If namespaces are on, the response has that
-// field with the value "true". A name server that does not support namespaces omits the field, so the result is false.
 func (c *cluster) namespacesAtNameServer(ctx context.Context) (bool, error) {
+	// The question is sent as an extra field of a route query.
 	req := &remoting.Command{Code: protocol.GetRouteInfoByTopic}
 	req.Fields.Add("topic", protocol.TopicDefault)
 	req.Fields.Add(namespace.QueryField, "true")
@@ -219,6 +215,7 @@ func (c *cluster) namespacesAtNameServer(ctx context.Context) (bool, error) {
 	if resp.Code != protocol.Success && resp.Code != protocol.TopicNotExist {
 		return false, &protocol.Error{Code: resp.Code, Remark: resp.Remark}
 	}
+	// A name server that does not support namespaces omits namespace.QueryField, so the result is false.
 	return resp.Fields.Text(namespace.QueryField) == "true", nil
 }
 
@@ -239,12 +236,12 @@ func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d deliver
 	if err != nil {
 		return err
 	}
-	// Accept the message if it is in the topic that the handle refers to: the topic that the client consumes, or its
-	// retry topic. Any other message must belong to the client's namespace.
+	// Accept the message if one of these is true:
+	//   - It is in the topic that the handle refers to: the topic that the client consumes, or its retry topic.
+	//   - It belongs to the client's namespace.
 	//
-	// Checking only the namespace could reject a valid handle. If a retried message lacks the property ORIGIN_GROUP,
-	// namespace.Holds takes the namespace from the retry topic's name, and can get it wrong. The documentation of
-	// namespace.OfName has an example.
+	// The second test alone could reject a valid handle. For a retried message without the property ORIGIN_GROUP, that
+	// test takes the namespace from the name of the retry topic, which can be ambiguous (see namespace.OfName).
 	if string(record.Topic) != d.StoredTopic(d.group, d.topic) && !namespace.Holds(name, record) {
 		return errHandleSyntax
 	}

@@ -18,17 +18,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// presence tells the masters which clients are connected to this proxy.
-//
-// A broker needs this for transaction checks. It asks a member of a message's producer group for the outcome of an open
-// transaction. The proxy takes the place of its gRPC clients in that group:
-//  1. A client sends to the topic "orders". Its messages get the topic's name, "orders", as their producer group.
-//  2. The proxy joins the producer group "orders" at the topic's masters.
-//  3. A master sends its check to the proxy, which passes it on to a client.
-//
-// The proxy also sends the masters a list of its individual clients, in the request protocol.RelayConsumers. A Goddard
-// broker uses the list to show each client as a member of its producer or consumer group. A Java broker does not
-// support this request.
+// presence tells the masters which clients are connected to this proxy. It reports two things to each master:
+//   - Which of the master's topics the clients send to. The master can then send the transaction checks for these
+//     topics to the proxy (see announceTopics).
+//   - Which clients use the master's topics. The master can then show them as members of their producer or consumer
+//     groups (see announceClients).
 type presence struct {
 	id       string // the client id that the proxy itself uses at the brokers
 	cluster  *cluster
@@ -51,9 +45,8 @@ type announcement struct {
 	// producers holds the clients that send to a topic of this broker. The key is the client id.
 	producers map[string]producer
 
-	// conn is the connection on which the proxy has sent this list of its clients and their topics to the broker. It is
-	// nil if the list was not sent. The broker forgets the list when the connection closes. So on a new connection, the
-	// proxy sends the whole list, and not only the changes.
+	// conn is the connection on which this announcement was sent to the broker, or nil if it was not sent. The broker
+	// forgets the announcement when that connection closes.
 	conn *remoting.Conn
 	sent time.Time // when the broker last got the complete announcement, and not only the changes
 }
@@ -102,12 +95,9 @@ func (p *presence) run(ctx context.Context, interval time.Duration) {
 	}
 }
 
-// wanted returns what each broker should know about this proxy's gRPC clients now. The map key is the broker's address.
-// A broker needs to know two things:
-//   - Which of its topics the clients send to, so that it can send the transaction checks for these topics to the
-//     proxy.
-//   - Which clients use its topics, so that it can show them as members of their producer or consumer groups.
-func (p *presence) wanted(ctx context.Context) map[string]*announcement {
+// currentAnnouncements returns the topics and clients that each broker should know about now. The map key is the
+// broker's address.
+func (p *presence) currentAnnouncements(ctx context.Context) map[string]*announcement {
 	wanted := map[string]*announcement{}
 	at := func(b *remote) *announcement {
 		if wanted[b.addr] == nil {
@@ -165,7 +155,7 @@ func (p *presence) wanted(ctx context.Context) map[string]*announcement {
 func (a *announcement) empty() bool { return len(a.topics)+len(a.consumers)+len(a.producers) == 0 }
 
 func (p *presence) announceAll(ctx context.Context) {
-	wanted := p.wanted(ctx)
+	wanted := p.currentAnnouncements(ctx)
 	list := slices.Collect(maps.Values(wanted))
 	parallel.For(maxParallel, len(list), func(i int) {
 		a := list[i]
@@ -215,6 +205,14 @@ func (p *presence) announce(ctx context.Context, old, a *announcement) error {
 	return nil
 }
 
+// announceTopics makes the proxy join one producer group at the broker for each topic in a.topics. The proxy leaves the
+// groups of the topics that are only in old.topics.
+//
+// A broker asks a member of a message's producer group for the outcome of an open transaction. The proxy takes the
+// place of its gRPC clients in that group:
+//  1. A client sends to the topic "orders". Its messages get the topic's name, "orders", as their producer group.
+//  2. The proxy joins the producer group "orders" at the topic's masters.
+//  3. A master sends its transaction check to the proxy, which passes it on to a client.
 func (p *presence) announceTopics(ctx context.Context, old, a *announcement) error {
 	for _, topic := range old.topics {
 		if _, stays := slices.BinarySearch(a.topics, topic); stays {
@@ -242,6 +240,10 @@ func (p *presence) announceTopics(ctx context.Context, old, a *announcement) err
 // list of subscriptions.
 const consumersPerRequest = 8
 
+// announceClients tells the broker which clients have joined, changed or left since the announcement old. If all is
+// true, it sends the unchanged clients too.
+//
+// It uses the request protocol.RelayConsumers, which a Java broker does not support.
 func announceClients(ctx context.Context, old, a *announcement, all bool) error {
 	var changes []protocol.RelayedConsumer
 	for id := range old.consumers {

@@ -136,7 +136,7 @@ func (s *service) popFrom(receive context.Context, r *receiving, memory *metered
 func (s *service) startNotification(w *watch, from *source, longPoll bool, minDuration time.Duration) {
 	req := protocol.NotificationHeader{ConsumerGroup: w.group, Topic: w.topic, QueueID: protocol.AnyQueue, Order: w.ordered, LiteClient: w.liteClient}
 	if w.member.id != "" {
-		req.MemberFields, req.ClientAddr = s.memberFields(w.member.id, w.since), w.member.addr.String()
+		req.MemberFields, req.ClientAddr = s.memberFields(w.member.id, w.firstReceive), w.member.addr.String()
 	}
 	if req.Start = !longPoll; longPoll {
 		req.PollTime = s.cfg.Timings.MaxPoll.Milliseconds()

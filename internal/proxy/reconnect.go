@@ -29,13 +29,13 @@ import (
 // consumers' messages one last time.
 const handOverTime = 2 * time.Second
 
-// noteRenewing adds a push consumer to the clients whose unacknowledged messages the proxy keeps invisible. id is the
-// client id, and k holds the consumer group and the topic. From then on, the proxy regularly asks the brokers to renew
-// the invisible time of this client's messages, even of those that the client got through another proxy.
+// noteRenewing records that the push consumer with the given client id reads k.topic in the consumer group k.group.
+// From then on, the proxy regularly asks the brokers to keep this client's unacknowledged messages invisible, even
+// those that the client got through another proxy.
 //
-// The proxy calls noteRenewing as soon as the client asks for messages or for its queue assignment. The client's
-// telemetry settings list its topics too, but some clients take minutes to send their settings to a new proxy. The
-// messages would be visible again by then.
+// Call noteRenewing as soon as the client asks for messages or for its queue assignment. Do not wait for the list of
+// topics in its telemetry settings. Some clients take minutes to send their settings to a new proxy, and their messages
+// would be visible again by then.
 func (all *sessions) noteRenewing(id string, k groupKey) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -44,12 +44,11 @@ func (all *sessions) noteRenewing(id string, k groupKey) {
 	}
 }
 
-// noteSubscription records that a consumer subscribes to a topic, and reports whether it has added the subscription.
-// The proxy needs the subscriptions to tell each broker which consumers read its topics.
+// noteSubscription records a subscription that a consumer has named in a ReceiveMessage call, and reports whether it
+// has added the subscription. The proxy needs the subscriptions to tell each broker which consumers read its topics.
 //
-// A consumer normally lists its subscriptions in its telemetry settings. Until those arrive, the proxy takes them from
-// the consumer's ReceiveMessage calls, and passes them to noteSubscription. Once the settings have arrived,
-// noteSubscription does nothing.
+// noteSubscription does nothing once the consumer's telemetry settings have arrived, because they list its
+// subscriptions.
 func (all *sessions) noteSubscription(id, group string, subscription *protocol.SubscriptionData) bool {
 	old, _ := all.consumer(id)
 	if old == nil || !old.withoutSettings || old.group != group {
@@ -103,10 +102,6 @@ func (all *sessions) pushConsumers(since time.Time) map[groupKey][]string {
 // This proxy has no receipt handles for inherited messages. So it sends the ids of its clients to the brokers, and each
 // broker looks up these clients' messages and extends their invisible time.
 //
-// Another proxy may still be renewing some of these messages, whenever half of their invisible time is left (30 s by
-// default). To leave those messages to that proxy, the brokers extend only messages that have at most a third left
-// (20 s by default).
-//
 // Errors are ignored, because this method is called again periodically.
 func (s *service) renewInherited(ctx context.Context) {
 	renewal := s.cfg.Timings.Renewal
@@ -131,6 +126,9 @@ func (s *service) renewInherited(ctx context.Context) {
 				return
 			}
 			for ids := range slices.Chunk(clients[k], maxEntries) {
+				// Another proxy may still be renewing some of these clients' messages. It renews a message when half of
+				// the invisible time is left (30 s by default). To leave such messages to that proxy, ask the broker to
+				// renew only those that have at most a third left (20 s by default).
 				_ = master.tell(ctx, protocol.RenewHeldMessages, &protocol.RenewHeldBody{
 					Group:         k.group,
 					Clients:       ids,

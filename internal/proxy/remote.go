@@ -25,12 +25,11 @@ type remote struct {
 	bulk       *bulk
 	stopping   context.Context
 	name, addr string
-	// The next two fields let the proxy notice that a failover has replaced this broker (failover.go). They are set
-	// only for a master that was found in a topic's route.
-	//
-	// The proxy counts the requests that wait for this broker's response. While there are any, it regularly reads that
-	// topic's route again, to see whether this broker is still the master.
+	// topic is the topic in whose route this broker was found as a master. It is "" if the broker was found in another
+	// way. The proxy reads that route again to learn whether a failover has replaced the broker (failover.go).
 	topic string
+	// calls counts the requests that wait for this broker's response. While there are any, the proxy checks regularly
+	// for a failover. calls is set only for a master that was found in a topic's route.
 	calls *masterCalls
 }
 

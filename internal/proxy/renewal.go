@@ -166,8 +166,9 @@ func (s *service) renewDelivered(
 	running.Wait()
 }
 
-// renew extends the invisible time of a message if at most maxLeft of that time remains. A message that was delivered
-// more than 3 hours ago (maxRenewal) gets no further extension.
+// renew extends the invisible time of a message if at most maxLeft of that time remains. There are two exceptions:
+//   - An ordered message gets its first extension even if more time remains.
+//   - A message that was delivered more than 3 hours ago (maxRenewal) gets no further extension.
 //
 // The result says whether the message still belongs to this client, not whether the time was extended. It is false, for
 // example, if the receipt handle has expired.
@@ -175,8 +176,8 @@ func (s *service) renew(ctx context.Context, from caller, r *renewal, maxLeft ti
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	left := time.UnixMilli(r.delivery.VisibleAt()).Sub(s.now())
-	// For an ordered message, make the first extension of the invisible time early, even if much of that time is left.
-	// An extension also stores the consumer's client id at the broker. Without that id, a crash could break the order:
+	// An extension also stores the consumer's client id at the broker. So for an ordered message, make the first
+	// extension early. Without the id, a crash could break the order:
 	//  1. This proxy crashes while the consumer processes message A. The consumer connects to another proxy.
 	//  2. The new proxy cannot keep A invisible. It has no receipt handle for A, and the broker cannot find A by the
 	//     client id either (reconnect.go).

@@ -111,9 +111,9 @@ func (s *service) serveUnary(ctx context.Context, method string, handle grpc.Met
 		// Authenticate the caller before decoding the request, so that an unknown caller cannot make the server spend
 		// memory.
 		//
-		// The one exception is a small ChangeInvisibleDuration request (uncompressed, up to 2 KiB). Even a refusal of
-		// this request must repeat the request's receipt handle (refusedUnary explains why). The proxy has to decode
-		// the request to get that handle. So guardUnary authenticates this caller after the decoding.
+		// The one exception is a small ChangeInvisibleDuration request (uncompressed, up to 2 KiB). It is decoded
+		// first, because even a refusal must repeat the receipt handle from the request (see refusedUnary). guardUnary
+		// authenticates its caller afterwards.
 		if _, isChange := req.(*pb.ChangeInvisibleDurationRequest); !isChange || !reader.Small() {
 			if err := s.authenticate(ctx, method); err != nil {
 				return err

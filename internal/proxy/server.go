@@ -153,9 +153,10 @@ func (s *Server) Adopt(conn net.Conn) { s.adopted.add(conn) }
 // Evict closes the connections that were opened before the given time, so that their clients move to another server. It
 // is called when this server's network link to the rest of the cluster is broken or slow.
 //
-// A client finds another server through a load balancer, or in its own list of addresses. The client may also connect
-// to this server again. That is allowed because what looks like a broken link may really be a failure of all other
-// servers. This server is then the only one that the client can use.
+// A client finds another server through a load balancer, or in its own list of addresses.
+//
+// A client may also connect to this server again. From here, a failure of all other servers looks the same as a broken
+// link, and this server is then the only one that the client can use.
 func (s *Server) Evict(openedBefore time.Time) { s.conns.closeOpenedBefore(openedBefore) }
 
 // Run does the background work: it extends the invisible time of the messages that push consumers are processing, tells

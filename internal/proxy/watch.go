@@ -35,17 +35,16 @@ type watchKey struct {
 	// liteClient is the client id if the ReceiveMessage calls read lite topics, otherwise "". Each client subscribes to
 	// its own set of lite topics, so such clients cannot share their long polls.
 	liteClient string
-	// member is set if one client needs long polls of its own, because the broker's answer depends on which client
-	// asks:
+	// member is normally the zero value, so that the clients of a consumer group share their long polls. It identifies
+	// one client if the broker's answer depends on which client asks. That happens in two cases:
 	//   - The consumer group's settings pause delivery to this client, but not necessarily to the others.
 	//   - The consumer group delivers every message to all its clients (the group attribute deliver.to=all).
-	//
-	// Normally member is the zero value, and the clients of a consumer group share their long polls.
 	member caller
-	// since is used only if the consumer group delivers every message to all its clients (deliver.to=all), and is zero
-	// otherwise. It is the time at which the client first asked for messages of the topic. A broker that sees this
+	// firstReceive is the time at which the client first asked for messages of the topic. A broker that sees this
 	// client for the first time delivers the messages that were stored after that time.
-	since time.Time
+	//
+	// The field is set only if the consumer group delivers every message to all its clients (deliver.to=all).
+	firstReceive time.Time
 	// filter is a checksum of the filter expression, or 0 if all messages match.
 	//
 	// Consumers with different filters must not share their requests to a broker. If the broker rejects a shared
@@ -58,10 +57,9 @@ type watchKey struct {
 // watch tracks which broker groups may have messages for one subscription (consumer group, topic and filter). All
 // ReceiveMessage calls that wait for that subscription share the watch.
 //
-// The calls share a watch so that their long polls do not pile up at the brokers. A call needs one long poll (a
-// notification request) at each broker group, and returns as soon as one group has a message. The polls at the other
-// groups cannot be canceled, and stay open. The watch remembers these open polls, so the next call reuses them and does
-// not send new ones.
+// A call needs one long poll (a notification request) at each broker group, and returns as soon as one group has a
+// message. The polls at the other groups cannot be canceled, and stay open. If each call sent new polls, they would
+// pile up at the brokers. So the watch remembers the open polls, and the next call reuses them.
 type watch struct {
 	watchKey
 	notify notifier
@@ -98,10 +96,10 @@ type source struct {
 	// would make all waiting ReceiveMessage calls send a pop, and all but one would find nothing.
 	//
 	// The credit changes as follows:
-	//   - When the master reports a new message, the credit becomes at least 1.
+	//   - When the master answers a notification request, the credit becomes at least 1.
 	//   - Sending a pop costs 1.
 	//   - A pop that finds messages earns 2, so more pops can run in parallel while there is a backlog.
-	//   - A pop that finds nothing resets the credit to 0.
+	//   - An empty pop, a slow pop or a failed request resets the credit to 0.
 	credit int
 	pops   int // the number of pops in progress
 	// contacted is true if at least one request has been sent to this master.
@@ -145,7 +143,7 @@ func (all *watches) join(r *receiving, notify notifier) (*watch, error) {
 		key.liteClient = r.from.id
 	}
 	if r.alone {
-		key.member, key.since = r.from, r.since
+		key.member, key.firstReceive = r.from, r.since
 	}
 	if len(r.tags) > 0 || r.pop.ExpType == protocol.ExpressionSQL92 {
 		key.filter = crc32.ChecksumIEEE([]byte(r.pop.ExpType + r.pop.Exp))
@@ -181,12 +179,8 @@ func (w *watch) signal() {
 	}
 }
 
-// followLocked updates w.sources, the list of masters that are asked for messages, to match the given route.
-//
-// The proxy normally sends a pop to a master only after asking whether it has messages. For a master that is new in the
-// list, followLocked allows one pop without asking (credit: 1). If the consumer group is new, that pop also makes the
-// master set the offsets at which the group starts to read.
-func (w *watch) followLocked(route *topicRoute) {
+// updateSourcesLocked updates w.sources, the list of masters that are asked for messages, to match the given route.
+func (w *watch) updateSourcesLocked(route *topicRoute) {
 	if route == w.route {
 		return
 	}
@@ -201,6 +195,8 @@ func (w *watch) followLocked(route *topicRoute) {
 		if i := slices.IndexFunc(old, sameMaster); i >= 0 {
 			w.sources = append(w.sources, old[i])
 		} else {
+			// This master is new in the list. Allow one pop without first asking whether it has messages. If the
+			// consumer group is new, that pop also makes the master set the offsets at which the group starts to read.
 			w.sources = append(w.sources, &source{master: g.master, credit: 1})
 		}
 	}
@@ -212,15 +208,14 @@ func (w *watch) followLocked(route *topicRoute) {
 // claim returns nil if no master seems to have messages. It returns an error if the topic has no readable queue, or if
 // all masters have rejected the call.
 //
-// If a master seems to have no messages, claim also asks it to report new ones, normally with a long poll. claim does
-// not ask while this watch still waits for that master to answer a pop or an earlier poll.
+// claim also sends notification requests in the background, to learn when the masters have new messages.
 func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) {
 	if !slices.ContainsFunc(route.groups, func(g brokerGroup) bool { return g.read > 0 }) {
 		return nil, errNotReadable
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.followLocked(route)
+	w.updateSourcesLocked(route)
 	accepts := func(s *source) bool { return !s.refusedSince(v.began) }
 	if len(w.sources) > 0 && !slices.ContainsFunc(w.sources, accepts) {
 		return nil, w.sources[0].err
@@ -250,25 +245,24 @@ func (w *watch) claim(route *topicRoute, v *visit) (claimed *source, err error) 
 		if s.credit > 0 {
 			w.signal()
 		} else if s.pops == 0 && !s.polling {
+			// This master seems to have no messages, and no pop or poll is in progress there. Ask it to report new
+			// messages, normally with a long poll.
 			s.polling = true
 			// After an error, ask for an immediate response instead of a long poll, to test whether the master is
 			// alive.
-			w.notify(w, s, s.err == nil, w.pause(s))
+			w.notify(w, s, s.err == nil, w.backoff(s))
 		}
 	}
 	return claimed, nil
 }
 
-// pause returns the backoff before the next pop from a master whose recent requests have failed or found no messages.
-// The backoff prevents a busy loop, for example if the master keeps reporting messages that a pop does not find.
+// backoff returns the minimum duration of the next notification request to a master (see notifier). The next pop
+// normally waits for the end of that request. So the backoff prevents a busy loop, for example if the master keeps
+// reporting messages that a pop does not find.
 //
-// Before that pop, the proxy sends a separate request that asks whether the master has messages. The time that this
-// request takes counts as part of the backoff. For example, if the backoff is 8 ms and the master responds after 1 ms,
-// the proxy waits 7 ms more before it pops.
-//
-// The first 4 failed or empty requests in a row cause no backoff. The fifth causes 2 ms, the sixth 4 ms, and so on up
-// to 256 ms.
-func (w *watch) pause(s *source) time.Duration {
+// The first 4 failed requests or empty pops in a row cause no backoff. The fifth causes 2 ms, the sixth 4 ms, and so on
+// up to 256 ms.
+func (w *watch) backoff(s *source) time.Duration {
 	const usualMisses = 4
 	switch {
 	case s.misses <= usualMisses:
@@ -311,10 +305,7 @@ func (w *watch) failure(since time.Time) error {
 }
 
 // popped records the result of a pop (a request for messages) at the given master, and wakes a waiting ReceiveMessage
-// call.
-//
-// After a pop that found messages, more pops may run in parallel, because the master may have a backlog. After an empty
-// or failed pop, the next pop must wait until the master reports a new message.
+// call. The result decides how many more pops may be sent to that master (see source.credit).
 func (w *watch) popped(s *source, found bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -353,16 +344,15 @@ func (w *watch) stalled(s *source) {
 // notified records the end of a notification request, which asks a master whether it has messages. It also wakes a
 // waiting ReceiveMessage call.
 //
-// err is nil if the master has sent any response, even one with an error code. notified then allows one pop request to
-// that master. The proxy does not check what the response said, because the pop will return the messages or the error
-// anyway. At worst, the pop finds nothing.
-//
-// If no response has arrived, err is the reason. notified then allows no pop, and the proxy must ask the master again.
+// err is nil if the master has sent any response, even one with an error code. Otherwise err is the reason why no
+// response has arrived.
 func (w *watch) notified(s *source, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s.polling = false
 	if err == nil {
+		// Allow one pop, whatever the master's response said. If the master has messages or an error to report, the pop
+		// will return them. At worst, the pop finds nothing.
 		s.credit = max(s.credit, 1)
 	} else {
 		s.missed(err)
