@@ -253,7 +253,7 @@ func (f *failover) heartbeat(ctx context.Context, addr string, sinceResponse tim
 	self := f.d.Broker()
 	_, end := f.store.LogRange()
 	id, epoch, confirmed := f.identity.ID, f.epoch(), f.store.Readable()
-	report, sent, stops := f.healthReport(), f.now(), f.stops.Load()
+	report, sent, stops := f.healthReport(), f.now(), f.stopPlanned.Load()
 	if stops {
 		defer f.stopsSent.Add(1)
 	}
@@ -328,7 +328,9 @@ func (f *failover) requestSet(ctx context.Context, r *replication.Request) {
 		return
 	}
 	if len(r.InSync) == 1 && len(set.Members) > 1 {
-		f.kept.Failed(f.log, slog.LevelInfo, "no follower keeps up, but they run: messages wait, so that they have a second copy", "members", set.Members)
+		// All followers are slow, so the master has asked to remove them from the in-sync set. The controllers have
+		// kept at least one of them in the set, so that each message is still stored on two brokers.
+		f.slowFollowers.Failed(f.log, slog.LevelInfo, "no follower keeps up, but they run: messages wait, so that they have a second copy", "members", set.Members)
 	} else {
 		f.log.Info("the in-sync set has changed", "members", set.Members, "requested", r.InSync)
 	}

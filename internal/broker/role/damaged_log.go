@@ -3,8 +3,12 @@
 
 package role
 
-// GET_DAMAGED_LOG (900012, Goddard only): a part of the master's log without a valid record. A slave cannot copy it like the rest, because it
-// accepts only valid records. The master confirms first that the part is damaged in its own log, and was not changed on the way.
+// GET_DAMAGED_LOG (900012, Goddard only) returns a part of the master's log that has no valid record.
+//
+// A slave normally accepts only valid records. When it receives damaged bytes, it asks the master whether the master's
+// own log is damaged there:
+//   - If so, the slave stores the bytes unchanged, because the two logs must stay identical.
+//   - If not, the bytes were damaged in the network, and the slave must not store them.
 
 import (
 	"bytes"

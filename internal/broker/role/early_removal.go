@@ -40,6 +40,9 @@ func (f *failover) mayRemoveEarly(diskFull bool) int64 {
 		f.fullSince = time.Time{}
 		return math.MaxInt64
 	}
+	// The disk is full. Deleting messages before they expire is a needless loss if a broker with free space can take
+	// over. The controllers normally tell the master whether one can, but they have given no advice. So wait for
+	// handOverWait, and only then start to delete.
 	if f.fullSince.IsZero() {
 		f.fullSince = time.Now()
 	}

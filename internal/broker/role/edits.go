@@ -30,6 +30,9 @@ const editsTimeout = time.Minute
 
 // decideEdits blocks until the broker group has decided on the pending edits of this broker, or until ctx ends. It
 // returns a *ReopenError if edits are accepted.
+//
+// The edit of a file is accepted only if a majority of the group is reachable, and each reachable broker has changed
+// that file too. The changes need not be the same.
 func (f *failover) decideEdits(ctx context.Context) error {
 	var waiting faultlog.Fault
 	var deadline time.Time

@@ -28,13 +28,8 @@ import (
 // registered with the controllers, it is in one of three states:
 //   - Waiting: the broker knows no master, and waits for the controllers to decide its role.
 //   - Follower: the broker copies from the master. It can become the master, or go back to waiting.
-//   - Master: the broker accepts messages. When it loses this role, it goes back to waiting.
-//
-// A follower becomes the master without closing its store.
-//
-// A master cannot become a follower in the same way, because its log, queues and tables may contain messages that the
-// new master lacks. So a replaced master is reopened (see ReopenError): the process keeps running, but the broker
-// closes, recovers its store as after a restart, and registers again.
+//   - Master: the broker accepts messages. When it loses this role, it closes, opens and registers again (see
+//     ReopenError).
 type failover struct {
 	*member
 	identity *replication.Identity
@@ -45,9 +40,9 @@ type failover struct {
 	// instance is a random id for the current run of the broker. The broker chooses a new id at each start, and saves
 	// it on its disk.
 	instance string
-	// previous lets the controllers detect that this broker runs on an old copy of its data. At each start, the broker
-	// chooses a new random id (failover.instance). previous lists the ids of earlier starts, separated by commas, and
-	// is stored on disk (see replication.Saved). For example:
+	// previous lists the ids of the broker's earlier starts (see failover.instance), separated by commas. The list is
+	// stored on disk (see replication.Saved). It lets the controllers detect that the broker runs on an old copy of its
+	// data:
 	//  1. The broker starts with the id A, and its disk is backed up.
 	//  2. The broker restarts with the id B. The controllers remember B.
 	//  3. The disk is restored from the backup, so previous lists only A.
@@ -78,10 +73,8 @@ type failover struct {
 	foreign faultlog.Fault
 	// disk limits how often a master logs the error that its disk does not work.
 	disk faultlog.Fault
-	// kept is the rate limiter for the master's log message "no follower keeps up". The message appears in this case:
-	//  1. All followers are slow, so the master asks the controllers to remove them from the in-sync set.
-	//  2. The controllers keep at least one follower in the set, so that each message is still stored on two brokers.
-	kept faultlog.Fault
+	// slowFollowers limits how often a master logs that no follower keeps up.
+	slowFollowers faultlog.Fault
 	// unelected limits how often a master logs the warning that it has tried to resign, but no new master was elected.
 	unelected faultlog.Fault
 
@@ -96,13 +89,8 @@ type failover struct {
 	lost chan struct{}
 	// handOver receives a value when the controllers want this master to hand over to another broker.
 	handOver chan struct{}
-	// fullSince is the time at which this master found its disk full.
-	//
-	// A master with a full disk may free space by deleting messages before they expire. That loss is needless if a
-	// broker with free space can take over, and the controllers normally tell the master whether one can. If they do
-	// not tell it, the master waits for handOverWait after fullSince, and only then starts to delete.
-	//
-	// Only the store's cleaner uses the field, in mayRemoveEarly, so it needs no lock.
+	// fullSince is the time at which this master found its disk full. Only the store's cleaner uses the field, in
+	// mayRemoveEarly, so it needs no lock.
 	fullSince time.Time
 	// registration is the number that the controllers assigned to this broker when it registered with them. Each new
 	// registration, for example after a restart, gets a new number. The broker includes the number in its heartbeats to
@@ -129,26 +117,16 @@ type failover struct {
 	// failed is the error that failover.run has to return, or nil.
 	failed error
 	// logEndAtRoleStart is the offset at which the log ended when the broker took its current role. A new master delays
-	// some requests, such as POP and retry requests, until its log is readable up to this offset (see
-	// failover.settling). For example:
-	//  1. A consumer receives a message from the old master.
-	//  2. This broker is elected. It has the message, but cannot read it until the other replicas have confirmed it.
-	//  3. The consumer asks for a retry of the message. The request has to wait until the message is readable.
+	// some requests until its log is readable up to this offset (see Role.Settling).
 	logEndAtRoleStart int64
-	// registrations lets a master recognize progress reports that a follower sent before it restarted. The map holds
-	// the newest registration number (see failover.registration) that the controllers have reported for each broker id.
-	//
-	// For example, the map has the number 5 for a follower, and a report carries 4. The follower has restarted since
-	// that report, and may have other data now. So the master does not use the report to add the follower to the
-	// in-sync set. The controllers would refuse that change anyway, because they compare the numbers too.
+	// registrations maps each broker id to the newest registration number (see failover.registration) that the
+	// controllers have reported for it. A master uses the map to recognize outdated progress reports of its followers.
 	registrations map[int64]int64
 
-	// stops is true once the broker has begun a planned stop. The broker's heartbeats pass this flag to the
-	// controllers.
-	//
-	// The flag does not prevent a change of role. Only failover.leaving does that, and it may be set later. For
-	// example, a follower that has announced its stop with Role.HandOver can still become the master.
-	stops atomic.Bool
+	// stopPlanned is true once the broker has begun a planned stop. The broker's heartbeats pass this flag to the
+	// controllers. Unlike failover.leaving, it does not prevent a change of role: after Role.HandOver, a follower can
+	// still become the master.
+	stopPlanned atomic.Bool
 	// stopsSent counts the heartbeats that have announced the planned stop, whether they succeeded or failed. The
 	// method leave waits briefly until the count reaches the number of controllers. Without that wait, a controller
 	// could miss the announcement and mistake the stop for a failure.
@@ -186,9 +164,8 @@ func (f *failover) open(
 		return err
 	}
 	f.savedLog.Store(new(f.identity.Log))
-	// If the broker has closed and is now opening again in the same process, d.Reopened is a *ReopenError that says
-	// why. This error may say that the log must be truncated, or that messages may have been lost. Save these two facts
-	// to disk before changing the log, so that they survive a crash.
+	// The broker may be opening again because it must truncate its log, or because it may have lost messages. Save that
+	// to disk before changing the log, so that a crash cannot make the broker forget it.
 	if e := d.Reopened; e != nil && (e.truncate || e.suspect != "") {
 		if err := f.saveReopening(e); err != nil {
 			return err
@@ -244,10 +221,7 @@ func (f *failover) open(
 	return nil
 }
 
-// saveReopening is called when the error e has made the broker restart within the same process. It runs before the
-// store is opened again.
-//
-// It copies two facts from e to config/replica.json, so that they survive a crash:
+// saveReopening copies two facts from e to config/replica.json, before the store is opened again:
 //   - the offset at which the log must be truncated, if e asks for a truncation,
 //   - the reason why messages may have been lost, such as a damaged log, if e has such a reason.
 func (f *failover) saveReopening(e *ReopenError) error {
@@ -323,11 +297,8 @@ func (f *failover) start() error {
 	return nil
 }
 
-// closed is called after the store was closed cleanly. It notes in config/replica.json that all confirmed messages are
-// on disk.
-//
-// With ASYNC_FLUSH, a broker confirms messages that are only in memory, and a reboot of the machine can lose them. If
-// the broker starts after a reboot and does not find this note, it assumes that it has lost messages.
+// closed notes in config/replica.json that all confirmed messages are on disk. It is called after the store was closed
+// cleanly. Role.Closed explains why the note is needed.
 func (f *failover) closed() error {
 	return f.identity.Save(func(s *replication.Saved) { s.Memory = false })
 }
@@ -400,14 +371,8 @@ func (f *failover) masterAddr() string {
 }
 
 // delaysMaster reports whether the new master has to wait for this broker before it can acknowledge a message. That is
-// the case if this broker is the former master and is still in the in-sync set. The result is false if the broker is
-// about to stop.
-//
-// A broker that is not the master normally forwards its clients' sends to the master. It must not do so while the
-// result is true, because the client would get no response:
-//  1. The new master responds only after this broker has copied the message.
-//  2. A former master starts copying only after an internal restart, because its log may have to be truncated.
-//  3. That restart closes the client's connection, before the response has arrived.
+// the case if this broker is the old master and is still in the in-sync set. The result is false if the broker is about
+// to stop.
 func (f *failover) delaysMaster() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -464,6 +429,9 @@ func (f *failover) followDecisions(ctx context.Context) error {
 		failed := f.failed
 		f.mu.Unlock()
 		if failed == nil && changed && wasMaster {
+			// This broker has lost the master role. It must remove any records that the new master lacks, and undo
+			// their effects on its queues and tables, such as a committed offset. The store's recovery code does that,
+			// and it runs when the store is opened. So close the broker and open it again.
 			failed = f.unusable()
 			if failed == nil {
 				failed = &ReopenError{Reason: "it is no longer the master of its group"}
@@ -546,6 +514,8 @@ func (f *failover) begin() ([]background.Task, error) {
 // lead makes the broker the master of its group for the given epoch, and returns the background tasks of a master. The
 // last two arguments are the physical offsets at which the log currently starts and ends.
 func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error) {
+	// A slave applies a change from the log to its tables only after the master has reported that the change is
+	// confirmed. So the newest changes may not be applied yet. Apply them now.
 	if err := f.state.CatchUp(); err != nil {
 		return nil, err
 	}
@@ -575,6 +545,7 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	if err := f.promote(SyncMaster, func() (*protocol.Error, error) {
 		f.update()
 		if promoted {
+			// This is the group's first master since the mirror took over, so it has extra work to do.
 			return f.refusalOfMaster(false), f.d.Mirror.Lead()
 		}
 		return f.refusalOfMaster(false), nil

@@ -77,6 +77,8 @@ func (f *failover) truncate(offset int64) error {
 		f.state.Cut(offset)
 		return errors.Join(err, f.lostLog.Truncate(offset))
 	}
+	// With asynchronous replication, the truncation can remove the commit or rollback of a transaction. So first mark
+	// such transactions as pending again (transaction.Manager.Rewind).
 	if err := f.state.Rewind(offset); err != nil {
 		return err
 	}
@@ -92,6 +94,9 @@ func (f *failover) unusable() error {
 	master := f.replica.Decision().Master
 	f.mu.Unlock()
 	if at, damaged := f.store.Damage(); damaged && master != 0 && master != f.identity.ID {
+		// At startup, the broker has found a damaged record in the newest part of its log. Recovery replays that part,
+		// so it has built the queues and tables without the damaged message. Replacing only the record would not add
+		// the message to its queue. So truncate the log at the record, and copy the rest from the master again.
 		return f.damagedFrom(at)
 	}
 	err := f.store.Disk().Failed()
@@ -157,7 +162,11 @@ func (f *failover) watchTables(ctx context.Context) error {
 	}
 }
 
-// lacksChange returns the error with which a broker registers again whose tables lack a change.
+// lacksChange returns the error that makes the broker register again as suspect, because its tables lack a change. The
+// controllers then elect it only if an operator forces the election, or if the group has no other broker.
+//
+// A missing change is not a loss of messages. The broker still reports itself as suspect, because controllers of
+// earlier releases would not understand a separate flag for outdated tables.
 func lacksChange(err error) error {
 	return &ReopenError{Reason: err.Error(), suspect: unappliedSuspect(err)}
 }
@@ -168,7 +177,11 @@ func unappliedSuspect(err error) string {
 	return fmt.Sprintf("%s, or %.150s", protocol.SuspectDamage, err)
 }
 
-// setAside renames the messages of a broker that is not open yet, so that it copies those of its master. Old ones are removed.
+// setAside empties the log of a broker that cannot continue it, so that the broker copies the master's whole log. It is
+// called before the store is opened.
+//
+// It normally renames the old files, because they may hold the only copy of their messages. It deletes them if the
+// broker has only fallen behind (see ReopenError.tooFarBehind).
 func (f *failover) setAside() error {
 	d, suffix := &f.d, ""
 	if !f.identity.Old {

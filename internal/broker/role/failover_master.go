@@ -203,8 +203,12 @@ func (f *failover) Readable() int64 { return f.store.Readable() }
 func (f *failover) Reported(id, registration, offset int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	// The controllers would refuse a follower with another registration number as a member, so messages must not wait
-	// for that follower. Controllers of older releases send no numbers.
+	// A follower may have restarted since it sent this report, and may have other data now. The report then carries an
+	// old registration number, for example 4 while the controllers have reported 5. The controllers would refuse to add
+	// the follower to the in-sync set with that number, so messages must not wait for it. Passing the number 0 keeps
+	// the follower from joining the set.
+	//
+	// Controllers of older releases send no numbers, so f.registrations can be empty.
 	if len(f.registrations) > 0 && f.registrations[id] != registration {
 		registration = 0
 	}

@@ -33,6 +33,12 @@ func (f *failover) forwardRetry() time.Duration {
 }
 
 func (f *failover) forwardTo(oneway bool) string {
+	// After an election, the old master keeps running for a moment before it is closed and opened again as a slave.
+	// While the new master has to wait for it (delaysMaster), it forwards only oneway requests. A forwarded send would
+	// get no response:
+	//  1. The new master responds only after the old master has copied the message.
+	//  2. The old master starts copying only after it is opened again, because its log may have to be truncated.
+	//  3. Closing the old master also closes the client's connection, before the response has arrived.
 	if addr := f.masterAddr(); addr != f.addr() && (oneway || !f.delaysMaster()) {
 		return addr
 	}

@@ -29,7 +29,10 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// logRepair replaces damaged records of the log by copies from other brokers of the group.
+// logRepair replaces damaged records of the log by copies from other brokers of the group, while the broker runs.
+//
+// It copies only the damaged records. Truncating the log and copying all later records too would be unsafe: a later
+// record may be intact on this broker, but damaged on the other one.
 type logRepair struct {
 	opened atomic.Bool    // the broker can send requests
 	fault  faultlog.Fault // a broker that may have the records does not answer
@@ -98,6 +101,9 @@ func (a *repairAttempt) hasEnded() bool {
 // one. The error is store.ErrNoMessage if the record cannot be repaired.
 func (f *failover) attemptRepair(offset int64) (*repairAttempt, error) {
 	r := &f.damage
+	// f.lostLog remembers the parts of the log that are lost on all brokers. Without it, the broker would have to ask
+	// all other brokers again whenever a consumer reaches such a part. If one of them were down, the consumer would
+	// have to wait.
 	if !r.opened.Load() || f.lostLog.Contains(offset) {
 		return nil, store.ErrNoMessage
 	}
@@ -156,6 +162,8 @@ func (f *failover) copyRecords(ctx context.Context, offset int64) error {
 		f.damage.wrong[offset] = true
 		return store.ErrNoMessage
 	}
+	// Every other broker of the group has answered that it has no intact copy, so the damaged part now counts as lost.
+	// Before that, consumers and slaves wait at the part, because they must not skip a message that a broker still has.
 	begin, _ := f.store.LogRange()
 	if end, err = f.store.Repairer().DamageEnd(offset); err == nil { // later records may have been replaced
 		err = f.lostLog.Add(replication.LogPart{Begin: offset, End: end}, begin)
@@ -273,6 +281,8 @@ func (r *Role) LogPart(h *protocol.GetLogHeader) ([]byte, error) {
 		return nil, nil
 	}
 	epoch, end := f.epochs.All().At(h.Offset, f.store.LogEnd())
+	// Two logs that were written by different masters may hold different messages at the same offset. So return data
+	// only if the asking broker has the same epoch (the term of one master) at that offset.
 	if epoch != (replication.Epoch{Number: h.Epoch, Start: h.EpochStart}) || h.Offset >= end {
 		return nil, nil
 	}

@@ -52,14 +52,10 @@ func (f *failover) runMirror(ctx context.Context) error {
 }
 
 // endsInMirror reports whether this broker's cluster is a former mirror, and the broker group has had no master yet. A
-// mirror is a standby cluster that copies another cluster until it takes over. The first master after the takeover has
-// extra work to do (mirror.Follower.Lead).
-//
-// The result comes from the log's list of epochs. An epoch is normally the term of one master.
-//  1. While the mirror copies, the list is empty. The result is false.
-//  2. The takeover adds protocol.MirrorEpoch, a special epoch for all copied messages. The result is true.
-//  3. The first elected master adds its own epoch. From then on, the result is false.
+// mirror is a standby cluster that copies another cluster until it takes over.
 func (f *failover) endsInMirror() bool {
+	// The log has no epochs while the mirror copies. The takeover adds protocol.MirrorEpoch for all copied messages.
+	// That stays the only epoch until the first elected master adds its own.
 	all := f.epochs.All()
 	return f.d.Mirror != nil && len(all) == 1 && all[0].Number == protocol.MirrorEpoch
 }
@@ -103,12 +99,11 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// Send req with the rights of the mirror's own account in the source cluster. That is safe only because the
-		// caller is one of the mirror's servers (HasKey), such as the gRPC endpoint. That server has already checked
-		// the rights of its user.
+		// The caller is one of the mirror's own servers, such as the gRPC endpoint, and has already checked the rights
+		// of its user. So send req with the rights of the mirror's account in the source cluster. That would be unsafe
+		// for any other caller.
 		//
-		// remote.Client signs requests with the mirror's account, but skips those whose remark is ForwardedMark. So
-		// remove that remark.
+		// remote.Client signs a request with that account unless the remark is ForwardedMark. So remove the remark.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

@@ -29,7 +29,7 @@ const announceWait = 100 * time.Millisecond
 // still be elected, and its end would then count as a failure.
 func (f *failover) leave() {
 	f.setLeaving(true)
-	f.stops.Store(true)
+	f.stopPlanned.Store(true)
 	background.Notify(f.ask)
 	end := time.Now().Add(announceWait)
 	f.resign(resignWait, false)
@@ -41,7 +41,7 @@ func (f *failover) leave() {
 // beginDrain implements mode. Unlike leave, it lets a follower go on following the controllers' decisions, and lets a
 // master without a successor go on accepting messages.
 func (f *failover) beginDrain() (handedOver bool) {
-	f.stops.Store(true)
+	f.stopPlanned.Store(true)
 	background.Notify(f.ask)
 	if !f.Leads() || !f.hasFollowerInSync() {
 		return false

@@ -284,19 +284,19 @@ func (r *Role) Run(ctx context.Context) error {
 // promote makes the broker the master. If the broker was a slave, the caller must first stop the slave's tasks and call
 // State.CatchUp.
 //
-// Clients stay connected during the promotion. The slave may still hold client requests that it could not forward to
-// the old master. It serves these requests itself as soon as it is the master.
+// promote calls checkReady when the broker's tables (topics, offsets and so on) are complete. If checkReady returns an
+// error as its second result, the promotion fails with that error.
 //
-// promote calls checkReady when the broker's tables (topics, offsets and so on) are complete. The results of checkReady
-// decide what happens next:
-//   - If the second result is not nil, the promotion fails with that error.
-//   - If the first result is not nil, the broker becomes the master, but refuses sends with that error. An example is
-//     that too few replicas are in sync. A background task checks regularly whether the broker can accept sends again.
+// If the first result of checkReady is not nil, the broker becomes the master, but refuses sends with that error. For
+// example, too few replicas may be in sync. A background task checks regularly whether the broker can accept sends
+// again.
 func (m *member) promote(kind Kind, checkReady func() (*protocol.Error, error)) error {
 	m.advance(following, promoting, ErrFollower)
 	if err := m.d.Assign(Identity{kind, protocol.MasterID}); err != nil {
 		return err
 	}
+	// Prepare the tables. This includes finding out which delayed and timed messages the old master has already
+	// delivered, so that they are not delivered again (redelivery.FindDelivered).
 	if err := m.state.Lead(); err != nil {
 		return err
 	}
@@ -304,6 +304,8 @@ func (m *member) promote(kind Kind, checkReady func() (*protocol.Error, error)) 
 	if err != nil {
 		return err
 	}
+	// A slave may still hold client requests that it could not forward to the old master. From now on, it serves these
+	// requests itself (see forwarder.ask).
 	m.advance(promoting, leading, refusal)
 	m.d.Registrar.RoleChanged()
 	return nil
@@ -314,6 +316,15 @@ func (m *member) promote(kind Kind, checkReady func() (*protocol.Error, error)) 
 const settlePause = 10 * time.Millisecond
 
 // masterTasks returns the background tasks of a master.
+//
+// Some of these tasks handle delayed messages, timed messages and transactions. They save only the progress that the
+// slaves have confirmed (see State.Tasks and redelivery.Deliverer). Saving it earlier could lose a message:
+//  1. Broker A is the master. It delivers a delayed message by appending a copy to the log. It records in a file
+//     outside the log that the message is delivered.
+//  2. Broker B is elected before it has the copy.
+//  3. A truncates the unconfirmed end of its log, which removes the copy.
+//  4. A's file still counts the message as delivered. If A becomes the master again with this file, it skips the
+//     message.
 func (m *member) masterTasks(settling func() bool) []background.Task {
 	tasks := m.state.Tasks(func(ctx context.Context) bool {
 		for settling() && ctx.Err() == nil {
@@ -348,22 +359,24 @@ func reopenForQueueType(err error) error {
 	return err
 }
 
-// Settling reports whether the broker is a new master that cannot yet deliver all messages of the old master. The
-// messages are in its log, and consumers may already have received them from the old master. They become readable here
-// when the other replicas confirm that they have stored them, too.
+// Settling reports whether the broker is a new master that cannot yet read all messages of the old master. During that
+// time, it delays some requests, such as POP and retry requests. For example:
+//  1. A consumer receives a message from the old master.
+//  2. This broker is elected. It has the message, but cannot read it until the other replicas have confirmed it.
+//  3. The consumer asks for a retry of the message. The request has to wait until the message is readable.
 func (r *Role) Settling() bool { return r.mode.settling() }
 
-// LacksTables reports whether the broker must refuse requests that need its tables (topics, offsets and so on), with
-// ErrFollower. That is the case for a slave that has not yet copied the master's tables since the slave was opened. Its
-// own tables may be wrong, and an answer from them could make a consumer skip messages:
+// LacksTables reports whether the broker is a slave that has not copied the master's tables (topics, offsets and so on)
+// since it was opened. The result is always false in a group without controllers.
+//
+// Such a broker must refuse requests that need its tables, with ErrFollower. Its own tables may be wrong, and an answer
+// from them could make a consumer skip messages:
 //  1. A master loses its disk, and restarts as a slave with empty tables.
 //  2. A consumer with an old route asks this broker for its offset, and gets the answer "not found".
 //  3. The consumer acts as if its group were new. It may start at the end of the queue, and skip unread messages.
-//
-// The result is always false in a group without controllers. In a mirror (a standby cluster), it is false from the
-// first complete copy of the tables on.
 func (r *Role) LacksTables() bool {
 	if r.mirroring.Load() && r.d.Mirror.HasTables() {
+		// For a broker of a mirror (a standby cluster), the first complete copy of the tables is enough.
 		return false
 	}
 	return r.d.Config().Controller && !r.IsMaster() && !r.state.Copied()
@@ -429,24 +442,15 @@ func (r *Role) Leave() { r.mode.leave() }
 type ReopenError struct {
 	Reason string
 	// UseEdits is true if the broker restarts in order to load state files, such as topics.json, that an operator has
-	// edited. See inventory.Options.UseEdits.
-	//
-	// A changed file may be edited or damaged. An operator edits the file at every broker of the group, while damage
-	// affects only one. So the broker first asks the others (failover.decideEdits). It loads its changed file only if a
-	// majority of the group is reachable, and each reachable broker has changed that file too. The changes need not be
-	// the same.
+	// edited. See failover.decideEdits and inventory.Options.UseEdits.
 	UseEdits bool
 	// truncate is true if the commit log has to be truncated.
 	truncate bool
 	// end is the physical offset at which the log must be truncated. The value -1 means that the whole log is unusable.
 	end int64
-	// tooFarBehind decides whether this broker deletes its old log files before it copies the master's whole log again.
-	//
-	// It is true if the broker has only fallen behind. For example, the broker's log ends at offset 1000, but the
-	// master has removed its old files, and its log now begins at 5000. The broker deletes its files, because they hold
-	// only old messages that the master has deleted too.
-	//
-	// If it is false, the broker renames the files and keeps them. They may hold messages that the master never had.
+	// tooFarBehind is true if the log is unusable only because the broker has fallen behind. For example, its log ends
+	// at offset 1000, but the master has removed old files, and the master's log now begins at 5000. The broker then
+	// deletes its log files instead of renaming them, because the master has deleted their messages too.
 	tooFarBehind bool
 	// suspect is set if the broker may have lost messages that it has acknowledged to its master or to producers. It
 	// holds a text that explains the loss, such as "the commit log is damaged". The broker sends this text to the

@@ -112,15 +112,14 @@ func (f *failover) healthReport() health.Report {
 	return r
 }
 
-// noteRoundTrip stores how long a heartbeat to a controller took.
-//
-// failedEarly is true if the heartbeat failed quickly, for example because the controller is down and the connection
-// was refused. That duration says nothing about the speed of the network, so it is not stored. The controller's
-// previous duration is deleted too, so that health reports do not keep repeating an old value.
+// noteRoundTrip stores how long a heartbeat to a controller took. failedEarly is true if the heartbeat failed quickly,
+// for example because the controller is down and the connection was refused.
 func (v *vitals) noteRoundTrip(controller string, took time.Duration, failedEarly bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if failedEarly {
+		// The duration of a quick failure says nothing about the speed of the network, so do not store it. Delete the
+		// previous duration too, so that health reports do not keep repeating an old value.
 		delete(v.roundTrips, controller)
 		return
 	}
