@@ -24,11 +24,10 @@ type callTable struct {
 
 	retired bool // new calls are refused, and the connection closes when the pending calls have ended
 
-	// sequential shows whether the client sends one request at a time. It grows by 1 when a call ends and no other call
-	// is pending. It returns to 0 when calls overlap. It is written under mu, and read without the lock.
+	// sequential counts the calls that have ended one after another. It returns to 0 when calls overlap. So a count of
+	// callsBeforePause or more shows that the client sends one request at a time (see readTurn).
 	//
-	// Once sequential has reached 8, each caller may read its own response from the socket. That saves CPU time,
-	// because no other goroutine has to wake up (see readTurn).
+	// The field is written under mu, and read without the lock.
 	sequential atomic.Int64
 }
 
@@ -110,9 +109,8 @@ func (c *Conn) waitBelowLimit(ctx context.Context, deadline time.Time) error {
 // Go sends a request without waiting for the response. It calls the given callback exactly once. The callback gets
 // either the response, which it may keep, or an error that wraps ErrTimeout, ErrClosed, ErrTooLarge or ErrPeerSlow.
 //
-// The callback must not block. It usually runs on the goroutine that reads the socket, so it would delay all other
-// responses. That goroutine can even belong to an unrelated Conn.Call, because a caller sometimes reads the socket
-// itself.
+// The callback must not block, because that would delay all other responses. It usually runs on the goroutine that
+// reads the socket, which can even be the caller of an unrelated Conn.Call (see readTurn).
 //
 // If the request cannot be sent, the callback may run before Go returns.
 func (c *Conn) Go(req *Command, timeout time.Duration, done func(*Command, error)) {
@@ -266,11 +264,10 @@ func (c *Conn) Retire() {
 
 // answer delivers a received response to the caller that sent the request. If that caller no longer waits, for example
 // after a timeout, the response is dropped.
-//
-// A server announces that it is stopping with a special response that belongs to no request. For that response, answer
-// calls Retire, which closes the connection once the pending calls have ended.
 func (c *Conn) answer(resp *Command) {
 	if resp.announcesStop() {
+		// The server is stopping, and announces that with a special response that belongs to no request. Close the
+		// connection once the pending calls have ended.
 		c.leaving.Store(true)
 		c.Retire()
 		return
@@ -315,10 +312,6 @@ func (t *callTable) setTimerLocked(c *Conn, at time.Time) {
 const expireGap = time.Millisecond
 
 // expire fails the calls whose deadline has passed, and sets the timer for the next deadline.
-//
-// It is normal that expire finds no such call. Resetting the timer for each response would be expensive, so the timer
-// stays set for a call that was answered in time. With a timeout of 3 s, expire runs about every 3 s even on a healthy
-// connection.
 func (t *callTable) expire(c *Conn) {
 	now := time.Now()
 	var late []call
@@ -350,6 +343,9 @@ func (t *callTable) expire(c *Conn) {
 		defer c.shut(nil)
 	}
 	if len(late) == 0 {
+		// It is normal that no call has timed out. Resetting the timer for each response would be expensive, so the
+		// timer stays set for a call that was answered in time. With a timeout of 3 s, the timer fires about every 3 s
+		// even on a healthy connection.
 		return
 	}
 	err := fmt.Errorf("%s: %w", c.RemoteAddr(), ErrTimeout)

@@ -97,23 +97,20 @@ type Config struct {
 	Silent      func(*Conn)
 	SilentAfter time.Duration
 
-	// FullHold is how long a stopping server delays its responses to a client that does not support the response code
-	// GO_AWAY. The delay makes the client stop sending, because each of its threads waits for a response before it
-	// sends again. The server can then respond and close the connection with no request in transit.
+	// FullHold is how long a stopping server delays its responses to make a client stop sending (see Conn.drain). It
+	// applies only to clients that are too old for the response code GO_AWAY and have sent a request in the last 5 s.
 	//
 	// Set FullHold if client threads sleep between their sends, and make it longer than that sleep. If it is zero, the
 	// delay can end after only 30 ms without a request. A thread that sleeps longer may then send just as the
 	// connection closes, and that send fails.
-	//
-	// FullHold applies only to clients that have sent a request in the last 5 s.
 	FullHold time.Duration
 
-	// callGap controls an optimization for a client that sends one request at a time: each caller reads its own
-	// response from the socket, which saves CPU time (see readTurn).
+	// callGap determines how long the socket of a client may stay unread between two calls.
 	//
-	// The drawback is that nobody reads the socket between two calls, so requests from the server have to wait. To keep
-	// that wait short, the optimization starts only if responses arrive at most callGap apart. It ends when nothing has
-	// arrived for callGap.
+	// While a client sends one request at a time, each caller reads its own response (see readTurn). Nobody reads
+	// between the calls, so requests from the server have to wait. To keep that wait short, callers begin to read only
+	// if responses arrive at most callGap apart. The reader goroutine takes over again when nothing has arrived for
+	// callGap.
 	callGap time.Duration
 	// holdLimit lets tests replace the constant of the same name, which limits how long a stopping server delays its
 	// responses (see Conn.drain). Zero means that the constant applies.

@@ -76,9 +76,8 @@ type Conn struct {
 	// refusing makes a stopping server answer new requests with GO_AWAY instead of executing them, if the client
 	// supports that response code. Only the reader goroutine uses the flag.
 	refusing bool
-	// ignoring is set just before a stopping server closes the connection. The server then discards new requests
-	// without executing them, so that the client can safely repeat them elsewhere. Oneway requests are still executed,
-	// because no client repeats them. Only the reader goroutine uses the flag.
+	// ignoring makes a stopping server discard new requests, except oneway requests. Conn.drain sets it just before it
+	// closes the connection. Only the reader goroutine uses the flag.
 	ignoring bool
 	leaving  atomic.Bool // the server at the other end has announced that it is shutting down
 

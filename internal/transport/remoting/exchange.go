@@ -194,8 +194,20 @@ func (c *Conn) answerInstead(err error, resp *Command, m meta, flush bool) {
 	_ = c.write(&Command{Code: codeSystemError, Remark: err.Error()}, m, flush)
 }
 
-// Handler handles the requests of a connection. It answers through x.ReplyTo(), immediately or later. x is valid until
-// ServeCommand returns.
+// Handler handles the requests of a connection. It answers through x.ReplyTo(), immediately or later.
+//
+// A Conn calls ServeCommand on the goroutine that reads the connection. A handler must follow these rules:
+//   - Copy any part of x.Request that you keep, because x and the request's memory are reused when ServeCommand
+//     returns. string(b) makes a copy, but slicing does not. A handler on a worker of package router already has its
+//     own copy (see router.HandlerFunc).
+//   - To answer later, save the result of x.ReplyTo(), and send exactly one response through it. If the response is
+//     never sent, a stopping server keeps waiting for it.
+//   - Do not modify a response that your own code has not created. Some responses are global values that many requests
+//     share, such as the broker's empty success response okAnswer.
+//   - Do not block in a callback that you pass to Conn.Go or Conn.Queue. It runs on a goroutine that serves other
+//     requests too.
+//   - Do not block in a store.Waiter, the callback that tells a broker's handler that its message is stored. It may run
+//     while a lock of the commit log is held.
 type Handler interface {
 	ServeCommand(x *Exchange)
 }

@@ -88,7 +88,7 @@ func (l *loopConn) HandleInput(peerClosed bool) (r eventloop.Result) {
 	r.More = full || peerClosed
 	before := c.out.total()
 	var slow bool
-	r.Handled, slow, r.Err = c.frames()
+	r.Handled, slow, r.Err = c.handleFrames()
 	if r.Err == errTLSHello || r.Err == errHTTP2 || r.Err == errLargeFrame {
 		r.Err = nil
 		r.Detach = true

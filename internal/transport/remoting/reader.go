@@ -47,7 +47,7 @@ func (c *Conn) read() error {
 // until the peer has caught up.
 func (c *Conn) batch() error {
 	for {
-		peerSlow, err := c.framesAndFlush()
+		peerSlow, err := c.handleFramesAndFlush()
 		if err == errTLSHello {
 			return c.startTLS()
 		}
@@ -69,26 +69,21 @@ func (c *Conn) batch() error {
 	}
 }
 
-// framesAndFlush handles the complete frames in the read buffer, calls the hook Config.AfterBatch, and writes the
+// handleFramesAndFlush handles the complete frames in the read buffer, calls the hook Config.AfterBatch, and writes the
 // responses. peerSlow is true if it has stopped early, because the peer has too many responses left to read.
-func (c *Conn) framesAndFlush() (peerSlow bool, err error) {
-	handled, peerSlow, err := c.frames()
+func (c *Conn) handleFramesAndFlush() (peerSlow bool, err error) {
+	handled, peerSlow, err := c.handleFrames()
 	if handled {
 		c.endBatch()
 	}
 	return peerSlow, err
 }
 
-// frames is the method that decodes and handles each complete frame in the read buffer. It does not block. handled is
-// true if there was at least one frame.
+// handleFrames decodes and handles each complete frame in the read buffer. It does not block.
 //
-// If the unsent responses exceed Config.OutgoingLimit, the method leaves the remaining input in the buffer and sets
-// peerSlow.
-//
-// On a client, a goroutine that waits in Conn.Call may run this method to get its response (see readTurn). That
-// goroutine belongs to the application, and must not run request handlers. So if it finds a request from the server, it
-// stops and leaves the request to the connection's reader goroutine.
-func (c *Conn) frames() (handled, peerSlow bool, err error) {
+// handled is true if there was at least one frame. peerSlow is true if the method has stopped early, because the unsent
+// responses exceed Config.OutgoingLimit. The remaining input then stays in the buffer.
+func (c *Conn) handleFrames() (handled, peerSlow bool, err error) {
 	c.x.Arrived = time.Now()
 	c.memory.setAwaitsInput(false)
 	c.out.recount(flushBytes)
@@ -147,9 +142,9 @@ func (c *Conn) handle(frame []byte) error {
 		return err
 	}
 	if cmd.IsResponse() {
-		// Remember the peer's language, version and header format, but only if the peer is a server. If the peer is a
-		// client, these values are taken only from its requests. A client's response just copies the format of the
-		// server's request, so it does not show which format the client prefers.
+		// A client's response just copies the header format of the server's request, so it does not show which format
+		// the client prefers. So take the peer's language, version and format from a response only if the peer is a
+		// server.
 		if !c.accepted {
 			c.notePeer(cmd)
 		}
@@ -168,6 +163,9 @@ func (c *Conn) handle(frame []byte) error {
 		return nil
 	}
 	if c.turn.byCall {
+		// A goroutine of the application is reading the socket, for example to get its response in Conn.Call (see
+		// readTurn). It must not run request handlers. So leave the server's request to the connection's reader
+		// goroutine.
 		c.turn.request = true
 		return nil
 	}
@@ -203,13 +201,8 @@ const (
 	// quietTime is how long a stopping server waits for another request on a connection. If none arrives, the server
 	// assumes that the client has stopped sending.
 	quietTime = 30 * time.Millisecond
-	// holdLimit is how long a stopping server may delay its responses to make a client stop sending. This is needed for
-	// clients that do not support the response code GO_AWAY ("use another connection"):
-	//  1. The server executes the client's requests, but keeps the responses.
-	//  2. The client's threads wait for the responses, and so stop sending.
-	//  3. The server sends the responses and closes the connection, with no request in transit.
-	//
-	// If Config.FullHold is set, it replaces holdLimit for clients that have sent a request in the last 5 s.
+	// holdLimit is how long a stopping server may delay its responses to make a client stop sending. It applies to
+	// clients that are too old for the response code GO_AWAY. Config.FullHold can replace this limit.
 	holdLimit = 200 * time.Millisecond
 	// leaveLimit is how long a stopping server waits for a client to stop sending. It applies to clients that support
 	// the response code GO_AWAY, which tells them to use another connection.
@@ -229,11 +222,12 @@ const (
 // then report an error or wait for its timeout. So the server first makes the client stop sending, and closes the
 // connection only afterwards.
 func (c *Conn) drain() error {
-	// The first step of closing the connection is to make the client stop sending. If the client supports the response
-	// code GO_AWAY, answer its next requests with that code. The client then uses another connection.
-	//
-	// If the client does not support GO_AWAY, execute its requests, but delay the responses until just before the
-	// connection closes. A client thread that waits for a response sends no further request.
+	// First make the client stop sending. There are two ways:
+	//   - If the client supports the response code GO_AWAY, answer its next requests with that code. The client then
+	//     uses another connection.
+	//   - Otherwise execute its requests, but delay the responses. Each thread of the client waits for its response,
+	//     and sends no further request. The server can then respond and close the connection with no request in
+	//     transit.
 	limit, quiet := leaveLimit, quietTime
 	language, version := c.Peer()
 	holdsResponses := version <= goAwayVersion
@@ -264,10 +258,9 @@ func (c *Conn) drain() error {
 	// asynchronously, or garbage collection has delayed one of its threads. The server would now discard that request,
 	// and the client would wait for a response until its timeout.
 	//
-	// To prevent that, failPending sends an invalid frame on purpose, and waitAnswered waits until it is written. The
-	// client then closes the connection, and repeats its unanswered requests at another broker.
-	//
-	// An idle client is unlikely to send again, and the frame would only make it log an error.
+	// So send an invalid frame on purpose. The client cannot decode it, closes the connection itself, and at once
+	// repeats its unanswered requests at another broker. An idle client gets no such frame: it is unlikely to send
+	// again, and would only log an error.
 	if language == LanguageJava && time.Since(c.x.Arrived) < activeTime {
 		c.out.failPending()
 		c.out.waitAnswered()
@@ -290,12 +283,14 @@ func (c *Conn) drain() error {
 }
 
 // readUntilQuiet handles a client's last requests while the server stops, and waits for the client to pause. For
-// example, if quiet is 30 ms and limit is 400 ms, it waits up to 400 ms for a pause of 30 ms. It returns after such a
-// pause if all responses are ready. It also returns if the connection ends.
+// example, if quiet is 30 ms and limit is 400 ms, it waits up to 400 ms for a pause of 30 ms. Pass true for
+// holdsResponses if all responses are delayed until the method returns.
 //
-// If limit passes first, the method normally goes on until all responses are ready and the socket is empty. Set
-// holdsResponses if no response is sent before the method returns. It then returns at the limit, so that the client
-// does not wait too long.
+// It returns in any of these cases:
+//   - The client has paused, and all responses are ready.
+//   - The limit has passed, all responses are ready, and the socket is empty.
+//   - The limit has passed, and holdsResponses is true. The client must not wait too long for its responses.
+//   - The connection has ended.
 func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holdsResponses bool) error {
 	began := time.Now()
 	for {

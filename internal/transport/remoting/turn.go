@@ -144,7 +144,7 @@ func (c *Conn) readInCall(ctx context.Context, ended func() bool) {
 func (c *Conn) handleInCall(n int, err error) {
 	c.received.Add(uint64(n))
 	if err = c.clearInterrupt(err); err == nil && n > 0 {
-		_, err = c.framesAndFlush()
+		_, err = c.handleFramesAndFlush()
 	}
 	if err != nil {
 		c.shut(err)
