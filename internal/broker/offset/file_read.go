@@ -56,7 +56,7 @@ func (t *Table) load(from *statefile.Table, path string) (found bool, err error)
 			t.unindexLocked(e)
 		}
 	}
-	t.unsavedMarks, t.generations.unsaved = nil, nil
+	t.unsavedDeletedTopics, t.generations.unsaved = nil, nil
 	t.dirty.Store(false)
 	if l.invalid.Len() > 0 {
 		from.Replaced() // they leave the file with its next write

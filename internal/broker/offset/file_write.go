@@ -252,7 +252,7 @@ func (t *Table) relistUnsaved() {
 func (t *Table) collectMarks(marks map[string]javajson.Raw, take bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for topic := range t.unsavedMarks {
+	for topic := range t.unsavedDeletedTopics {
 		if d, ok := t.deleted[topic]; ok {
 			marks[topic] = javajson.Marshal(d, javajson.Bare)
 		} else if take {
@@ -260,6 +260,6 @@ func (t *Table) collectMarks(marks map[string]javajson.Raw, take bool) {
 		}
 	}
 	if take {
-		t.unsavedMarks = nil
+		t.unsavedDeletedTopics = nil
 	}
 }

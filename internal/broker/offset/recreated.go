@@ -68,10 +68,10 @@ func (t *Table) unmarkLocked(topic string) {
 
 // markChangedLocked is called after a change of t.deleted.
 func (t *Table) markChangedLocked(topic string) {
-	if t.unsavedMarks == nil {
-		t.unsavedMarks = map[string]struct{}{}
+	if t.unsavedDeletedTopics == nil {
+		t.unsavedDeletedTopics = map[string]struct{}{}
 	}
-	t.unsavedMarks[topic] = struct{}{}
+	t.unsavedDeletedTopics[topic] = struct{}{}
 	t.touch()
 }
 

@@ -50,19 +50,16 @@ type Options struct {
 	// Exists is called with locks held, and must not block. If it is nil, all topics and groups count as existing.
 	Exists func(topic, group string) bool
 
-	// ReadsLite reports whether a consumer group reads lite topics, which are small streams inside a parent topic. It
-	// is called with locks held, and must not block. A nil function means false.
+	// ReadsLite reports whether a consumer group reads lite topics, which are small streams inside a parent topic. The
+	// consumers of such a group keep no offsets in memory. So the group needs no reset to offset 0 when a lite topic is
+	// deleted and created again (see recreated.go).
 	//
-	// When a topic is deleted and created again, the table normally resets the groups that have read it to offset 0.
-	// Otherwise a consumer that still has offset 500 in memory would skip the first 500 messages of the new topic.
-	//
-	// The table skips this reset if the topic is a lite topic and ReadsLite returns true for the group. The consumers
-	// of such a group keep no offsets in memory.
+	// ReadsLite is called with locks held, and must not block. A nil function means false.
 	ReadsLite func(group string) bool
 
-	// AllowJournal decides how the table saves its changes. If it returns nil, or is nil, the table may append them to
-	// a journal beside the offset file. If it returns an error, the table rewrites the whole offset file instead. That
-	// is needed for older releases, which do not read journals.
+	// AllowJournal returns nil if the table may append its changes to a journal beside the offset file. If it returns
+	// an error, the table rewrites the whole offset file instead. That is needed for older releases, which do not read
+	// journals. A nil function allows the journal.
 	AllowJournal func() error
 
 	// Since returns the position in the log (a physical offset) at which a topic was created, or 0 if that is unknown.
@@ -80,9 +77,9 @@ type Options struct {
 	// Recorded reports whether the broker writes the changes of this table to the commit log, for the slaves to copy.
 	// If so, the table keeps its changes until the broker fetches them with TakeChanges. A nil function means false.
 	Recorded func() bool
-	// LogOffset returns a position in the commit log (a physical offset) such that the table contains all changes that
-	// were logged before it. The table saves this position in the offset file, so that the next start replays only the
-	// later changes.
+	// LogOffset returns the position in the commit log (a physical offset) up to which the table is current. The table
+	// contains all changes that were logged before this position. It saves the position in the offset file, so that the
+	// next start replays only the later changes.
 	//
 	// LogOffset returns -1 if the log has no records for this table. A nil function means the same.
 	LogOffset func() int64
@@ -106,10 +103,10 @@ type Table struct {
 	// deleted lists, for each deleted topic, the consumer groups that have read it. If the topic is created again,
 	// these groups start at offset 0 instead of their old offsets.
 	deleted deletedTopics
-	// unsavedMarks holds the topics whose deletion mark was added, changed or removed since the table was last saved. A
-	// deletion mark is an entry in Table.deleted. It records that a topic was deleted, and which groups had read it.
-	unsavedMarks map[string]struct{}
-	version      protocol.DataVersion
+	// unsavedDeletedTopics holds the topics whose entry in Table.deleted was added, changed or removed since the table
+	// was last saved.
+	unsavedDeletedTopics map[string]struct{}
+	version              protocol.DataVersion
 
 	generations generations
 
@@ -232,8 +229,8 @@ func (e *entry) strayLocked(queueCount int32) (n int) {
 // commit sets the committed offset of a queue. It returns false, and changes nothing, if e has been removed from the
 // table. The caller must then look up the entry again and repeat the commit.
 //
-// If bumpRevision is true and the offset changes, commit increases the entry's revision number. The POP service watches
-// that number to notice commits by others. So it passes false for its own commits, and all other callers pass true.
+// If bumpRevision is true and the offset changes, commit increases the entry's revision number. Only the POP service
+// commits without that increase (see Table.Publish).
 func (e *entry) commit(t *Table, queue int32, offset int64, bumpRevision bool) bool {
 	e.mu.Lock()
 	if e.gone {
@@ -335,17 +332,13 @@ func (t *Table) Clone(topic, fromGroup, toGroup string) (changed bool) {
 // TopicsOf returns the topics in which a consumer group has committed offsets, sorted by name.
 func (t *Table) TopicsOf(group string) []string { return t.TopicsWithout(group, "") }
 
-// TopicsWithout returns the topics in which a consumer group has committed offsets, sorted by name. The argument parent
-// can shorten that list.
-//
-// An ordinary topic can contain very many small streams, called lite topics, and a group can have offsets in each of
-// them. If parent is "chats", the result leaves out all lite topics inside the topic "chats". If parent is "", nothing
-// is left out.
-//
-// The number of lite topics does not slow the call down. Their names share a prefix, so they are skipped as one range.
+// TopicsWithout returns the topics in which a consumer group has committed offsets, sorted by name. It leaves out the
+// lite topics of parent, which are the small streams inside that topic. If parent is "", nothing is left out.
 func (t *Table) TopicsWithout(group, parent string) (names []string) {
 	rest := ""
 	if parent != "" {
+		// A group can have offsets in very many lite topics. Their names share a prefix, so skip them as one range.
+		// Their number then does not slow the call down.
 		prefix := protocol.LiteQueue(parent, "")
 		names = slices.Collect(t.topicsBetween(group, "", prefix))
 		rest = prefix + "\xff"
@@ -368,18 +361,17 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 // RemoveGroup removes all offsets of a consumer group, and reports whether there were any. The removal is on disk after
 // the next Flush.
 //
-// Pass true for hasMembers if consumers of the group are still connected. The table then remembers which deleted topics
-// the group has read. This example shows why:
+// Pass true for hasMembers if consumers of the group are still connected. The table then still remembers which deleted
+// topics the group has read, so that these consumers start at offset 0 in a new topic of the same name:
 //  1. A consumer reads the topic "orders" up to offset 500, and keeps that offset in memory.
 //  2. An operator deletes "orders", and then the group. The consumer keeps running, and auto-creates the group again.
-//  3. The operator creates a new topic "orders". The consumer would continue at offset 500, and skip 500 messages.
-//  4. The table knows that the group has read the old "orders", so it moves the consumer to offset 0.
+//  3. The operator creates a new topic "orders".
+//  4. The table moves the consumer to offset 0. Otherwise the consumer would skip the first 500 messages.
 func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 	t.mu.Lock()
-	// Connected consumers keep pulling after their group is removed. If one of their topics was deleted and created
-	// again, the table may hold a reset for them: a note that their next pull must be redirected to offset 0.
-	//
-	// removeLocked erases these resets together with the offsets. So collect them now, and restore them afterwards.
+	// A topic may have been deleted and created again, and the group may still have a pending reset to offset 0 in it.
+	// Connected consumers keep pulling after their group is removed, so they still need that reset. removeLocked erases
+	// it together with the offsets, so collect such resets now, and restore them afterwards.
 	restarts := map[string][]int32{}
 	if hasMembers {
 		for _, e := range t.byGroup.with(group) {
