@@ -146,7 +146,8 @@ func (a *Account) tryBetween(least, most int) int {
 	return 0
 }
 
-// TryControl is TryReserve for replication, heartbeats, acknowledgements and admin requests: it passes waiting callers, and may use the reserve.
+// TryControl is TryReserve for replication, heartbeats, acknowledgements and admin requests. It passes waiting callers,
+// and may use all of the emergency reserve.
 func (a *Account) TryControl(n int) bool {
 	if a == nil {
 		return true

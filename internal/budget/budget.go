@@ -13,7 +13,8 @@ import (
 // DefaultLimit is the limit of a server that does not know how much memory it has, in bytes.
 const DefaultLimit = 8 << 30
 
-// SmallBytes is how much an account may hold without waiting for other accounts.
+// SmallBytes is how much an account may hold without waiting for other accounts. All accounts that hold at most
+// SmallBytes may together use half of the emergency reserve.
 const SmallBytes = 64 << 10
 
 // capacityParts is the limit divided by the capacity. A byte in progress is often copied once, and copies stay until the next garbage collection.

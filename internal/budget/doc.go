@@ -17,24 +17,22 @@
 // The capacity is shared fairly among owners. An owner is either an authenticated user with all its connections, or a
 // single connection without a user. An owner that holds half of the capacity gets no more.
 //
-// When memory is short, owners wait for it in a queue, and each gets an equal share of the bytes that become free (fair
-// queuing). For example, if owner A waits for 10 MiB and only 2 MiB are free, a new request of owner B must join the
-// queue too. The queue may serve B first if B's request is small, but A still gets its turn.
-//
-// Two kinds of traffic may use the emergency reserve:
-//   - Heartbeats, acknowledgements and similar requests may use all of it, through Account.TryControl.
-//   - Connections that hold at most 64 KiB each (SmallBytes) may together use half of it, without waiting.
-//
-// While memory is short, the budget frees memory by closing stalled connections, beginning with the one that holds the
-// most. A connection is stalled if it holds memory, but its peer has sent or received almost nothing for StallTime.
+// While memory is short, the budget does three things:
+//   - It makes owners wait in a queue, and gives each an equal share of the bytes that become free (fairQueue).
+//   - It gives the emergency reserve to heartbeats and similar requests ([Account.TryControl]), and to connections that
+//     hold little memory ([SmallBytes]). They get that memory without waiting.
+//   - It closes stalled connections, beginning with the one that holds the most. A connection is stalled if it holds
+//     memory, but its peer has sent or received almost nothing for [StallTime].
 //
 // A caller should hold no memory while it waits for more. Otherwise several callers could each hold a part of what they
 // need, and wait for each other forever. Two types help callers that must hold memory while they wait:
 //   - An [Overdraft] lets one caller at a time exceed the budget, so that this caller can finish.
-//   - [Turns] is for jobs that hold memory while they wait for a broker, such as exports in the console. The broker may
-//     use the same Budget, and needs memory to respond. So Turns gives all these jobs together at most half of the
-//     capacity, and makes further jobs wait.
+//   - [Turns] limits jobs that hold memory while they wait for a broker, so that the broker has memory left to respond.
 //
-// A nil *Budget, *Account or *Reservation has no limit and counts nothing. One mutex guards a budget and its accounts.
-// No callback runs while that mutex is locked, so all methods may be called with other locks held.
+// A nil *Budget, *Account or *Reservation has no limit and counts nothing.
+//
+// # Locks
+//
+// One mutex guards a budget and its accounts. No callback runs while that mutex is locked, so all methods may be called
+// with other locks held.
 package budget

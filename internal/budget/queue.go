@@ -17,10 +17,13 @@ type waiter struct {
 	queued, granted bool // guarded by Budget.mu
 }
 
-// fairQueue orders waiters so that their owners get equal numbers of bytes.
+// fairQueue orders waiters so that their owners get equal numbers of bytes (fair queuing).
 //
-// clock counts the bytes that each waiting owner would have got if all were served at once. The first waiter of an owner is due at
-// owner.start plus its size. So a small reservation passes large ones, but a large one gets its turn.
+// For example, if owner A waits for 10 MiB and only 2 MiB are free, a new request of owner B normally has to join the
+// queue too. The queue may serve B first if B's request is small, but A still gets its turn.
+//
+// clock counts the bytes that each waiting owner would have got if all were served at once. The first waiter of an
+// owner is due at owner.start plus its size.
 type fairQueue struct {
 	owners  []*owner // those with waiters
 	clock   int64

@@ -7,11 +7,17 @@
 // A server translates the names in a request right after it has verified the signature, and translates the response
 // back. So rights, quotas, the audit log, forwarding and the handlers see only the names that include the namespace.
 //
+// This translation covers only the remoting protocol. The gRPC endpoint adds and removes namespaces itself, with the
+// functions in names.go. RocketMQ's Java servers have no such translation: they ignore the namespace in a request's
+// header.
+//
 // # Terms
 //
 //   - A short name is the name that an application uses, such as "orders".
 //   - A full name has the namespace in it, such as "test%orders" or "%RETRY%test%billing". Servers store full names.
 //   - A push is a request that a broker sends to a client, such as a transaction check. push.go translates these.
+//
+// # Clients
 //
 // A client can use a namespace in three ways:
 //   - It sends short names, and puts the namespace into the header field "ns". The Java client fills that field from
@@ -28,10 +34,4 @@
 // The server adds the namespace even to the names of system topics. That keeps a client with a namespace out of the
 // real system topics, which hold the messages of all namespaces. Only one name is shared by all namespaces: TBW102, the
 // template for auto-created topics.
-//
-// The translation never overwrites the bytes of the original request, because other brokers may need them too. Package
-// listener serves several brokers on one port, and passes some requests, such as heartbeats, to all of them.
-//
-// The table covers only the remoting protocol. The gRPC endpoint adds and removes namespaces itself, with the functions
-// in names.go. RocketMQ's Java servers have no such translation: they ignore the header field "ns".
 package namespace

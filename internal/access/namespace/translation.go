@@ -25,6 +25,9 @@ type translation struct {
 }
 
 // request replaces the fields and the body of the request.
+//
+// Several brokers can share one port, and then all of them get some requests, such as heartbeats (see package
+// listener). So this method, and the functions that it calls, must never overwrite the bytes of the original request.
 func (t *translation) request(x *remoting.Exchange) error {
 	req := &x.Request
 	if t.entry.listsAll {

@@ -20,7 +20,7 @@
 // The broker cannot check the progress of groups that store their offsets themselves: broadcasting groups, and pull
 // consumers that never commit.
 //
-// A queue without unread messages is never reported, because its offset has no reason to advance.
+// A queue without unread messages is never reported for lack of progress, because its offset has no reason to advance.
 //
 // RocketMQ does not detect misconfigured or stuck consumer groups. Its tools only show offsets.
 package groupcheck

@@ -24,8 +24,11 @@ import (
 const retryPause = time.Second
 
 // Remove deletes subgroups at the master, with their offsets, leases and retry topics. It ignores unknown names, and
-// blocks until the removal is durable. After an error, the master finishes the removal of the subgroups that are marked
-// with Removing.
+// blocks until the removal is durable. After an error, a crash or a failover, the master finishes the removal of the
+// subgroups that are marked with Removing.
+//
+// Do not remove a subgroup only because it has no consumers right after a failover. They may not have found the new
+// master yet.
 func (t *Table) Remove(names ...string) error {
 	t.removing.Lock()
 	defer t.removing.Unlock()

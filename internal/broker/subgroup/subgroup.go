@@ -25,14 +25,20 @@ type Subgroup struct {
 	// a valid name of a consumer group.
 	Name string `json:"name"`
 	// Base is the consumer group of which the subgroup is a part.
+	//
+	// A broadcast member has no entry in the table of consumer groups, so use the settings of Base for it. Deleting a
+	// consumer group also removes its broadcast members.
 	Base string `json:"base"`
 	Kind Kind   `json:"kind"`
-	// Start is the physical offset at which the subgroup starts. It gets no message that is stored below this offset.
+	// Start is the physical offset at which the subgroup starts. In every queue, the subgroup skips the messages that
+	// are stored below this offset. To skip all existing messages, set Start to Table.LogEnd. Table.StartOffset
+	// converts Start to a queue offset.
 	Start int64 `json:"start"`
 	// Removing is true from the call of Table.Remove until the progress of the subgroup is deleted. Such a subgroup
 	// must not be given messages.
 	Removing bool `json:"removing,omitempty"`
-	// Data holds further state, whose format depends on Kind.
+	// Data is for the caller's own state, whose format depends on Kind. Packages canary and broadcast each store their
+	// own JSON here.
 	Data string `json:"data,omitempty"`
 }
 

@@ -67,10 +67,11 @@ func Open(d Deps) (*Table, error) {
 
 func (t *Table) path() string { return filepath.Join(t.d.Root, "config", fileName) }
 
-// Get returns the subgroup of a name, or nil.
+// Get returns the subgroup of a name, or nil. It takes no lock and does not allocate, so each request may call it.
 func (t *Table) Get(name string) *Subgroup { return t.now.Load().byName[name] }
 
-// Of returns the subgroups of a consumer group, the oldest first. The caller must not modify the list.
+// Of returns the subgroups of a consumer group, the oldest first. The caller must not modify the list. Of takes no lock
+// and does not allocate, so each request may call it.
 func (t *Table) Of(base string) []*Subgroup { return t.now.Load().byBase[base] }
 
 // All returns all subgroups, sorted by name.
@@ -79,8 +80,11 @@ func (t *Table) All() []*Subgroup { return t.now.Load().sorted() }
 // LogEnd returns the Start of a subgroup that gets all messages that are stored from now on.
 func (t *Table) LogEnd() int64 { return t.d.Store.Accepted() }
 
-// Allowed returns nil if subgroups may be stored. Otherwise it returns a *protocol.Error that says what to do. The
-// first successful call may block while the other brokers are asked for their data formats.
+// Allowed returns nil if subgroups may be stored. The first successful call may block while the other brokers are asked
+// for their data formats.
+//
+// Allowed fails until the upgrade from a release without subgroups is finished, because that release could not read
+// them after a rollback. The error is a *protocol.Error that tells the operator what to do.
 func (t *Table) Allowed() error {
 	if err := t.d.Format.Require(dataformat.V6); err != nil {
 		return protocol.Errorf(protocol.SystemError, "%v", err)
@@ -88,9 +92,14 @@ func (t *Table) Allowed() error {
 	return nil
 }
 
-// Put creates or replaces subgroups at the master, all in one record. It blocks until the change is on disk and the
-// replicas have it. Get and Of return the new values before that. After an error, the change may be in effect, and may
-// be lost in a crash or a failover.
+// Put creates or replaces subgroups at the master. It writes the change to the commit log, all in one record, and to
+// the table's file.
+//
+// Put blocks until the change is on disk and the replicas have it. So call it when a consumer joins or leaves, and not
+// for each request. Get and Of already return the new values while Put blocks.
+//
+// After an error, the change may be in effect, and may be lost in a crash or a failover. Put always fails while
+// Table.Allowed returns an error.
 func (t *Table) Put(list ...Subgroup) error {
 	return t.commit(func(now *snapshot) (*change, error) {
 		c := new(change)

@@ -22,9 +22,9 @@ const maxDeletions = 30_000
 // depends only on the table and the change. The zero value is an empty table. A Table is not safe for concurrent use.
 type Table struct {
 	revision int64
-	// forgotten is the revision of the newest deletion that the table no longer remembers. The table records each
-	// deletion in an entry, called a tombstone, but removes old tombstones to save space. If a copy of the table has a
-	// lower revision than this, it may have missed a deletion, and must fetch the whole table.
+	// forgotten is the highest revision among the tombstones (the entries that record deletions) that the table has
+	// removed to save space. A copy of the table with a lower revision may have missed a deletion, and must fetch the
+	// whole table.
 	forgotten int64
 	entries   map[name]*Entry
 	size      int
@@ -118,9 +118,11 @@ func (t *Table) accepts(e *Entry) bool {
 //  2. A's table is out of date. SetOrigin records that a topic in it had the revision 7 in the old cluster.
 //  3. Server B joins, and has the revision 9 of that topic from the old cluster. B's version replaces A's.
 //
-// Each Origin makes the table larger. So SetOrigin handles topics and consumer groups last, and skips the remaining
-// ones once the table exceeds MaxTable. A skipped topic has no revision to compare in step 3, so A's version stays.
+// If the table is too large, some topics and consumer groups get no Origin. Such a topic has no revision to compare in
+// step 3, so A's version stays.
 func (t *Table) SetOrigin(source string, keep bool) {
+	// Each Origin makes the table larger. So handle topics and consumer groups last, and skip the remaining ones once
+	// the table exceeds MaxTable.
 	for _, definitions := range []bool{false, true} {
 		for _, e := range t.entries {
 			isDefinition := e.Kind == Topics || e.Kind == Groups

@@ -19,7 +19,4 @@
 //
 // A frame is a buffer that holds one page of checksums in memory, and each frame has its own lock. The lock order is:
 // Table.saving, frame.mu, Table.mu. Only Table.Cut locks several frames at once, in ascending order.
-//
-// While a page of checksums is read from disk, only its frame is locked, not the whole table. So a reader that waits
-// for the disk rarely delays the goroutine that adds the checksums of new records.
 package checksums

@@ -46,6 +46,9 @@ type Table struct {
 }
 
 // frame holds one page in memory. Its mutex is held while the page is used, read or written.
+//
+// While a page is read from disk, only its frame is locked, not the whole table. So a reader that waits for the disk
+// rarely delays the goroutine that adds the checksums of new records.
 type frame struct {
 	mu      vsync.Mutex
 	loaded  bool

@@ -14,14 +14,8 @@
 // Checkpoint syncs the entries first, and then the slots that refer to them. So even after a power cut, a slot on disk
 // never refers to a missing entry.
 //
-// After a crash, the index goes back to its last completed checkpoint, and overwrites the newer entries. Before that,
-// it must correct each slot that refers to one of these entries. Such a slot can be on disk if the crash interrupted a
-// checkpoint, for example. Overwriting its entry would cut the slot off from all its older entries.
-//
-// Suppose that the completed checkpoint covers the entries up to 100, and a slot refers to entry 120:
-//  1. The index reads entry 120, which is still in the file.
-//  2. Entry 120 names entry 90 as the previous entry, so the index sets the slot to 90.
-//  3. The index adds the newer keys again from the log. This overwrites the entries from 101 on.
+// After a crash, the index goes back to its last completed checkpoint, and adds the newer keys again from the log.
+// Before that, it must correct each slot that refers to a newer entry (see file.resetSlots).
 //
 // Entries and slots are verified with checksums when they are read. The index repairs damage by itself. The code for
 // that is in repair.go.

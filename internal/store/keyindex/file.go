@@ -125,8 +125,16 @@ func (f *file) readSlotPage(page []int32, i int32) error {
 	return nil
 }
 
-// resetSlots changes all slots that refer to entries lost in a crash. They then refer to the newest durable entry. This
-// must be done before the first entry is added, because new entries reuse those numbers.
+// resetSlots corrects the slots that refer to entries newer than the last completed checkpoint. Such a slot can be on
+// disk if a crash has interrupted a checkpoint, for example.
+//
+// It must be called before the first entry is added. New entries overwrite the ones after the checkpoint, which would
+// cut such a slot off from all its older entries.
+//
+// Suppose that the checkpoint covers the entries up to 100, and a slot refers to entry 120:
+//  1. resetSlots reads entry 120, which is still in the file.
+//  2. Entry 120 names entry 90 as the previous entry, so resetSlots sets the slot to 90.
+//  3. The index adds the newer keys again from the log. This overwrites the entries from 101 on.
 func (f *file) resetSlots() error {
 	lost := lostEntries{file: f, before: make(map[int32][]int32)}
 	b := make([]byte, writePages*pageSlots*SlotSize)

@@ -58,6 +58,12 @@ func hostOf(addr string) string {
 }
 
 // Check checks a new connection to a port that accepts requests. It closes the connection if it returns an error.
+//
+// Check accepts every connection to an IP address. If that address leads to the wrong server, closing the connection
+// would not help, because the next attempt would reach the same server. Two mechanisms outside this package handle that
+// case:
+//   - A request names the cluster, controller or broker group that it is meant for, so a wrong receiver can refuse it.
+//   - The controllers find the new addresses of servers that have moved.
 func (c *Checker) Check(ctx context.Context, conn net.Conn, addr string) error {
 	if c == nil || !HasName(addr) {
 		return nil
@@ -95,6 +101,7 @@ func (c *Checker) CheckHost(ctx context.Context, conn net.Conn, addr string, dia
 func (c *Checker) identify(ctx context.Context, conn net.Conn, addr string) (confirmed bool, err error) {
 	members := c.Members()
 	if !slices.ContainsFunc(members, func(m Member) bool { return m.Addr == addr }) {
+		// This server does not know which id to expect. Only servers that run a controller have the list of ids.
 		return false, nil
 	}
 	resp, err := c.ask(ctx, conn)
@@ -106,6 +113,10 @@ func (c *Checker) identify(ctx context.Context, conn net.Conn, addr string) (con
 	case untold == nil && slices.Contains(members, Member{id.ID, addr}):
 		return true, nil
 	case untold != nil, id.Joining && id.Hosts == "", slices.Contains(strings.Split(id.Hosts, ";"), hostOf(addr)):
+		// The other server may still be the right one, so the connection stays unconfirmed. These are the cases:
+		//   - It reports no id, for example because it runs an older release.
+		//   - It is still looking for a cluster, and does not know its host name yet.
+		//   - It has a different id but the expected host name. It may have replaced the expected server.
 		return false, nil
 	}
 	c.refused.Failed(c.Logger, slog.LevelWarn, "a host name leads to the wrong server, retrying: DNS may still have an old address",
