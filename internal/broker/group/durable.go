@@ -14,7 +14,7 @@ const notAppended uint64 = math.MaxUint64
 // creation returns the sequence number of the change in the journal that created a consumer group. It returns 0 for a
 // group that was loaded at the start.
 func (t *Table) creation(name string) uint64 {
-	value, _ := t.creations.Load(name)
+	value, _ := t.creationSeqs.Load(name)
 	n, _ := value.(uint64)
 	return n
 }

@@ -57,9 +57,10 @@ type MembersOptions struct {
 
 // Members holds the connected clients of each consumer group and producer group, and the subscriptions of the
 // consumers. A client is identified by its connection, so a client that reconnects is listed twice until its old
-// connection is closed. A heartbeat that changes nothing takes only the lock of its group.
+// connection is closed.
 //
-// Lock order: consumerGroup.mu or producerGroup.mu, then Members.mu.
+// Lock order: consumerGroup.mu or producerGroup.mu, then Members.mu. A heartbeat that changes nothing takes only the
+// lock of its group.
 type Members struct {
 	o         MembersOptions
 	consumers *nametable.Table[consumerGroup]
@@ -73,10 +74,8 @@ type Members struct {
 	// producing maps the client id of each producer to the producer's newest connection.
 	producing map[string]Peer
 	// reconnecting holds the client ids of the producers that are moving from a stopping server to another one. Reply
-	// messages for these producers wait for the new connection (see ProducerMoves).
-	//
-	// An id stays in the map only for a limited time. Each call of expectProducer starts a timer for an id, and the map
-	// value is the number of these timers that are still running. The last timer removes the id.
+	// messages for these producers wait for the new connection (see ProducerMoves). Timers limit how long an id stays
+	// in the map, and the value counts the id's running timers (see expectProducer).
 	reconnecting map[string]int
 	size         int // the memory that all memberships need, in bytes
 }
@@ -157,11 +156,9 @@ func (m *Members) Disconnect(conn Peer) {
 }
 
 // Expire removes the group members whose heartbeats have timed out (see MembersOptions.Expiry). The timeout applies to
-// each of a client's groups separately. Expire closes a client's connection when the client is in no group any more.
-// (RocketMQ closes it at the first timeout.)
+// each of a client's groups separately. When a client is in no group any more, Expire closes its connection.
 //
-// When a consumer is removed because of a timeout, the other members of its group are not notified. They notice that it
-// is gone at their next rebalance.
+// Expire does not notify the remaining members of a consumer group. They notice the change at their next rebalance.
 func (m *Members) Expire(now time.Time) {
 	defer m.summarize(now)
 	before := now.Add(-m.o.Expiry())
@@ -176,6 +173,8 @@ func (m *Members) Expire(now time.Time) {
 	})
 	for conn, client := range timedOut {
 		if m.known(conn) {
+			// The client is still a member of another group, so leave its connection open. RocketMQ would close the
+			// connection at the first timeout.
 			m.o.Logger.Info("client heartbeat timed out for some of its groups", "client", client,
 				"addr", conn.RemoteAddr())
 			continue

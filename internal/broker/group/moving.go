@@ -76,10 +76,12 @@ func (g *producerGroup) clientID(conn Peer) string {
 	return ""
 }
 
-// expectProducer records for the time delay that a producer is moving to another server.
+// expectProducer records that a producer is moving to another server. The record is removed after the given delay.
 func (m *Members) expectProducer(clientID string, delay time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	// Each call starts its own timer, so several timers can run for one producer. Count them, and let the last one
+	// remove the producer from the map.
 	m.reconnecting[clientID]++
 	time.AfterFunc(delay, func() {
 		m.mu.Lock()

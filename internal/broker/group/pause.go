@@ -42,10 +42,10 @@ func PreviewPause(before *Config, h *protocol.PauseMemberHeader) (*Config, error
 // Notify asks the members of a consumer group to rebalance their queues. It does not block.
 func (m *Members) Notify(group string) { m.notify.add(group) }
 
-// Active returns the consumer group without its paused members. The group's settings g say which members are paused. If
-// all are, the result has an empty list of members. Active does not modify c.
+// Active returns the consumer group c without the members that its settings g list as paused. It does not modify c.
 //
-// The receiver and g may be nil. The result is nil only if the receiver is nil.
+// Both c and g may be nil. The result is nil only if c is nil. If all members are paused, the result has an empty list
+// of members.
 func (c *Consumers) Active(g *Config) *Consumers {
 	if c == nil || !g.HasPausedMembers() {
 		return c

@@ -91,10 +91,10 @@ type Table struct {
 	// denied permissions. Never modify a stored map: to change a permission, replace the whole map.
 	forbidden *nametable.Table[map[string]int32]
 	full      faultlog.Fault // limits the log messages about reaching Options.Limit
-	// creations lets the method Table.Durable check whether a new consumer group is on disk yet. It has one entry for
-	// each group that was created since Open. The key is the group's name. The value is the sequence number (a uint64)
-	// of the journal entry that created the group. Hold mu to change the map.
-	creations sync.Map
+	// creationSeqs holds the consumer groups that were created since Open. It maps a group's name to the sequence
+	// number (a uint64) of the journal entry that created the group. Table.Durable uses that number to check whether
+	// the group is on disk yet. Hold mu to change the map.
+	creationSeqs sync.Map
 }
 
 // Open reads the groups from o.Path, and adds missing predefined groups. The caller must close the table.
@@ -176,14 +176,15 @@ func (t *Table) Find(name string) *Config {
 	return t.create(name)
 }
 
-// FindFor returns the settings of the consumer group that a client asks for. It does not allocate if the group exists.
-//
-// Unlike [Table.Find], it auto-creates a missing group only while the client is still connected. An operator may have
-// deleted the group after the client left. A delayed request of that client must not create the group again.
+// FindFor is like [Table.Find], but it auto-creates a missing consumer group only while the requesting client is still
+// connected. It does not allocate if the group exists.
 func (t *Table) FindFor(client Asker, name []byte) *Config {
 	if c := t.GetBytes(name); c != nil {
 		return c
 	}
+	// A request can arrive late, after its client has left and an operator has deleted the group. Such a request must
+	// not create the group again.
+	//
 	// Call PeerClosed only after the lookup above. In the opposite order, a deleted group could come back:
 	//  1. PeerClosed reports that the client is still connected.
 	//  2. The client disconnects, and an operator deletes the group.
@@ -318,7 +319,7 @@ func (t *Table) putLocked(c *Config) uint64 {
 	before := t.names.Get(c.GroupName)
 	if before == nil {
 		// Mark the group as not yet on disk, before lookups can find it.
-		t.creations.Store(c.GroupName, notAppended)
+		t.creationSeqs.Store(c.GroupName, notAppended)
 	}
 	t.names.Put(c.GroupName, c)
 	if t.o.Replaced != nil {
@@ -326,7 +327,7 @@ func (t *Table) putLocked(c *Config) uint64 {
 	}
 	n := t.appendLocked(change{Group: c})
 	if before == nil {
-		t.creations.Store(c.GroupName, n)
+		t.creationSeqs.Store(c.GroupName, n)
 	}
 	return n
 }
@@ -335,7 +336,7 @@ func (t *Table) putLocked(c *Config) uint64 {
 // number of this change in the journal, with which the caller can wait until the change is on disk.
 func (t *Table) deleteLocked(name string) uint64 {
 	t.names.Delete(name)
-	t.creations.Delete(name)
+	t.creationSeqs.Delete(name)
 	t.setForbiddenLocked(name, nil)
 	return t.appendLocked(change{Deleted: name})
 }

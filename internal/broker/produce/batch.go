@@ -19,19 +19,8 @@ var errBatchTooLarge = errors.New("batch is too large")
 
 // prepareBatch checks a batch of messages, and prepares s.message for storing it.
 //
-// As in RocketMQ, the broker ignores the delay levels and transaction flags of the individual messages. It adds no
-// properties of its own to them. It only copies some from the request's header, such as the producer's trace context
-// (see sharedProperties).
-//
-// Usually each message of a batch is stored as its own record. The exception is an inner batch: a single record that
-// holds the whole batch, and that the consumer's client splits into messages again. A batch is stored in this way if
-// all of these conditions hold:
-//   - The batch has a UNIQ_KEY.
-//   - The topic has queue.type=BatchCQ.
-//   - The topic uses neither deduplication nor compaction. These features need one record per message.
-//
-// An empty or oversized batch gets the response code SYSTEM_ERROR, as in RocketMQ. An oversized inner batch gets
-// MESSAGE_ILLEGAL instead.
+// As in RocketMQ, the broker ignores the delay levels and transaction flags of the individual messages, and adds no
+// properties of its own to them.
 func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	p := &s.sent
 	m := &s.message
@@ -45,6 +34,11 @@ func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	if err != nil {
 		return protocol.Errorf(protocol.SystemError, "delay level %.64q is not a number", p.delay)
 	}
+	// Usually each message of a batch is stored as its own record. A topic with queue.type=BatchCQ instead stores the
+	// whole batch as one record, called an inner batch. The consumer's client splits that record into messages again.
+	//
+	// Even in such a topic, the messages get their own records if the batch has no UNIQ_KEY, or if the topic uses
+	// deduplication or compaction. These two features need one record per message.
 	compacted := t.CleanupPolicy == topic.Compaction
 	m.InnerBatch = t.QueueType == topic.BatchQueue && len(p.unique) > 0 && !t.Dedup.On() && !compacted
 	flagged := p.innerNum || m.SysFlag&message.FlagInnerBatch != 0
@@ -57,6 +51,7 @@ func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	if len(m.Body) == 0 {
 		return errNoMessageBody
 	}
+	// Copy some properties from the request's header to each message, such as the producer's trace context.
 	s.shareProperties()
 	limit := int(s.cfg.Store.MaxMessageBytes)
 	if m.InnerBatch {
@@ -66,6 +61,8 @@ func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 		m.NoWait = p.noWait
 		return s.writeProperties()
 	}
+	// As in RocketMQ, an oversized batch gets the response code SYSTEM_ERROR here, although an oversized inner batch
+	// gets MESSAGE_ILLEGAL.
 	err = checkItems(m.Body, recordOverhead+len(t.TopicName), limit+batchOverhead)
 	switch {
 	case errors.Is(err, errBatchTooLarge) || len(m.Body) > limit:

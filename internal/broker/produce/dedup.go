@@ -17,23 +17,16 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// duplicateWait limits how long a send waits for the check whether its message is a duplicate. The send then fails. The
-// limit is below the clients' timeout of 3 s, so that the client still receives the error.
+// duplicateWait limits how long a send waits to learn whether its message is a duplicate. The answer is delayed while
+// the broker is still loading the topic's recent messages, or while an earlier send of the same message is not
+// committed yet.
 //
-// The check has to wait in two cases: the broker is still loading the topic's recent messages, or an earlier send of
-// the same message is not committed yet.
+// After this time, the send fails. The limit is below the clients' timeout of 3 s, so that the client still receives
+// the error.
 const duplicateWait = 2 * time.Second
 
 // appendOnce appends the messages of a send to a topic that has a deduplication window. It leaves out the messages that
-// the topic has already received.
-//
-// There are three possible results:
-//   - (nil, nil): the send is accepted, and its outcome is passed to w.Appended.
-//   - A Result: the broker refuses the send, and the caller passes this response to the client.
-//   - ErrWouldBlock: the send has to wait, but the calling goroutine must not block (s.req.Inline). The caller must
-//     repeat the send with Inline off.
-//
-// In the last two cases, this call has stored nothing, and w is never called.
+// the topic has already received. Its results have the same meaning as those of Sender.appendPrepared.
 func (h *Sender) appendOnce(s *sending, p *Pending, w store.Waiter) (refused *Result, err error) {
 	once := &s.once
 	once.Read(s.topic, &s.message, s.req.Properties)

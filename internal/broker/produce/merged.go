@@ -95,13 +95,11 @@ func (h *Sender) StartMerged(req *MergedRequest, reply MergedReply) error {
 	return nil
 }
 
-// admitMerged makes the first checks on m, one of several sends that a client has combined into the request req. It
-// returns an error in these cases:
-//   - m is addressed to light message queues (LMQ). Such a message must be sent in a request of its own.
-//   - A quota is exceeded.
-//   - The broker is overloaded.
+// admitMerged makes the first checks on one message of a merged request, and charges the message to the quotas. It
+// returns an error if the message cannot be merged, if a quota is exceeded, or if the broker is overloaded.
 func (h *Sender) admitMerged(req *MergedRequest, m *multisend.Message) error {
 	if !m.Mergeable() {
+		// A message for light message queues (LMQs) must be sent in a request of its own.
 		return ErrDeclined
 	}
 	if req.Quota != nil {
@@ -115,14 +113,10 @@ func (h *Sender) admitMerged(req *MergedRequest, m *multisend.Message) error {
 // quotaBytes returns the size with which a message counts against quotas.
 func quotaBytes(m *multisend.Message) int { return len(m.Body) + len(m.Properties) }
 
-// startSlot checks one message of a MergedRequest, and starts to store it in the topic t. The result, success or
-// error, is written to the slot.
+// startSlot checks one message of a MergedRequest, and starts to store it in the topic t. The result, success or error,
+// is written to the slot.
 //
-// An ordinary message goes to the collector, to be appended later together with others. A message that needs special
-// handling, such as a delayed one, is appended at once.
-//
-// declined is true if storing the message would block. The result is then ErrDeclined, and the client sends the message
-// again in a separate request.
+// declined is true if storing the message would block. The result in the slot is then ErrDeclined.
 func (h *Sender) startSlot(
 	req *Request, t *topic.Config, slot *mergedSlot, collector *appendCollector,
 ) (declined bool) {
@@ -137,13 +131,15 @@ func (h *Sender) startSlot(
 		return false
 	}
 	if s.sharesAppend() {
+		// This is an ordinary message. The collector will append it later, together with others.
 		slot.pending.set(s)
 		h.inFlight.Add(1)
 		collector.add(&s.message, slot)
 		return false
 	}
-	// This message is appended on its own. Append the collected messages first, because they come earlier in the
-	// request, and the messages of a queue must keep their order.
+	// This message needs special handling, for example because it is delayed. So it is appended now, on its own. Append
+	// the collected messages first, because they come earlier in the request, and the messages of a queue must keep
+	// their order.
 	collector.appendAll()
 	slot.owner.waiting.Add(1)
 	refused, err := h.appendPrepared(s, &slot.pending, slot)
@@ -162,11 +158,12 @@ func (h *Sender) startSlot(
 	return declined
 }
 
-// sharesAppend reports whether the message may be appended together with others, in one call of the store.
+// sharesAppend reports whether the message may be appended together with others, in one call of the store. The result
+// is false for messages that need special handling, such as delayed, transactional or deduplicated messages.
 //
-// The store refuses all messages of a call if it refuses one. It also returns only the first message's queue offset, so
-// the messages must get consecutive offsets in one queue. Because of these two limits, the result is false for messages
-// that need special handling, such as delayed, transactional or deduplicated messages.
+// Such messages cannot share a call because of two limits of the store:
+//   - If it refuses one message, it refuses all messages of the call.
+//   - It returns only the first message's queue offset, so the messages must get consecutive offsets in one queue.
 func (s *sending) sharesAppend() bool {
 	m := &s.message
 	redirected := m.Topic != s.topic.TopicName
@@ -245,11 +242,11 @@ func (a *appendCollector) runLength(indexes []int) int {
 	return len(indexes)
 }
 
-// appendRun appends the messages with the given indexes in one call of the store.
-//
-// Each message has a mergedSlot, which waits for the result of that message. But the store notifies only one waiter for
-// the whole call. So appendRun links the slots into a list, and the first slot passes the results on to the others.
+// appendRun appends the messages with the given indexes in one call of the store. Each message's result is written to
+// its slot in a.slots.
 func (a *appendCollector) appendRun(indexes []int) {
+	// The store notifies only one waiter for the whole call. So link the slots into a list. The first slot is the
+	// waiter, and passes the results on to the others.
 	for n, i := range indexes {
 		a.run = append(a.run, a.messages[i])
 		if n > 0 {

@@ -21,11 +21,9 @@ type Request struct {
 	Origin
 	Body   []byte
 	Oneway bool // the client wants no response, so the result has no message ids
-	// MayWait is used to slow down a client that sends large messages faster than the log can write them. It makes
-	// Start wait until the log's write buffer has room for the message.
-	//
-	// The field matters only if Origin.Inline is set. Inline forbids Start to block, and MayWait makes one exception:
-	// the wait for the write buffer. Start still returns ErrWouldBlock for any other wait, for example for a new topic.
+	// MayWait matters only if Origin.Inline is set, which forbids Start to block. MayWait makes one exception: Start
+	// may wait until the log's write buffer has room for the message. This slows down a client that sends large
+	// messages faster than the log can write them.
 	//
 	// Set MayWait only if the calling goroutine serves a single connection, so that the wait delays no other clients.
 	MayWait bool
@@ -185,12 +183,11 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 			return nil, err
 		}
 	}
-	// Refuse sends to rmq_sys_wheel_timer, the system topic of timed messages, although a Java broker accepts them.
-	// This protects a Java broker that later runs on this store. If one message in that topic lacks the property
-	// TIMER_OUT_MS, a Java broker stops delivering all timed messages.
-	//
-	// Also refuse sends to store.StateTopic. In that topic, the master logs the changes of its tables, such as consumer
-	// offsets. A client could otherwise forge such a record, and the slaves would apply it to their tables.
+	// Refuse sends to the topics that RocketMQ protects, and to two more system topics:
+	//   - rmq_sys_wheel_timer holds the timed messages. A Java broker may later run on this store. It would stop
+	//     delivering all timed messages if one message in that topic lacked the property TIMER_OUT_MS.
+	//   - store.StateTopic holds the changes of the master's tables, such as consumer offsets. If a client could forge
+	//     such a change, the slaves would apply it to their tables.
 	if protocol.IsNotSendable(name) || name == protocol.TopicWheelTimer || name == store.StateTopic {
 		return nil, protocol.SendForbidden(name)
 	}
@@ -203,16 +200,15 @@ func (h *Sender) check(s *sending) (*topic.Config, error) {
 		if err := protocol.CheckBrokerName(req.BrokerName, identity.Broker); err != nil {
 			return nil, err
 		}
+		// A request can be delayed in the network until its client has left and an operator has deleted the topic. Such
+		// a request must not create the topic again.
+		//
+		// Check the connection only after the call of Topics.GetBytes above. In the opposite order, a deleted topic
+		// could come back:
+		//  1. The broker checks the connection, which is still open.
+		//  2. The client disconnects, and an operator deletes the topic.
+		//  3. The broker finds no topic, relies on its check from step 1, and creates the topic again.
 		if s.req.abandoned() {
-			// The client has disconnected, so do not auto-create the topic. This request may be old, because it was
-			// delayed in the network. An operator may have deleted the topic since then, and an old request must not
-			// bring the topic back.
-			//
-			// Keep this check of the connection after the call of Topics.GetBytes above. The opposite order would allow
-			// this race:
-			//  1. The broker checks the connection, which is still open.
-			//  2. The client disconnects, and an operator deletes the topic.
-			//  3. The broker finds no topic, relies on its check from step 1, and creates the topic again.
 			return nil, topicMissing(name)
 		}
 		var err error

@@ -43,13 +43,13 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 	if err != nil {
 		return protocol.Errorf(protocol.SystemError, "delay level %.64q is not a number", p.delay)
 	}
-	// Ignore the property WAIT=false in a send to a retry topic, and always wait for the disk and the slaves. After the
-	// response, the consumer commits an offset past the failed message, so a lost retry would be a lost message.
+	// A consumer sends a failed message to a retry topic, gets the response, and then commits an offset past that
+	// message. If the retry were lost, the message would be lost too. So a send to a retry topic always waits for the
+	// disk and the slaves, even if it has the property WAIT=false.
 	//
 	// Such a send can have WAIT=false by accident:
-	//  1. A consumer fails to process a message, and sends the request CONSUMER_SEND_MSG_BACK, which is not handled
-	//     here. As in RocketMQ, the retry that this request creates has the property WAIT=false.
-	//  2. The consumer receives that retry, and fails again.
+	//  1. A consumer asks for a retry with CONSUMER_SEND_MSG_BACK. As in RocketMQ, that retry has WAIT=false.
+	//  2. The consumer receives the retry, and fails again.
 	//  3. This time it uses an ordinary send to the retry topic, and copies all properties, including WAIT=false.
 	s.message.NoWait = p.noWait && !s.topic.IsRetry()
 	s.half = p.transaction && !(s.req.ReconsumeTimes > 0 && level > 0)
@@ -82,11 +82,6 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 
 // deadLetterTopic decides whether a message that was sent to a retry topic becomes a dead letter. If so, it returns the
 // consumer group's dead-letter topic. It returns nil if the message may be retried.
-//
-// The message becomes a dead letter in two cases:
-//   - It has used up its retries.
-//   - The group consumes in order, which the broker knows because the group's members have locked queues. Ordered
-//     consumers do all retries in their own process, and send a message to the broker only after they have given up.
 func (h *Sender) deadLetterTopic(s *sending) (*topic.Config, error) {
 	name := protocol.GroupOfRetryTopic(s.message.Topic)
 	g := h.d.Groups.Find(name)
@@ -97,6 +92,9 @@ func (h *Sender) deadLetterTopic(s *sending) (*topic.Config, error) {
 	if s.req.Version >= protocol.V3_4_9 && s.req.HasMaxReconsumeTimes {
 		limit = s.req.MaxReconsumeTimes
 	}
+	// The message becomes a dead letter if it has used up its retries, or if its group consumes in order. Ordered
+	// consumers do all retries in their own process, and send a message to the broker only after they have given up.
+	// The broker recognizes such a group by the queues that its members have locked.
 	if s.req.ReconsumeTimes <= limit && !h.d.Locks.Ordered(name, h.d.Members.Consumers(name), s.req.Arrived) {
 		if g.LiteParent() != "" {
 			return nil, protocol.ErrLiteRetry
@@ -135,24 +133,22 @@ func (h *Sender) deadLettered(group, topic string) {
 // checkLimits validates a message that was sent alone, not in a batch. It returns an error in these cases:
 //   - The body is larger than maxMessageSize.
 //   - The message is marked as an inner batch (several messages in one record), although it is a single message.
-//   - The message lists light message queues (LMQs), and that list is invalid.
-//   - The message lists LMQs, and its body and properties together are larger than maxMessageSize.
-//
-// The last two checks apply only if LMQs are enabled.
+//   - The message names light message queues (LMQs), and fails checkLMQs. This applies only if LMQs are enabled.
 func (h *Sender) checkLimits(s *sending) error {
 	m := &s.message
 	if len(m.Body) > int(s.cfg.Store.MaxMessageBytes) || s.sent.innerNum || m.SysFlag&message.FlagInnerBatch != 0 {
 		return h.illegal(s.cfg)
 	}
 	if s.sent.lmqs != nil && s.cfg.Store.LMQ.Enable {
+		// Check the LMQs now, while the producer can still get the error. A delayed message, for example, reaches its
+		// LMQs long after the response.
 		return h.checkLMQs(s)
 	}
 	return nil
 }
 
 // checkLMQs checks a message that names light message queues (LMQs). It returns an error if the list of queues is
-// invalid, or if body and properties together exceed the maximum message size. The list must be checked now, while the
-// producer can still get the error. A delayed message, for example, reaches its LMQs long after the response.
+// invalid, or if body and properties together are larger than maxMessageSize.
 func (h *Sender) checkLMQs(s *sending) error {
 	m := &s.message
 	err := store.CheckLMQs(m.Topic, s.sent.lmqs)

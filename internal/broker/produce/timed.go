@@ -61,14 +61,11 @@ func illegalTime(c *TimerSettings) error {
 			"or if set del msg, the delay time should be bigger than the current time", c.MaxDelay.Milliseconds())
 }
 
-// RecallTime returns the time to put into the recall handle of a timed message. A client uses the handle to cancel the
-// message.
+// RecallTime returns the time to put into the recall handle, with which a client can cancel a timed message. The broker
+// uses that time to find the message's slot, which is the interval in which the message is due.
 //
-// The broker groups timed messages by due time into intervals, called slots. It finds the message's slot from the time
-// in the handle, so that time must lie inside the slot.
-//
-// A slot is identified by the last millisecond before it (see timer.SlotOf), so RecallTime adds 1. For example, slot
-// 1000 covers the times 1001 to 2000, and RecallTime(1000) is 1001.
+// The argument identifies the slot by the last millisecond before it (see timer.SlotOf). The result is the first
+// millisecond inside it. For example, slot 1000 covers the times 1001 to 2000, and RecallTime(1000) is 1001.
 func RecallTime(slot int64) int64 { return slot + 1 }
 
 // writeTimed addresses a timed message to rmq_sys_wheel_timer, the system topic in which it waits until it is due. It

@@ -21,15 +21,12 @@ import (
 var errNoHalf = &protocol.Error{Code: protocol.SystemError, Remark: string(protocol.ErrNoHalf)}
 
 // End handles a producer's decision on a transaction: commit, rollback or "not known yet". In the last case, the
-// transaction stays pending.
+// transaction stays pending. Once a commit or rollback has succeeded, it cannot be changed.
 //
 // The result "taken" says who responds to the client:
 //   - If it is true, End takes care of the response, which it sends through the given Reply.
-//   - If it is false, the caller must respond: with the returned error, or with success if the error is nil.
-//
-// For a rollback, End appends one message to the log: an op (operation) message, which marks the transaction as ended.
-// For a commit, it appends two messages together: the message that consumers receive, and the op message. Once a commit
-// or rollback has succeeded, it cannot be changed.
+//   - If it is false, the response is left to the caller. A nil error means success. ErrWouldBlock means that the
+//     caller must repeat the request without from.Inline.
 func (h *Sender) End(req *protocol.EndTransactionRequest, from Origin, reply redelivery.Reply) (taken bool, err error) {
 	if !h.d.Role.IsMaster() {
 		return false, &protocol.Error{
@@ -37,6 +34,9 @@ func (h *Sender) End(req *protocol.EndTransactionRequest, from Origin, reply red
 			Remark: "Transaction message is not supported by a slave",
 		}
 	}
+	// The broker sometimes moves a half message to the end of the log, so that an old log file can be deleted (see
+	// package move). If that is happening now, wait and try again. Returning an error would not work: most producers
+	// never read the response to a commit or rollback, so they would not send the request again.
 	for waited := time.Duration(0); ; waited += movePoll {
 		at := h.d.Transactions.Locate(req.CommitLogOffset)
 		taken, err = h.endAt(at, req, from, reply)
@@ -52,15 +52,10 @@ func (h *Sender) End(req *protocol.EndTransactionRequest, from Origin, reply red
 	}
 }
 
-// The broker sometimes moves a half message to the end of the log, so that an old log file can be deleted (see package
-// move). A commit or rollback that arrives meanwhile waits for the move to finish. It checks every movePoll, for at
-// most moveWait.
-//
-// Returning an error would not work, because most producers never read the response to a commit or rollback. They would
-// not send the request again.
+// These times apply while Sender.End waits for a half message that is being moved to the end of the log.
 const (
-	movePoll = 2 * time.Millisecond
-	moveWait = 2 * time.Second
+	movePoll = 2 * time.Millisecond // the pause between two attempts
+	moveWait = 2 * time.Second      // the limit for all pauses together
 )
 
 // endAt does the work of End for the half message at the physical offset halfOffset.
@@ -119,8 +114,8 @@ func (h *Sender) endAt(
 // the producer must then wait until the broker checks the transaction, and send its decision as the answer.
 //
 // There is a deadline only if the producer has given the half message an immunity time, which is a delay before the
-// first check. For example, with an immunity time of 60 s and a transaction timeout of 6 s, the deadline is 60 s after
-// the message was created. The longer of the two times applies.
+// first check. The deadline is then the message's creation time plus the immunity time or the transaction timeout,
+// whichever is longer.
 func (h *Sender) tooLateToEnd(half *transaction.Half, now time.Time) bool {
 	immunity, ok := half.Immunity()
 	return ok &&
@@ -146,19 +141,18 @@ func (s *sending) writeHalf() (drop func(name []byte) bool) {
 }
 
 // notStoredHalf reports whether the broker removes the named property from a half message before storing the message.
-//
-// A Java broker may later start on this store, and would never deliver a half message that has a delay level. So the
-// delay level is removed.
-//
-// PropCheckTimes and PropPreparedQueueOff are removed because only a broker may set them. A Java broker sets them when
-// it checks a transaction and stores a new copy of the half message. If they were not removed, one client could
-// overwrite another client's half message:
-//  1. Client A sends a half message.
-//  2. Client B sends a half message with the same id, and sets PropCheckTimes.
-//  3. At its next start, Goddard mistakes B's message for a Java broker's copy, and uses it in place of A's message.
 func notStoredHalf(name []byte) bool {
 	switch string(name) {
 	case message.PropDelay, message.PropCheckTimes, message.PropPreparedQueueOff:
+		// PropDelay is the delay level. A Java broker may later start on this store, and would never deliver a half
+		// message that has a delay level.
+		//
+		// Only a broker may set the other two properties. A Java broker sets them when it checks a transaction and
+		// stores a new copy of the half message. If clients could set them, one client could overwrite another client's
+		// half message:
+		//  1. Client A sends a half message.
+		//  2. Client B sends a half message with the same id, and sets PropCheckTimes.
+		//  3. At its next start, Goddard mistakes B's message for a Java broker's copy, and uses it in place of A's.
 		return true
 	}
 	return notStoredDelayed(name)
@@ -260,6 +254,8 @@ func (e *ending) begin(half *transaction.Half, d transaction.Decision) (taken bo
 	if e.topic != "" && t.Dedup.On() {
 		h.d.Windows.Ended(e.topic, r.PhysicalOffset, e.committed)
 	}
+	// A rollback appends only an op (operation) message, which marks the transaction as ended. A commit appends two
+	// messages together: the message that consumers receive, and the op message.
 	e.messages[1] = transaction.Op(r.QueueOffset, h.d.StoreHost, e.op[:0])
 	e.op = e.messages[1].Body
 	messages := e.messages[1:]
@@ -282,13 +278,6 @@ func (e *ending) begin(half *transaction.Half, d transaction.Decision) (taken bo
 var _ store.Waiter = (*ending)(nil)
 
 // Appended queues the response to a commit or rollback. The store calls it with the outcome of the append.
-//
-// The client may have repeated its request during the append. What happens to the transaction and to these duplicate
-// requests depends on the outcome:
-//   - The append succeeded. The transaction ends, and the duplicates get the same response as the first request.
-//   - The append failed. The transaction stays pending, and the duplicates get the same error as the first request.
-//   - The commit or rollback is in the log, but the replicas have not confirmed it. The transaction stays pending, and
-//     the duplicates wait for the confirmation.
 func (e *ending) Appended(a *store.Appended) {
 	h := e.handler
 	h.inFlight.Add(-1)
@@ -302,8 +291,12 @@ func (e *ending) Appended(a *store.Appended) {
 		h.d.Stats.RolledBack(e.topic)
 	}
 	if a.Unconfirmed() {
+		// The decision is in the log, but the replicas have not confirmed it. The transaction stays pending. If the
+		// client has repeated its request during the append, these duplicate requests wait for the confirmation.
 		h.d.Transactions.Unconfirmed(e.offset)
 	} else {
+		// The transaction ends if the append has succeeded, and otherwise stays pending. If the client has repeated its
+		// request during the append, these duplicate requests get the same response as the first one.
 		e.duplicates = h.d.Transactions.Finish(e.offset, a.Status.Stored())
 	}
 	code, remark := h.outcome(a)

@@ -20,22 +20,18 @@ type FirstSend struct {
 	Addr     string // the address of the sender, for log messages
 }
 
-// AutoCreate returns the topic to which a message is sent, and creates it if it is missing. The new topic gets its
-// settings from the template topic, usually TBW102. If the topic already exists on other brokers (Options.Known), it
-// gets their settings instead.
-//
-// AutoCreate blocks until the topic is on disk, even if another goroutine is creating it. After an error, the topic is
+// AutoCreate returns the topic to which a message is sent, and creates it from the template s.Template if it is
+// missing. It blocks until the topic is on disk, even if another goroutine is creating it. After an error, the topic is
 // not on disk.
 //
 // It creates nothing and returns nil, nil in these cases:
 //   - The template is missing, or lacks the inherit permission.
-//   - The template is TBW102, and autoCreateTopicEnable is off. A change of this setting needs no restart. (RocketMQ
-//     implements the setting by removing the inherit permission from TBW102.)
+//   - The template is TBW102, and autoCreateTopicEnable is off.
 //
 // It creates nothing and returns a *protocol.Error in these cases:
 //   - The name begins with rmq_sys_, and is not one of the broker's system topics.
 //   - The number of topics has reached autoCreateTopicLimit.
-//   - Options.Known reports that the topic must not have queues on this broker.
+//   - The callback Options.Known reports that the topic must not have queues on this broker.
 func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 	var known *protocol.TopicConfig
 	var refusal error
@@ -69,6 +65,8 @@ func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 		s.Template = protocol.TopicDefault
 		template = t.names.Get(s.Template)
 	}
+	// Read autoCreateTopicEnable for each request, so that a change of this setting needs no restart. RocketMQ instead
+	// implements the setting by removing the inherit permission from TBW102.
 	switchedOff := s.Template == protocol.TopicDefault && !t.o.AutoCreate()
 	if template == nil || !protocol.CanInherit(template.Perm) || switchedOff {
 		t.mu.Unlock()
@@ -80,6 +78,8 @@ func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 		t.mu.Unlock()
 		return nil, refusal
 	}
+	// The new topic gets the number of queues that the request asks for, but no more than the template has. It gets the
+	// template's permission without the inherit bit.
 	c := protocol.NewTopicConfig(s.Topic)
 	c.WriteQueueNums = max(min(s.Queues, template.WriteQueueNums, protocol.MaxQueues), 0)
 	c.ReadQueueNums = c.WriteQueueNums
@@ -87,6 +87,7 @@ func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 	c.TopicFilterType = template.TopicFilterType
 	c.TopicSysFlag = s.SysFlag
 	if known != nil {
+		// The topic already exists on other brokers. Use their settings instead of the template's.
 		c = known
 	}
 	created := newConfig(c)
@@ -110,21 +111,19 @@ func (t *Table) fullLocked() error {
 // EnsureRetry returns the retry topic of a consumer group, and creates the topic if it is missing. It does not wait for
 // the disk, so call WaitDurable before you store a message in the topic.
 //
-// As in RocketMQ, EnsureRetry also updates an existing retry topic:
-//   - It sets the topic's order flag to the given value.
-//   - It adds queues until the topic has the given number, so that consumers find every retry. For example, if the
-//     group's settings ask for 4 retry queues, the broker may store a retry in queue 3. No consumer would read that
-//     retry if the topic had only one queue.
+// As in RocketMQ, EnsureRetry also updates an existing retry topic. It sets the order flag to the given value, and adds
+// queues until the topic has the given number.
+//
+// EnsureRetry creates nothing and returns nil if the group's name contains "/", which is not allowed in the name of a
+// retry topic.
 func (t *Table) EnsureRetry(group string, queues int32, order bool, sysFlag int32) *Config {
 	return t.EnsureRetryIf(func(string) bool { return true }, group, queues, order, sysFlag)
 }
 
 // EnsureRetryIf is like EnsureRetry, but it creates a missing retry topic only if exists(group) is true. Otherwise it
-// returns nil. This keeps it from creating a retry topic for a consumer group that has just been deleted. The callback
-// runs with the lock of the topic table held.
+// returns nil. Use it to avoid creating a retry topic for a consumer group that has just been deleted.
 //
-// EnsureRetry and EnsureRetryIf both return nil for a group whose name contains "/", because the name of a retry topic
-// must not contain that character.
+// The callback runs with the lock of the topic table held.
 func (t *Table) EnsureRetryIf(
 	exists func(group string) bool, group string, queues int32, order bool, sysFlag int32,
 ) *Config {
@@ -148,6 +147,9 @@ func (t *Table) EnsureRetryIf(
 	c.TopicSysFlag = sysFlag
 	if have != nil {
 		*c = have.TopicConfig
+		// Add the missing queues, so that consumers find every retry. For example, if the group's settings ask for 4
+		// retry queues, the broker may store a retry in queue 3. No consumer would read that retry if the topic had
+		// only one queue.
 		c.ReadQueueNums, c.WriteQueueNums = max(c.ReadQueueNums, queues), max(c.WriteQueueNums, queues)
 	}
 	c.Order = order

@@ -85,7 +85,11 @@ type Table struct {
 
 	retention atomic.Pointer[retentionTimes] // the cached result of retentionTimes
 
-	mu         vsync.Mutex         // is held during each change, so that names, version and journal agree
+	// mu is held during each change of a topic, so that names, version and journal agree. Follow two rules:
+	//   - Hold mu while you make the change in memory and append it to the journal. The journal then has the changes in
+	//     the order in which they were made.
+	//   - Unlock mu before you wait for the disk. The goroutine that rewrites topics.json needs this lock too.
+	mu         vsync.Mutex
 	removing   map[string]struct{} // the topics whose queues are being removed, see BeginRemoval
 	unfinished map[string]struct{} // the topics whose removal has begun but not succeeded, see BeginRemoval
 	removed    sync.Cond
@@ -439,8 +443,10 @@ func (t *Table) LogRecovered(end int64) {
 // after a crash would not find the topic and would ignore its messages. Durable takes no lock.
 func (t *Table) Durable(c *Config) bool { return t.stored.Durable(c.creation) }
 
-// WaitDurable blocks until a topic is on disk. Concurrent callers share one fsync. An error means that the topic is not
-// on disk.
+// WaitDurable blocks until a topic is on disk. An error means that the topic is not on disk.
+//
+// The wait is short, because concurrent callers share one fsync. For example, the first heartbeats of 20,000 consumer
+// groups, which each create a retry topic, take one second in total.
 func (t *Table) WaitDurable(c *Config) error {
 	if t.Durable(c) {
 		return nil
