@@ -17,12 +17,13 @@ import (
 // should look the queue up again and retry.
 var ErrQueueRemoved = errors.New("the queue was removed")
 
-// ErrDigits is returned by Append if a record's queue offset does not fit the space that was reserved for it. The
-// caller should call NextOffset and build the record again.
+// ErrDigits is returned by Append if the caller has reserved the wrong number of digits for a queue offset. The caller
+// should call NextOffset and build the record again.
 //
-// Some records hold their queue offset as decimal text in their properties. The caller builds these properties before
-// the offset is assigned, so it must predict the number of digits. For example, it reserves two digits for offset 99,
-// but another sender comes first and the offset is 100.
+// Two kinds of records hold queue offsets as decimal text in their properties: a batch that is stored as one record,
+// and a message for light message queues. The caller builds the properties before the offset is assigned, so it must
+// predict the number of digits. For example, it reserves two digits for offset 99, but another sender comes first and
+// the offset is 100.
 var ErrDigits = errors.New("the queue offset has another number of digits")
 
 // Digits returns the number of decimal digits of an offset.
@@ -59,17 +60,16 @@ func (l *Log) RemoveQueues(counters []*Counter) {
 	}
 }
 
-// Append adds drafts (records without offsets) to the log, next to each other in one file. It only copies them into
-// memory, and the next Commit writes them. So Append does not block on I/O, and the caller may reuse the drafts. After
-// a crash, the log may have all of the records, only the first few, or none.
+// Append adds drafts (records without offsets) to the log. It only copies them into memory, and the next Commit writes
+// them. So Append does not block on I/O, and the caller may reuse the drafts.
 //
-// The records get consecutive queue offsets from c, the counter of their queue. To put a record into a different queue,
-// set Draft.Counter to the counter of that queue.
+// The records are stored next to each other in one file. After a crash, the log may have all of them, only the first
+// few, or none. They get consecutive queue offsets from c, the counter of their queue. To put a record into a different
+// queue, set Draft.Counter.
 //
-// If the error is nil, the waiter w gets the result later. Otherwise w is never called, and the returned Status says
-// why the records were refused.
-//
-// If noWait is true, w is notified right after the write, without waiting for a sync or for followers.
+// If the error is nil, the waiter w gets the result later. With noWait, that happens right after the write, without
+// waiting for a sync or for followers. After an error, w is never called, and the returned Status says why the records
+// were refused.
 func (l *Log) Append(c *Counter, drafts []Draft, w Waiter, noWait bool) (Status, error) {
 	total := 0
 	for i := range drafts {
@@ -132,11 +132,7 @@ func (l *Log) Append(c *Counter, drafts []Draft, w Waiter, noWait bool) (Status,
 }
 
 // checkOffsetsLocked checks that a new record can get an offset in its own queue, and in each of its light message
-// queues (LMQs). It returns ErrQueueRemoved if one of these queues was removed.
-//
-// Two kinds of records hold offsets as text in their properties: a batch that is stored as one record, and a message
-// for LMQs. The caller leaves space for that text before the offset is known. checkOffsetsLocked returns ErrDigits if
-// the space has the wrong size, for example two digits for the offset 100.
+// queues (LMQs). The error is ErrQueueRemoved or ErrDigits.
 func checkOffsetsLocked(d *Draft, c *Counter) error {
 	if d.Counter != nil {
 		c = d.Counter
@@ -232,13 +228,13 @@ func (l *Log) allocateRecordLocked(total int) *chunk {
 
 // chunkLocked returns a chunk of memory that has at least the given number of free bytes.
 //
-// The log writes only the byte ranges that l.pending.spans lists. On return, the last of these ranges lies in the
-// returned chunk, and may be empty. After the caller has copied records into the chunk, it must extend that range to
-// cover them.
+// After the caller has copied records into the chunk, it must extend the last byte range in l.pending.spans to cover
+// them. The log writes only the ranges in that list.
 func (l *Log) chunkLocked(need int) *chunk {
 	if l.chunk == nil || len(l.chunk.mem)-l.chunk.used < need {
 		l.chunk = l.tail.grow(l.pos, need, l.delivered.Load())
 	}
+	// Make sure that the last range to be written lies in the returned chunk. A new range starts empty.
 	spans := l.pending.spans
 	if n := len(spans); n == 0 || spans[n-1].chunk != l.chunk {
 		l.pending.spans = append(spans, span{l.chunk, l.chunk.used, l.chunk.used})

@@ -104,6 +104,7 @@ func (l *Log) write(g *group) error {
 	if err := l.writeZeros(g); err != nil {
 		return err
 	}
+	// This takes one pwrite system call for each chunk that holds a part of the batch.
 	for _, s := range g.spans {
 		if err := l.files.WriteAt(s.chunk.mem[s.from:s.to], s.chunk.base.Load()+int64(s.from)); err != nil {
 			return fmt.Errorf("write the commit log at %d: %w", s.chunk.base.Load()+int64(s.from), err)
@@ -126,17 +127,16 @@ func (l *Log) write(g *group) error {
 	return nil
 }
 
-// writeFailed reports a write error to the senders of a batch of records, and makes the log refuse new records.
-//
-// If the error is temporary, such as a full disk, the log can resume later. So writeFailed also removes the batch and
-// all later records from memory, as if they had never been appended. That is safe, because none of these records was
-// acknowledged or visible to readers.
+// writeFailed reports a write error to the senders of a batch of records, and makes the log refuse new records. If the
+// error is temporary, such as a full disk, the log can resume later (see Log.Retry).
 func (l *Log) writeFailed(g *group, err error) {
 	if !temporary(err) {
 		l.fail(err)
 		l.notifyWaiters(g, ServiceNotAvailable, err)
 		return
 	}
+	// Remove the batch and all later records from memory, as if they had never been appended. That is safe, because
+	// none of these records was acknowledged or visible to readers.
 	suspended := fmt.Errorf("%w: %w", ErrSuspended, err)
 	l.mu.Lock()
 	late := l.takePendingLocked()
@@ -154,11 +154,9 @@ func (l *Log) writeFailed(g *group, err error) {
 	l.pos = g.begin
 	l.chunk = l.tail.rewind(g.begin)
 	l.mu.Unlock()
-	// Erase the bytes that the failed write may have left in the file.
-	//
-	// There is one exception. After a restart, a replicated store writes its newest records a second time, to the same
-	// offsets (the documentation of package store explains why). These records end at l.reappendEnd. If such a write
-	// fails, the file still holds the records from before the restart. Erasing them would lose messages.
+	// Erase the bytes that the failed write may have left in the file, but only if the batch ends after l.reappendEnd.
+	// Up to that offset, the file holds records from before a restart, and the failed write was only writing them a
+	// second time. Erasing them would lose messages. (See "Restart with replication" in package store.)
 	nothingWritten := errors.As(err, new(prepareError))
 	if !nothingWritten && g.end > l.reappendEnd {
 		l.leftoverEnd = g.end
@@ -171,10 +169,11 @@ func (l *Log) writeFailed(g *group, err error) {
 	}
 }
 
-// eraseLeftover erases the bytes that a failed write has left in the file after the end of the log, so that recovery
-// cannot take them for records. The next write may be too short to overwrite them all. For example, if the failed write
-// left 1,000 bytes and the next write has 300, then 700 old bytes would follow the new records. The caller holds
+// eraseLeftover erases the bytes that a failed write has left in the file after the end of the log. The caller holds
 // Log.writing.
+//
+// The next write may be too short to overwrite all of these bytes. For example, if the failed write left 1,000 bytes
+// and the next write has 300, then 700 old bytes would follow the new records. Recovery could take them for records.
 func (l *Log) eraseLeftover() error {
 	if l.leftoverEnd == 0 {
 		return nil
@@ -195,7 +194,7 @@ func (l *Log) logSuspended(err error) {
 }
 
 // prepareError means that a write to the log could not begin, because creating a log file or reserving disk space has
-// failed. No byte of the records was written.
+// failed, for example for lack of file descriptors, memory or permission. No byte of the records was written.
 type prepareError struct{ error }
 
 func (e prepareError) Unwrap() error { return e.error }

@@ -18,16 +18,8 @@
 //  5. Config.Dispatch makes the records readable.
 //  6. The log reports the result to each sender.
 //
-// In step 2, the settings decide which goroutine writes:
-//
-//   - With async flush, the caller of Commit writes the batch. If another goroutine is already writing, that goroutine
-//     writes it next.
-//   - With sync flush, a background goroutine writes and syncs the batch. The records that are appended during the sync
-//     form the next batch.
-//   - If messages must wait for followers, the background goroutine writes the batch, even with async flush.
-//
-// Steps 5 and 6 are slow for a large batch, because many senders must be notified. So with sync flush, a separate
-// goroutine may do these steps while the next batch is being synced.
+// Log.Commit describes which goroutine writes a batch. A sender gets its result through a callback, the Waiter that it
+// has passed to Append.
 //
 // A follower stores its master's records with AppendCopies, at the same offsets as the master.
 //
@@ -43,8 +35,7 @@
 //     It never decreases.
 //   - The tail is the newest part of the log, which stays in memory. It is both the write buffer for new records, and a
 //     cache for consumers that read the newest messages.
-//   - A chunk is one of the large memory buffers that hold the tail. Writing a batch takes one pwrite system call for
-//     each chunk that holds a part of the batch.
+//   - A chunk is one of the large memory buffers that hold the tail.
 //
 // # Locks
 //
@@ -65,43 +56,16 @@
 // an error. Trying again would not be safe: the kernel may discard the data of a failed sync, so a later sync can
 // succeed although that data is not on disk.
 //
-// The log can recover from some write failures without a restart:
-//
-//   - The disk is full, or the write fails for lack of memory.
-//   - The failure happens before any byte of the batch is written. For example, the next file cannot be created for
-//     lack of file descriptors, memory or permission.
-//
-// The log then discards the unwritten records, and their senders get an error. Package store calls Log.Retry every
-// second. When such a call succeeds, the log accepts new records again.
-//
-// # Waiters
-//
-// A Waiter is the callback through which a sender gets its result. The sender passes it to Append. The log reports the
-// results of a batch of records in two passes. First it calls Appended on each Waiter, which queues a response. Then it
-// calls Flush on each, which sends the queued responses. So if a batch has several messages from one connection, all
-// their responses are sent with one write.
+// Some write failures are temporary, such as a full disk (see ErrSuspended). The log then discards the unwritten
+// records, and their senders get an error. Package store calls Log.Retry every second. When such a call succeeds, the
+// log accepts new records again.
 //
 // # Decisions
 //
-// The code in reserve.go creates log files and reserves their disk space before they are needed. So a write that a
-// client waits for normally does not have to allocate space, and does not fail because the disk is full.
+// The comments of the methods in parentheses give the reasons.
 //
-// The first sync of a preallocated disk block takes twice as long as later ones, because the file system must also
-// record that the block is now in use. So with sync flush, Log.writeZeros fills the 256 KiB after the last record with
-// zeros. One sync then pays this cost for all of these blocks, and the syncs of the records that follow are fast.
-//
-// The log writes no zeros if a recent batch was large. Large batches fill the 256 KiB in a few syncs, so the zeros
-// would cost more time than they save.
-//
-// With replication and many senders, Log.writeLoop pauses between writes, to collect more records for each write. Fewer
-// writes save work, because each write is sent to every follower, which must store and confirm it.
-//
-// Package linger chooses the length of the pause. Even a short pause tends to collect many records: the senders of a
-// batch all get their responses at the same time, and most immediately send their next message.
-//
-// On a follower, Log.evictCopies tells the kernel to drop the log from the page cache, except for the newest part.
-// Usually nobody reads a follower's log, and masters on the same machine need the memory.
-//
-// When Log.Truncate shortens the log, it fills the rest of the last file with zeros. Otherwise a later recovery could
-// find the removed records there, and take them for part of the log.
+//   - Log files are created, and their disk space is reserved, before they are needed (Log.allocateLoop).
+//   - With sync flush, the log writes zeros after its last record, which makes later syncs faster (Log.writeZeros).
+//   - With followers and many senders, the log pauses between writes, to collect larger batches (Log.writeLoop).
+//   - A follower keeps only the newest part of its log in the page cache (Log.evictCopies).
 package commitlog

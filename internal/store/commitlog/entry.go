@@ -79,8 +79,11 @@ func (a *Appended) InLog() bool { return a.Status.Stored() || a.Unconfirmed() }
 // Undecided reports whether the disk hangs, and the message will be stored if its write succeeds. A Patient waiter never gets this result.
 func (a *Appended) Undecided() bool { return errors.Is(a.Err, errNotWritten) }
 
-// Patient is embedded in a Waiter that must know whether its message is in the log, because the message is appended again otherwise. Such a
-// waiter waits for the write beyond SyncTimeout.
+// Patient is embedded in a Waiter that must know whether its message is in the log.
+//
+// With sync flush, an ordinary Waiter gets an error if its record is not written within SyncTimeout. The write may
+// still succeed, so a sender that retries could store its message twice. A Waiter that embeds Patient never gets that
+// error. It waits until the write ends.
 type Patient struct{}
 
 func (Patient) awaitsWrite() {}
@@ -90,8 +93,12 @@ func isPatient(w Waiter) bool {
 	return patient
 }
 
-// Waiter is notified of the result of an append exactly once, on any goroutine. Its methods must not block. Appended is
-// called for all waiters of a group first, then Flush for each. So each connection is written to once per group.
+// Waiter is the callback through which a sender gets the result of an append. It is notified exactly once, on any
+// goroutine. Its methods must not block.
+//
+// The log reports the results of a batch of records in two passes. First it calls Appended on each Waiter, which queues
+// a response. Then it calls Flush on each, which sends the queued responses. So if a batch has several messages from
+// one connection, all their responses are sent with one write.
 type Waiter interface {
 	Appended(a *Appended)
 	Flush()

@@ -205,8 +205,10 @@ func (l *Log) SyncFiles(from, to int64) error {
 	return nil
 }
 
-// Truncate ends the log at end. The rest of the file is zeroed durably, so that no later scan finds an old record there. It
-// is called before Start.
+// Truncate ends the log at end. It is called before Start.
+//
+// It fills the rest of the last file with zeros, and syncs them. Otherwise a later recovery could find the removed
+// records there, and take them for part of the log.
 func (l *Log) Truncate(end int64) error {
 	removed, err := l.files.RemoveFrom(end)
 	if err == nil && (removed > 0 || l.files.Len() > 0) { // now, because a power cut could bring files back, with a gap before them

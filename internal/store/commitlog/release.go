@@ -68,10 +68,8 @@ type releaser struct {
 	closed    bool
 	confirmed int64 // is the offset up to which followers have confirmed the log (Log.Confirm); Log.Cut can lower it
 	// replicatedEnd is the function that was passed to Log.ConfirmWith, or nil. It returns the physical offset up to
-	// which enough followers have copied the records. That offset can decrease, for example when the broker loses its
-	// right to act as master.
-	//
-	// A batch of records becomes readable when either this function or a call of Log.Confirm has confirmed it.
+	// which enough followers have copied the records. A batch of records becomes readable when either this function or
+	// a call of Log.Confirm has confirmed it.
 	replicatedEnd func() int64
 	groups        []unconfirmedGroup // holds the batches of records that wait for followers, oldest first
 	// alarm is the timer that enforces the time limit Release.Timeout. It calls Log.onTimeout.
@@ -137,14 +135,14 @@ func (l *Log) ReleaseTo(offset int64) {
 	l.release()
 }
 
-// ConfirmWith is like Confirm, but the caller can withdraw the confirmation. Instead of an offset, the caller passes
-// the function replicatedEnd, which returns the offset up to which enough followers have copied the messages.
+// ConfirmWith is like Confirm, but the caller can withdraw the confirmation. Instead of an offset, the caller passes a
+// function that returns the offset up to which enough followers have copied the messages. The function must not call
+// methods of the Log.
 //
-// replicatedEnd is called just before messages become readable. To withdraw a confirmation, it returns a lower offset
-// than before. For example, it returns 0 once the broker has lost its right to act as master.
+// The log calls the function just before it makes messages readable. To withdraw a confirmation, return a lower offset
+// than before. For example, return 0 once the broker has lost its right to act as master.
 //
-// replicatedEnd is not polled, so call ConfirmWith again each time the offset has increased. replicatedEnd must not
-// call methods of the Log.
+// The log does not poll the function, so call ConfirmWith again each time the offset has increased.
 func (l *Log) ConfirmWith(replicatedEnd func() int64) {
 	r := &l.releaser
 	r.mu.Lock()
@@ -195,11 +193,11 @@ func (l *Log) finishBatch(g *group) {
 }
 
 // release finds the records that no longer have to wait for followers, makes them readable, and notifies their senders.
-//
-// Only one goroutine at a time makes records readable. If another goroutine is already at work, this call returns at
-// once. That goroutine checks the waiting records once more when it has finished, so no record is forgotten.
+// If another goroutine is already doing this, release leaves the work to that goroutine and returns at once.
 func (l *Log) release() {
 	r := &l.releaser
+	// Check for work again after each Unlock. Another goroutine may have found the lock taken, and left its records to
+	// this one.
 	for r.ready() && r.releasing.TryLock() {
 		l.releaseLocked()
 		r.releasing.Unlock()
@@ -216,15 +214,14 @@ func (l *Log) releaseLocked() {
 	}
 }
 
-// ready reports whether a call of releaser.next has work to do. There are two kinds of work:
-//
-//   - The oldest batch of records has finished waiting for followers, and must be made readable.
-//   - Waiting for followers was turned off, and the last waiting batch is gone. The log must now switch back to making
-//     new records readable at once.
+// ready reports whether a call of releaser.next has work to do. Usually that means that the oldest batch of records has
+// finished waiting for followers, and must be made readable.
 func (r *releaser) ready() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.groups) == 0 {
+		// No batch waits any more. If waiting for followers was turned off, releaser.next must still set r.direct, so
+		// that new records become readable at once again.
 		return r.policy == Release{} && !r.direct.Load()
 	}
 	_, ok := r.checkOldestLocked()
@@ -256,10 +253,11 @@ func (r *releaser) next() (*group, Status) {
 	return g, status
 }
 
-// checkOldestLocked reports whether the oldest waiting batch of records may become readable now.
-//   - If so, the returned Status is the result that the batch's senders get, such as OK or FlushSlaveTimeout.
-//   - If not, and Release.Timeout is set, the method makes sure that a timer calls Log.onTimeout when that time is
-//     over.
+// checkOldestLocked reports whether the oldest waiting batch of records may become readable now. If so, the returned
+// Status is the result for the batch's senders, such as OK or FlushSlaveTimeout.
+//
+// If the batch must wait longer and Release.Timeout is set, checkOldestLocked also makes sure that a timer will call
+// Log.onTimeout.
 func (r *releaser) checkOldestLocked() (Status, bool) {
 	first := r.groups[0]
 	stored := OK
@@ -308,12 +306,7 @@ func (r *releaser) setAlarmLocked() {
 }
 
 // onTimeout ends the wait of senders whose records the followers have not confirmed in time. The timer releaser.alarm
-// calls it. The effect depends on the Release policy:
-//   - Normally, senders get FlushSlaveTimeout once the time limit Release.Timeout has passed, and their records become
-//     readable.
-//   - With Release.Keep, these senders get the same status, but their records stay unreadable.
-//   - If the field Release.Failed holds an error, all waiting senders get ServiceNotAvailable with that error, however
-//     short their wait was.
+// calls it.
 func (l *Log) onTimeout() {
 	r := &l.releaser
 	r.mu.Lock()
@@ -322,10 +315,14 @@ func (l *Log) onTimeout() {
 	r.mu.Unlock()
 	switch {
 	case policy.Failed != nil:
+		// The followers will confirm nothing more. So all waiting senders get the error, however short their wait was.
 		l.notifyUnconfirmed(0, ServiceNotAvailable, policy.Failed)
 	case policy.Keep && policy.Timeout > 0:
+		// Only notify the senders whose time is over. Their records stay unreadable.
 		l.notifyUnconfirmed(policy.Timeout, FlushSlaveTimeout, ErrUnconfirmed)
 	}
+	// Without Release.Keep, this call handles the timeout: the records whose time is over become readable, and their
+	// senders get FlushSlaveTimeout.
 	l.release()
 }
 

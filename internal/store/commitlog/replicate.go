@@ -102,8 +102,9 @@ const (
 	maxEvict  = 8 << 20 // bytes at a time, so that the next group does not wait for long
 )
 
-// evictCopies removes the synced log from the page cache, except for its last CopyCacheBytes. Usually nobody reads the log of a follower, and it
-// would replace the logs of masters on the same machine there. Log.writing is held.
+// evictCopies tells the kernel to drop the synced part of a follower's log from the page cache, except for the newest
+// Config.CopyCacheBytes. Usually nobody reads a follower's log, and masters on the same machine need the memory. The
+// caller holds Log.writing.
 func (l *Log) evictCopies() {
 	from := max(l.evicted, l.first.Load()) / evictStep * evictStep
 	to := min(l.flushed.Load()-l.cfg.CopyCacheBytes, from+maxEvict) / evictStep * evictStep

@@ -38,14 +38,20 @@ const zeroBytes = 256 << 10
 
 var zeros [zeroBytes]byte
 
-// writeZeros writes zeros behind a small group that will be written and synced, so that the next small groups replace blocks that are in use.
-// Syncing a block that was only reserved takes twice as long, because the file system also has to write that it is in use now. For large
-// groups this would cost more than it saves, and so it would for small ones between them. It does nothing below the end of the last zeros, and
-// below what Keep was called with. Log.writing is held.
+// writeZeros fills up to 256 KiB after the batch g with zeros, to make later syncs faster. It does so only with sync
+// flush. The caller holds Log.writing.
+//
+// The first sync of a preallocated disk block takes twice as long as later ones, because the file system must also
+// record that the block is now in use. With the zeros, one sync pays this cost for many blocks, and the syncs of the
+// records that follow are fast.
 func (l *Log) writeZeros(g *group) error {
 	if g.end-g.begin > zeroBytes/4 {
+		// Write no zeros for a large batch, or soon after one. Large batches fill the 256 KiB in a few syncs, so the
+		// zeros would cost more time than they save.
 		l.zeroed = max(l.zeroed, g.end+zeroBytes)
 	}
+	// No zeros are needed until a batch ends beyond l.zeroed. The part before that offset already has zeros, was
+	// skipped because of a large batch, or holds records that Log.Keep protects.
 	if !l.cfg.Sync || g.end <= l.zeroed {
 		return nil
 	}
@@ -79,7 +85,8 @@ func (l *Log) create(off int64) error {
 	return fmt.Errorf("create log file %s: %w", l.files.Path(off), err)
 }
 
-// allocateLoop reserves blocks beyond the end of the log, at most one file in advance.
+// allocateLoop creates log files and reserves their disk space before they are needed, at most one file in advance. So
+// a write that a client waits for normally does not have to allocate space, and does not fail because the disk is full.
 func (l *Log) allocateLoop() {
 	for {
 		select {

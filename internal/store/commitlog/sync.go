@@ -31,6 +31,11 @@ func (l *Log) writeLoop() {
 			return
 		}
 		for {
+			// With followers and many senders, pause here to collect more records for the next write. Fewer writes save
+			// work, because every follower must receive, store and confirm each write.
+			//
+			// Even a short pause tends to collect many records: the senders of a batch all get their responses at the
+			// same time, and most immediately send their next message.
 			groups.Wait(l.pendingRequests, l.wakeWriter)
 			// Let other goroutines run, so that they can append their records before the next write. More records then
 			// share one sync. That is worthwhile, because a sync takes as much CPU time as handling a dozen messages.
@@ -49,9 +54,7 @@ func (l *Log) writeLoop() {
 			} else {
 				l.writePending()
 			}
-			// With followers, each write costs a round trip to them. So it is better to pause before the next write,
-			// and collect more records for it. Compute the length of that pause here. The pause itself happens at the
-			// top of this loop.
+			// With followers, let package linger choose the length of the next pause at the top of this loop.
 			if l.releaser.waits() {
 				groups.Done(began, took, max(waiting, l.waitingRequests()))
 			}
@@ -90,11 +93,9 @@ func (l *Log) syncGroup(g *group) error {
 	l.notifySome(g, OK, nil, func(e *Entry) bool { return e.noWait })
 	g.notifying.Unlock()
 	if g.requests > 0 && l.releaser.waits() {
-		// Yield, so that the goroutines that send these records to the followers run before the sync. The master and
-		// the followers then sync at the same time, instead of one after the other.
-		//
-		// Go's scheduler may have queued the sending goroutines behind this one. It does not move them to another
-		// thread at once when this goroutine blocks in the sync.
+		// Other goroutines will now send these records to the followers. Go's scheduler may have queued them behind
+		// this goroutine, and would not move them to another thread at once when this one blocks in the sync. So let
+		// them run first. The master and the followers then sync at the same time, instead of one after the other.
 		runtime.Gosched()
 	}
 	began := time.Since(l.epoch)
@@ -107,12 +108,11 @@ func (l *Log) syncGroup(g *group) error {
 	return nil
 }
 
-// delivery is a task for the goroutine deliverLoop. Exactly one of its fields is set:
-//   - g is a batch of records that has just been synced. deliverLoop makes the records readable, or adds them to the
-//     list of records that wait for followers.
-//   - reached is a channel that deliverLoop closes. This tells awaitDeliveries that all earlier tasks are done.
+// delivery is a task for the goroutine deliverLoop. Exactly one of its fields is set.
 type delivery struct {
-	g       *group
+	// g is a batch of records that has just been synced. deliverLoop passes it to Log.finishBatch.
+	g *group
+	// reached is a channel that deliverLoop closes. This tells awaitDeliveries that all earlier tasks are done.
 	reached chan struct{}
 }
 
@@ -121,18 +121,15 @@ type delivery struct {
 // records are waiting for the next sync.
 const largeGroup = 256
 
-// finishSyncedBatch runs Log.finishBatch for a batch of records that has just been synced. That call makes the records
-// readable and notifies their senders, or lets the batch wait for followers. It runs in one of two goroutines:
-//
-//   - Usually it runs in the calling goroutine, and delays the next sync. This short delay is useful: more records
-//     arrive meanwhile, and share that sync.
-//   - It runs in deliverLoop if the batch is large and other records wait for a sync. The next sync can then run while
-//     the many senders are notified.
+// finishSyncedBatch takes over a batch of records that has just been synced. It makes the records readable and notifies
+// their senders, or lets the batch wait for followers. It may leave this work to the goroutine deliverLoop, and return
+// before the work is done.
 //
 // The caller holds Log.writing, which keeps the batches in log order.
 func (l *Log) finishSyncedBatch(g *group) {
-	// Pass the batch to the goroutine deliverLoop in two cases, and otherwise finish it here:
-	//   - The batch is large, and other records are waiting for the next sync.
+	// Usually the batch is finished here. That delays the next sync a little, which is useful: more records arrive
+	// meanwhile, and share that sync. The batch goes to deliverLoop in two cases:
+	//   - It is large, and other records wait for a sync. That sync can then run while the many senders are notified.
 	//   - deliverLoop has not finished an earlier batch yet. Batches must become readable in log order.
 	if l.undelivered.Load() == 0 && (l.waiting.Load() == 0 || len(g.entries) < largeGroup) {
 		l.finishBatch(g)
@@ -207,17 +204,10 @@ var errNotWritten = errors.New("the disk is too slow: the message was not writte
 	"be stored")
 
 // expire notifies the senders whose records were not synced within SyncTimeout. A timer calls it when a write or a sync
-// takes that long. While the disk still hangs, expire starts a new timer, to notify the senders that time out later.
+// takes that long.
 //
-// What a sender gets after the timeout depends on the state of its record:
-//
-//   - If the record is written but not synced, the sender gets FlushDiskTimeout. The record is in the log, and
-//     consumers will receive it.
-//   - If the record is not written yet, the sender gets errNotWritten, because the write may still fail.
-//
-// The write may also succeed after errNotWritten, so a sender that retries could store its message twice. A sender that
-// must avoid this embeds [Patient] in its Waiter. Such a sender waits until the write ends, and never gets
-// errNotWritten.
+// A sender gets FlushDiskTimeout if its record is already written, and otherwise errNotWritten. A sender that embeds
+// [Patient] in its Waiter never gets errNotWritten, and continues to wait instead.
 func (l *Log) expire() {
 	select {
 	case <-l.done:
@@ -230,8 +220,10 @@ func (l *Log) expire() {
 	if g := l.inFlight.Load(); g != nil && g.notifying.TryLock() {
 		if !g.notified && l.inFlight.Load() == g {
 			if g.end <= l.written.Load() {
+				// The records are written, but not synced. They are in the log, and consumers will receive them.
 				l.notifySome(g, FlushDiskTimeout, nil, overdue)
 			} else {
+				// The write has not ended. It may still fail or succeed.
 				l.notifySome(g, UnknownError, errNotWritten, givesUp)
 			}
 		}
@@ -256,17 +248,17 @@ func (l *Log) expire() {
 		w.Flush()
 	}
 	if l.inFlight.Load() != nil {
+		// The disk still hangs. Run again soon, to notify the senders that time out later.
 		time.AfterFunc(l.cfg.SyncTimeout/10, l.expire)
 	}
 }
 
 // With async flush, the log normally syncs at most once per FlushInterval. Under heavy load it syncs more often,
 // because several short syncs delay senders less than one long sync.
-//
-// Five times per interval (flushSteps), the log checks how much data is not synced yet. If that is at least 1 MiB
-// (flushEarly), it syncs at once.
 const (
+	// flushEarly is the number of unsynced bytes at which the log syncs before the interval is over.
 	flushEarly = 1 << 20
+	// flushSteps is how many times per interval the log checks the number of unsynced bytes.
 	flushSteps = 5
 )
 
