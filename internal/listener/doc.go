@@ -27,33 +27,15 @@
 // A tunnel is a session that leads to one particular server (tunnel.go). The goddard commands use tunnels, because they
 // also send requests to replicas and controllers.
 //
-// # Access control
+// Start reading at session.serve, which decides where each request goes.
+//
+// # Rules
 //
 //   - The client's rights are checked by the server that executes a request. The listener relays the request with all
-//     of its fields, so the client's signature stays valid.
-//   - Before the listener relays the first request on a connection, it tells the broker who the client is, with the
-//     request DECLARE_ORIGIN. From then on, the connection has only the rights of that client. Without this step, the
-//     requests would seem to come from the server that runs the listener.
-//
-// # Requests without a broker name
-//
-// If the cluster has several broker groups, a broker request at the main port needs a broker name in its header.
-// Without one, the request code decides what happens:
-//
-//   - Heartbeats, changes of topics and similar requests go to all broker groups (all_groups.go).
-//   - For a few other requests, the listener finds the broker name elsewhere, for example in the body.
-//   - The rest are refused.
-//
-// # Broker addresses in responses
-//
-// A message contains the address of the broker that stored it, and so does its offsetMsgId. RocketMQ's tools connect to
-// that address, and would bypass the listener. So the listener normally puts its own address there when it relays a
-// response (store_host.go). It uses the broker's group port if there is one, and otherwise the main port. The message
-// on disk is not changed.
-//
-// # Other rules
-//
-//   - A request that may have reached a broker is never sent again, because the broker might execute it twice.
-//     Heartbeats are the exception, since repeating them is harmless (presence.go).
+//     of its fields, so the client's signature stays valid. A connection to another server has only the rights of its
+//     client (see peer.dial).
+//   - In the messages that it relays, the listener normally replaces the broker's address with its own (store_host.go).
+//   - A request that may have reached a broker is never sent again, because the broker might execute it twice. The
+//     exceptions are heartbeats and UNREGISTER_CLIENT, since repeating them is harmless (presence.go).
 //   - The listener holds no lock while it calls a method of a peer or of a network connection.
 package listener

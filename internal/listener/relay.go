@@ -47,6 +47,9 @@ func (p *peer) dial() error {
 	if p.relay, err = s.relays.Relay(nc, client, p, p.invalidate); err != nil {
 		return errStopping
 	}
+	// Before the first request is relayed, tell the other server who the client is (DECLARE_ORIGIN). From then on, the
+	// connection has only the rights of that client. Without this step, the requests would seem to come from the server
+	// that runs the listener.
 	o := client.Origin()
 	declare := &remoting.Command{Code: protocol.DeclareOrigin, Header: header.Of(&protocol.OriginHeader{
 		Addr: o.Addr.String(), Local: o.Local, HasKey: o.HasKey, CertUser: o.CertUser,

@@ -44,7 +44,13 @@ func (s *session) serve(x *remoting.Exchange) {
 	}
 }
 
-// askBrokers passes a request to the group that it names, or else to the groups of the port.
+// askBrokers passes a request to the broker group that its header names, or else to the groups of the port.
+//
+// The main port can lead to several broker groups. If a request at that port has no broker name in its header, the
+// request code decides what happens:
+//   - Heartbeats, changes of topics and similar requests go to all broker groups (all_groups.go).
+//   - For a few other requests, the listener finds the broker name elsewhere, for example in the body.
+//   - The rest are refused.
 func (s *session) askBrokers(x *remoting.Exchange) error {
 	req, now := &x.Request, s.server.directory.now.Load()
 	if name := brokerInHeader(req); len(name) > 0 && req.Code != protocol.HeartBeat && req.Code != protocol.UnregisterClient {

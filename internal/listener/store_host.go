@@ -3,8 +3,12 @@
 
 package listener
 
-// This file replaces the store host, which is the address of the broker in a message and in its offset id. RocketMQ's
-// tools compare the store host with the addresses in routes, and connect to it to view or resend the message.
+// This file replaces the store host, which is the address of the broker in a message and in its offset id
+// (offsetMsgId). RocketMQ's tools compare the store host with the addresses in routes, and connect to it to view or
+// resend the message. With the broker's own address, they would bypass the listener.
+//
+// So when the listener relays a response, it normally puts its own address there. It uses the broker's group port if
+// there is one, and otherwise the main port. The message on disk is not changed.
 
 import (
 	"bytes"

@@ -10,7 +10,17 @@ import (
 
 var virtualTime bool
 
-// UseVirtualTime lets virtual time pass while a goroutine waits for a lock. It is for tests, and must be called from an init function.
+// UseVirtualTime lets virtual time pass while a goroutine waits for a lock. It is for tests, and must be called from an
+// init function.
+//
+// After the call, a goroutine that needs a lock waits on a sync.Cond, because that kind of wait does not stop the
+// virtual clock. Waiting goroutines get the lock in the order of their calls.
+//
+// Tests must not share a lock of this package, for example through a package-level variable. Package testing/synctest
+// lets one test wake another through a sync.Mutex, but not through a sync.Cond. So a shared lock could crash the tests:
+//  1. Test A holds the lock. A goroutine of test B waits for it, on the lock's sync.Cond.
+//  2. Test A unlocks, which wakes that goroutine.
+//  3. Package testing/synctest stops the program.
 func UseVirtualTime() { virtualTime = true }
 
 // waiters are the goroutines that wait for one lock in virtual time.

@@ -4,12 +4,16 @@
 // Package mirror continuously copies the messages and state of a broker group from another cluster to this one, so that
 // this cluster can take over if the other fails. See docs/operate/mirror.md.
 //
+// Start reading at [Follower], which does the copying for one broker. RocketMQ has no counterpart.
+//
 // # Terms
 //
 //   - The source is the cluster that is copied, or the master of one of its broker groups. A source never waits for a
 //     mirror.
 //   - The promotion is the moment when a broker group of the mirror takes over: it stops copying its source, and gets
 //     a master of its own. The mirror's controllers make this decision.
+//
+// # Rules
 //
 // A mirror uses the same broker group names as its source, and stores each record at the same offset, because clients
 // identify a message by broker group and offset.
@@ -32,6 +36,4 @@
 //
 //  5. Objects in tiered storage are copied to an object store that belongs to the mirror. Two clusters that shared an
 //     object store would delete each other's objects.
-//
-// RocketMQ has no counterpart.
 package mirror

@@ -60,6 +60,9 @@ func (j *Job) Copy(r *message.Record) (store.Message, error) {
 		ReconsumeTimes: r.ReconsumeTimes, PreparedOffset: r.PreparedOffset, Body: r.Body, Copy: true,
 	}
 	if m.Topic == protocol.TopicSchedule {
+		// Copy a delayed message as a timed message, so that its delivery time stays exactly the same. A copy with a
+		// delay level would go to the end of that level's queue, which is delivered in order. It would wait there
+		// behind messages that are due later, and would be delivered late.
 		m.Topic, o.Level = protocol.TopicWheelTimer, int64(r.QueueID)+1
 	}
 	m.Properties = append(o.encode(), message.NormalizeProperties(nil, r.Properties, message.PropCRC32)...)

@@ -189,6 +189,9 @@ func convert(e *pop.Event, r *message.Record, region string) trace.Event {
 	out := trace.Event{
 		Kind: trace.SubBefore, Time: e.Time, Region: region, Group: e.Group, Retries: r.ReconsumeTimes + e.Redeliveries,
 		MessageID: cmp.Or(text(message.PropUniqueKey), message.OffsetID(r.StoreHost, r.PhysicalOffset)), Keys: text(message.PropKeys),
+		// The request id links the start of a delivery with its end. It is computed from values that a failover does
+		// not change. So a new master computes the same id, and can record the end of a delivery that the old master
+		// began.
 		RequestID: fmt.Sprintf("%s-%X-%d", e.Group, r.PhysicalOffset, e.Redeliveries),
 	}
 	if e.Kind != pop.Delivered {

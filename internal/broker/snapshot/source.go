@@ -85,11 +85,15 @@ func (s *Source) Begin(ctx context.Context) (*protocol.BackupSnapshot, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Take the end of the log only after the state files were read. Otherwise these files could refer to messages that
+	// lie beyond the end of the snapshot.
 	snapshot.LogEnd = s.d.Store.LogEnd()
 	contents.Topics = s.topics()
 	if begin, _ := s.d.Store.LogRange(); begin != snapshot.LogBegin {
 		return nil, unavailable("an old log file was removed at this moment")
 	}
+	// Wait until enough replicas have all messages of the snapshot. Otherwise the backup could contain messages that
+	// the cluster later drops in a failover.
 	if err := s.waitCommitted(ctx, snapshot.LogEnd); err != nil {
 		return nil, err
 	}

@@ -38,17 +38,22 @@ func (e *DamagedError) Unwrap() error { return e.Err }
 
 var errBlank = errors.New("the file is empty or contains only zero bytes")
 
-// Load reads the state file at path and passes its content to decode. If the file is missing, empty, zeroed, or refused by
-// decode, it does the same with the backup, the previous generation. decode must discard the results of a refused attempt.
+// Load reads the state file at path and passes its content to decode. If the file is missing, empty, zeroed, or refused
+// by decode, it does the same with the backup, the previous generation. decode must discard the results of a refused
+// attempt.
 //
-// from is the path that was read. If it is not path, the caller should log a warning. The error is fs.ErrNotExist if there
-// is neither a file nor a backup, and a *DamagedError if neither can be used.
+// decode should refuse JSON that lacks the field for the entries, such as "offsetTable" in the file of consumer
+// offsets. Every server writes that field, even if the table is empty. So {} is a damaged file, and not an empty table.
 //
-// If the backup is used, a damaged file is renamed to <file>.damaged. Otherwise the next Write would turn it into the
-// backup and overwrite the good one.
+// from is the path that was read. If it is not path, the caller should log a warning. The error is fs.ErrNotExist if
+// there is neither a file nor a backup, and a *DamagedError if neither can be used.
+//
+// If the backup is used, a damaged file is renamed to <file>.damaged.
 func Load(fsys vfs.FS, path string, decode func([]byte) error) (from string, err error) {
 	from, damaged, err := loadNewest(fsys, path, decode)
 	if err == nil && damaged {
+		// Move the damaged file aside. Otherwise the next Write would turn it into the backup, and overwrite the good
+		// backup.
 		if err := fsys.Rename(path, path+damagedSuffix); err != nil {
 			return "", fmt.Errorf("move damaged file %s aside: %w", path, err)
 		}

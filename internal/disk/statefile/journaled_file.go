@@ -20,8 +20,11 @@ const (
 	largeJournalSize = 16 << 20 // bytes; above that the pause ends
 )
 
-// JournaledFile stores a table in a state file with a journal. Each change goes to the journal. A goroutine writes the
-// complete file: a small file soon after, and a large file when Journal.SnapshotDue says so.
+// JournaledFile stores a table in a state file with a journal. Each change goes to the journal, together with a version
+// number of the content (the data version).
+//
+// A goroutine rewrites the complete file. It does so about 200 ms after a change if the file is smaller than
+// SmallBytes. It rewrites a larger file when Journal.SnapshotDue reports true.
 type JournaledFile struct {
 	journal *Journal
 	encode  Encoder

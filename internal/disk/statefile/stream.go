@@ -14,7 +14,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
-// streamBytes is the size of the buffer through which a file is written.
+// streamBytes is the size of the buffer through which a file is written. With this buffer, Table and JournaledFile need
+// not hold the whole encoded content of a file in memory.
 const streamBytes = 64 << 10
 
 // Encoder writes the content of a state file. It need not check the errors of w. A write to w can wait for the disk.

@@ -146,7 +146,14 @@ func (t *Table) Pending() []Deletion {
 	return slices.Clone(t.pending)
 }
 
-// Tombstone returns the physical offset at which a queue or parent was deleted last, or 0.
+// Tombstone returns the physical offset at which the log ended when the named light message queue (LMQ) was last
+// deleted, or 0 if there is no tombstone. When the queues are rebuilt from the log, the messages of this LMQ before
+// that offset are skipped. A tombstone is kept until retention has removed that part of the log.
+//
+// Lite topics are stored as LMQs, so they get tombstones too. So does their parent topic when it is deleted.
+//
+// An ordinary topic needs no tombstone, because its settings hold the offset at which it was created, and the rebuild
+// skips older messages. An LMQ has no settings that could hold such an offset.
 func (t *Table) Tombstone(name string) int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()

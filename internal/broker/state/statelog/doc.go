@@ -9,19 +9,18 @@
 // records in the order of the log, once the records are committed (stored on enough replicas).
 //
 // The Recorder appends the records at the master, and the Applier applies them at a slave. A client that has requested
-// a change gets its response once the record is committed.
-//
-// A state record describes one change. It consists of the record's kind, a newline, and the complete new state of the
-// changed item, usually in JSON. For example, the record for a changed topic contains all settings of the topic.
+// a change gets its response once the record is committed. Encode describes the format of a record.
 //
 // # Decisions
 //
-//   - A master writes no state records until the first slave asks for a copy of its tables. So a broker without slaves
-//     writes none. Earlier changes need no records, because a slave copies all tables when it connects
-//     (broker/state/copy.go).
+//   - A master writes no state records until they are needed, usually when the first slave asks for a copy of its
+//     tables. Earlier changes need no records, because a slave copies all tables when it connects
+//     (broker/state/copy.go). Some features need records even without slaves (see State.StartRecording in package
+//     state).
 //
-//   - A state record contains the complete new state of an item, so applying it twice does no harm. A slave therefore
-//     needs no version numbers to track what it has applied. It only keeps a log position from which to continue.
+//   - A state record contains the complete new state of the changed item, for example all settings of a topic. So
+//     applying a record twice does no harm, and a slave needs no version numbers to track what it has applied. It only
+//     keeps a log position from which to continue.
 //
 //   - A slave removes the queues of a deleted topic only after the deletion is stored on enough replicas (see
 //     State.removeQueues in package state). Until then, a failover can undo the deletion, and the topic would need its
@@ -39,16 +38,13 @@ const (
 	Lock    = "lock"    // the queue locks of a client
 	Delay   = "delay"   // the delivery progress of delayed messages
 	Timer   = "timer"   // the delivery progress of timed messages
-	// Mark is a kind of record that a slave skips if it does not understand the content. It has two uses.
+	// Mark is the kind of record that wraps another state record, or is empty. A slave applies the inner record if it
+	// knows that record's kind, and otherwise skips it. (Outside a Mark record, an unknown kind is an error.)
 	//
-	// First, a new release can add a table without breaking older slaves. Such slaves would fail on the table's new
-	// kind of record, so the master wraps each of these records in a Mark record:
-	//   - A slave that knows the new kind applies the inner record.
-	//   - An older slave skips the record, and misses the change. So use Mark in this way only if a broker can work
-	//     without the added table.
+	// So a new release can add a table without breaking older slaves, by wrapping the table's records. The older slaves
+	// miss these changes, so do this only if a broker can work without the table.
 	//
-	// Second, the master appends an empty Mark record to wait for replication (Recorder.Barrier). Once that record is
-	// committed, so is everything before it in the log, including messages.
+	// An empty Mark record changes nothing. Recorder.Barrier appends one to wait for replication.
 	Mark = "mark"
 	// Reload is the kind of record that makes slaves fetch a new copy of the master's tables. The master uses it after
 	// it has failed to write a state record, because the slaves have then missed a change.
@@ -56,7 +52,7 @@ const (
 )
 
 // Encode returns the content of a state record, the log record that describes one change to a broker's tables. The
-// content is the kind of the record, such as Topic, followed by a newline and the change.
+// content is the kind of the record, such as Topic, followed by a newline and the change, which is usually JSON.
 func Encode(kind string, change []byte) []byte {
 	b := make([]byte, 0, len(kind)+1+len(change))
 	b = append(b, kind...)

@@ -117,6 +117,7 @@ func (r *Recorder) Committed(use func(error)) {
 
 // Barrier is like Committed, but waits for everything that is in the log now, including messages.
 func (r *Recorder) Barrier(use func(error)) {
+	// Append an empty record and wait for it. Once that record is committed, so is everything before it in the log.
 	r.Append(Mark, nil)
 	r.Committed(use)
 }
