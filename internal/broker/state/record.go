@@ -38,7 +38,8 @@ func (s *State) OptionalRecorder(kind string) func(change []byte) {
 	return func(change []byte) { s.Record(statelog.Mark, statelog.Encode(kind, change)) }
 }
 
-// Recording reports whether changes are written to the log. A master does so from the moment when a slave asks for the tables.
+// Recording reports whether changes are written to the log. A master starts to write them when a slave asks for the
+// tables, or when StartRecording is called.
 func (s *State) Recording() bool { return s.recorder.On() }
 
 // StartRecording makes a master write its changes to the log also without slaves, until it stops. The next start applies them. A table
