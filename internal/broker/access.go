@@ -39,9 +39,10 @@ func requestRights() map[int32]router.Rights {
 	set(router.Rights{Stored: true, Note: "other topics are not searched"}, protocol.QueryAllTopics)
 
 	// Requests of consumers.
-	set(router.Rights{Find: needAsMember, Lasts: true}, protocol.PullMessage, protocol.LitePullMessage)
-	set(router.Rights{Find: needPop, Lasts: true}, protocol.PopMessage)
-	set(router.Rights{Topic: topic, Group: consumerGroup, Lasts: true}, protocol.Notification, protocol.PopLiteMessage)
+	set(router.Rights{Find: needAsMember, Lasts: router.LongPoll}, protocol.PullMessage, protocol.LitePullMessage)
+	set(router.Rights{Find: needPop, Lasts: router.LongPoll}, protocol.PopMessage)
+	set(router.Rights{Topic: topic, Group: consumerGroup, Lasts: router.LongPoll},
+		protocol.Notification, protocol.PopLiteMessage)
 	set(router.Rights{Topic: topic, Group: consumerGroup},
 		protocol.PeekMessage, protocol.PollingInfo, protocol.GetConsumeMode)
 	set(router.Rights{Topic: topic, Group: group},
@@ -59,10 +60,14 @@ func requestRights() map[int32]router.Rights {
 	set(router.Rights{Find: needAck}, protocol.AckMessage, protocol.ChangeMessageInvisibleTime)
 	set(router.Rights{Find: inBody(needBatchAck)}, protocol.BatchAckMessage)
 	set(router.Rights{Group: group, Stored: true}, protocol.ConsumerSendMsgBack)
-	set(router.Rights{Find: inBody(needHeartbeat), Lasts: true, Note: "a producer needs no right"}, protocol.HeartBeat)
+	set(router.Rights{
+		Find:  inBody(needHeartbeat),
+		Lasts: router.Session,
+		Note:  "a producer needs no right",
+	}, protocol.HeartBeat)
 	set(router.Rights{Find: needLeave, Note: "a producer needs no right"}, protocol.UnregisterClient)
 	set(router.Rights{Find: inBody(needLocks)}, protocol.LockBatchMQ, protocol.UnlockBatchMQ)
-	set(router.Rights{Find: inBody(needLiteSubscriptions), Lasts: true}, protocol.LiteSubscriptionCtl)
+	set(router.Rights{Find: inBody(needLiteSubscriptions), Lasts: router.Session}, protocol.LiteSubscriptionCtl)
 	set(router.Rights{
 		Find: inBody(func(n needs, b *protocol.QueryAssignmentBody) { n.topicAndGroup(b.Topic, b.ConsumerGroup) }),
 	}, protocol.QueryAssignment)

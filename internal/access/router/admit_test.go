@@ -76,6 +76,7 @@ const (
 	codeManage
 	codeLasting
 	codeLastingAtMaster
+	codePoll
 )
 
 // allow returns an entry that allows actions on one resource.
@@ -122,8 +123,9 @@ func startGuarded(t *testing.T, g Gate) *guardedServer {
 		{Code: codeList, Access: List.On(Topic)},
 		{Code: codeInternal, Access: Internal.On(Cluster)},
 		{Code: codeManage, Access: Manage.On(Cluster)},
-		{Code: codeLasting, Access: Pub.On(Topic), Rights: Rights{Topic: topic, Lasts: true}},
-		{Code: codeLastingAtMaster, Access: Pub.On(Topic).AtMaster(), Rights: Rights{Topic: topic, Lasts: true}},
+		{Code: codeLasting, Access: Pub.On(Topic), Rights: Rights{Topic: topic, Lasts: Session}},
+		{Code: codeLastingAtMaster, Access: Pub.On(Topic).AtMaster(), Rights: Rights{Topic: topic, Lasts: Session}},
+		{Code: codePoll, Access: Pub.On(Topic).AtMaster(), Rights: Rights{Topic: topic, Lasts: LongPoll}},
 		{Code: protocol.ControllerElectMaster, Access: Internal.On(Cluster)},
 		{Code: protocol.RelayConsumers, Access: Open.On(Cluster)},
 	}
@@ -372,7 +374,9 @@ func TestLostRightClosesOnlyTheConnectionOfTheClient(t *testing.T) {
 		{"a request that lasts at the master", "", by(codeLastingAtMaster), true},
 		{"a request that does not last", "", by(codeSend), false},
 		{"a client that imitates a replica", "", marked(by(codeLasting)), true},
-		{"a forwarded request", "", marked(by(codeLastingAtMaster)), false},
+		{"a client that imitates a replica at the master", "", marked(by(codeLastingAtMaster)), true},
+		{"a long poll", "", by(codePoll), true},
+		{"a forwarded long poll", "", marked(by(codePoll)), false},
 		{"a server that names the caller", withKey, named, false},
 	} {
 		g := gateWithUsers(auth.Config{})

@@ -177,13 +177,13 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 			return err
 		}
 	}
-	// A request that a replica has forwarded stays in effect even if its user later loses a permission (see
-	// Rights.Lasts). A client could get the same treatment by setting the remark ForwardedMark itself.
+	// When a user loses a permission, access control closes the connections on which that user's requests are still in
+	// effect. Spare the connection from a replica, because it carries the requests of many clients.
 	//
-	// A pull gains little from that, because with this remark it waits for at most one second. A heartbeat has no such
-	// limit. So ignore the remark on requests that replicas never forward (AnyServer), such as heartbeats.
-	fromReplica := identityInHeader || (forwarded && r.Access.ServedBy != AnyServer)
-	if r.Rights.Lasts && !fromReplica {
+	// Any client can claim to be a replica, by setting the remark ForwardedMark. So believe the remark only for a long
+	// poll: with the remark, the poll ends after one second anyway.
+	fromReplica := identityInHeader || (forwarded && r.Rights.Lasts == LongPoll)
+	if r.Rights.Lasts != Brief && !fromReplica {
 		k.Lasts(x.Conn)
 	}
 	if r.unchecked {

@@ -25,15 +25,26 @@ type Rights struct {
 	Or auth.Actions
 	// Stored is true if the handler itself checks the right to the topic of the stored message. See Message.
 	Stored bool
-	// Lasts is true if the request stays in effect after the permission check, as a long-polling pull does. If the user
-	// later loses a permission that the request needs, access control closes the connection (see auth.Check.Lasts).
-	//
-	// Lasts is ignored for a request that a replica has forwarded. A forwarded pull, for example, ends soon anyway,
-	// because it waits for at most one second.
-	Lasts bool
+	// Lasts is set if the request stays in effect after the permission check. If the user later loses a permission that
+	// the request needs, access control closes the connection (see auth.Check.Lasts).
+	Lasts Lifetime
 	// Note is text that is appended to the description of the required rights in the generated documentation.
 	Note string
 }
+
+// Lifetime is how long a request stays in effect after its permission check.
+type Lifetime int
+
+// Values of Lifetime.
+const (
+	// Brief is the lifetime of a request that is over when its handler has run, such as a send.
+	Brief Lifetime = iota
+	// LongPoll is the lifetime of a request that waits for messages, such as a pull. Its handler must limit the wait to
+	// one second if the request has the remark ForwardedMark.
+	LongPoll
+	// Session is the lifetime of a request that stays in effect after its response, such as a heartbeat.
+	Session
+)
 
 // require adds the rights that a request needs to the check k. req may be nil if r is the zero value.
 func (r Rights) require(k *auth.Check, a Access, req *remoting.Command) {
