@@ -130,15 +130,15 @@ func (t *table) plan(q *queue, d *demand, limit int, now int64) (again []lease, 
 		return nil, true
 	case q.locked(d, now):
 		for l := range q.leases.from(0) {
-			// If the oldest unacknowledged message has no retries left, it blocks the queue until a background task
-			// moves it to the dead-letter topic. Make that task check this queue now.
+			// A message without retries left blocks the queue until a background task moves it to the dead-letter
+			// topic. Make that task check this queue now.
 			//
 			// This matters after an operator has lowered the group's retry limit. The task may have checked the message
 			// under the old limit, and would not look at it again.
 			if l.visibleAt <= now && l.exhausted(d.retries) {
 				t.checkBy(q, now)
+				break
 			}
-			break
 		}
 		return nil, false
 	}

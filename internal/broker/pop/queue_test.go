@@ -49,6 +49,31 @@ func TestWhatAnOrderedPopGetsAgain(t *testing.T) {
 	}
 }
 
+// The oldest message is not exhausted, because its last delivery does not count. The messages behind it are.
+func TestLoweredRetryLimitDoesNotBlockAnOrderedQueue(t *testing.T) {
+	t.Parallel()
+	table, q := leasedQueue(true)
+	table.do(q, change{op: opLease, lease: lease{offset: 0, popTime: 10, visibleAt: 100, uncounted: true}})
+	retries := int32(16)
+	limit := func(string) int32 { return retries }
+	if dead, _ := table.ended(100, 10, limit); len(dead) != 0 {
+		t.Fatalf("%d dead letters before the limit is lowered", len(dead))
+	}
+
+	retries = 0
+	pop := &demand{ordered: true, attempt: "second", retries: retries}
+	if again, _ := table.plan(q, pop, 10, 200); len(again) != 0 {
+		t.Fatalf("offsets %v again, although two messages must become dead letters first", offsetsOf(again))
+	}
+	dead, _ := table.ended(200, 10, limit)
+	for _, e := range dead {
+		table.finish(q, e.lease)
+	}
+	if again, _ := table.plan(q, pop, 10, 200); len(dead) != 2 || !slices.Equal(offsetsOf(again), []int64{0}) {
+		t.Errorf("%d dead letters, want 2; offsets %v again, want [0]", len(dead), offsetsOf(again))
+	}
+}
+
 func TestWhichDeliveriesCountAsRetries(t *testing.T) {
 	t.Parallel()
 	for situation, row := range map[string]struct {
