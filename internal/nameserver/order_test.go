@@ -53,6 +53,10 @@ func TestOrderedTopicsKeepTheirQueues(t *testing.T) {
 		{"they have removed it", []func(){func() { table.forgetLostGroups(nil) }}, ""},
 		{"a group returns without the topics", []func(){master("a"), fail("a", 0), register("a", 0, protocol.PermReadWrite, true)}, ""},
 		{"a drained group stops", []func(){register("a", 0, protocol.PermRead, true, "ordered", "fifo"), fail("a", 0)}, ""},
+		{"an abandoned deletion arrives while a group is lost", []func(){master("a"), fail("a", 0), func() {
+			table.deleteTopic("ordered", "", true)
+			table.deleteTopic("fifo", "", true)
+		}}, both},
 		{"the topics are deleted and created while a group is lost", []func(){master("a"), fail("a", 0), func() {
 			table.deleteTopic("ordered", "", false)
 			table.deleteTopic("fifo", "", false)

@@ -286,8 +286,12 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()
-	for _, topics := range t.lost {
-		delete(topics, name)
+	// An abandoned request may be old, so keep the queues that are remembered for broker groups that are down. If the
+	// topic really is deleted, such a group removes those queues when it registers again.
+	if !abandoned {
+		for _, topics := range t.lost {
+			delete(topics, name)
+		}
 	}
 	p := t.topics[name]
 	if p == nil {
