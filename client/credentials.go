@@ -4,7 +4,7 @@
 package client
 
 import (
-	"errors"
+	"fmt"
 
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
@@ -25,7 +25,7 @@ func SignWith(c Credentials) Option {
 
 func (c *Credentials) validate() error {
 	if (c.AccessKey == "") != (c.SecretKey == "") {
-		return errors.New("SignWith: the credentials need both an access key and a secret key")
+		return fmt.Errorf("SignWith: %w", signing.ErrIncomplete)
 	}
 	return nil
 }

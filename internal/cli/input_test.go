@@ -48,7 +48,7 @@ func TestProduceReadsTextOfEditors(t *testing.T) {
 		t.Errorf("lines that end with CR: %+v", got)
 	}
 	must(t, c, "", "topic", "create", "long")
-	if got := run(t, c, "a\n"+strings.Repeat("x", messagecmd.MaxLine)+"\nb", "produce", "long"); got.code != exitFailed || !strings.Contains(got.err, "line 2: the line has more than") {
+	if got := run(t, c, "a\n"+strings.Repeat("x", messagecmd.MaxLine)+"\nb", "produce", "long"); got.code != exitFailed || !strings.Contains(got.err, "line 2: the line has more than 4 MiB,") {
 		t.Errorf("a line that is too long: %+v", got)
 	}
 	whole := run(t, c, strings.Repeat("x", messagecmd.MaxLine+1), "produce", "long", "--whole")

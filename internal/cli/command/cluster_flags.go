@@ -20,6 +20,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cli/render"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/transport/signing"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -92,8 +93,11 @@ func (c *Connection) Explain(err error) error {
 	case missing != nil && missing.Elsewhere != "", errors.Is(err, client.ErrNotWritable):
 		return err
 	case c.Credentials.AccessKey == "" && errors.Is(err, protocol.ErrUnsigned):
-		return fmt.Errorf("%w: the brokers have access control, and the request was not signed: set %s and %s, or see 'goddard context --help'",
-			err, AccessKeyVariable, SecretKeyVariable)
+		return fmt.Errorf("%w The brokers have access control, and the request was not signed: "+
+			"set %s and %s, or see 'goddard context --help'", err, AccessKeyVariable, SecretKeyVariable)
+	case errors.Is(err, signing.ErrIncomplete):
+		return fmt.Errorf("%w: set both %s and %s, or both keys in the context", signing.ErrIncomplete,
+			AccessKeyVariable, SecretKeyVariable)
 	case errors.Is(err, protocol.ErrNeedsAdmin):
 		return fmt.Errorf("%w An administrator can give it with 'goddard user update --role admin'", err)
 	case errors.Is(err, protocol.ErrNoRight) && strings.Contains(err.Error(), "Group:"+protocol.GroupTools):

@@ -9,6 +9,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/transport/signing"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 func TestInvalidCertificateIsNoAbsentServer(t *testing.T) {
@@ -21,6 +25,19 @@ func TestInvalidCertificateIsNoAbsentServer(t *testing.T) {
 		if got := new(Connection).Explain(err); !strings.Contains(got.Error(), want) {
 			t.Errorf("%v, want %q", got, want)
 		}
+	}
+}
+
+func TestRemediesForMissingCredentials(t *testing.T) {
+	t.Parallel()
+	unsigned := protocol.Errorf(protocol.NoPermission, "username cannot be null.")
+	if got := new(Connection).Explain(unsigned).Error(); !strings.Contains(got, "null. The brokers have access control") {
+		t.Errorf("no keys: %s", got)
+	}
+	half := Connection{NameServers: []string{"127.0.0.1:1"}, Credentials: signing.Credentials{AccessKey: "shop"}}
+	_, err := client.NewProducer(half.Option())
+	if got := half.Explain(err); got == nil || !strings.Contains(got.Error(), SecretKeyVariable) {
+		t.Errorf("no secret key: %v", got)
 	}
 }
 

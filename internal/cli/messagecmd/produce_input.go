@@ -22,7 +22,7 @@ import (
 const MaxLine = 4<<20 + 64<<10
 
 // errLongLine is the error for a line above MaxLine. Reading continues after that line.
-var errLongLine = fmt.Errorf("the line has more than %d bytes, which is too much for a message: split it", MaxLine)
+var errLongLine = fmt.Errorf("the line has more than %d MiB, which is too much for a message: split it", MaxLine>>20)
 
 // bodies returns the bodies of the messages. The caller must call done after the last one.
 func (f *produceFlags) bodies(cmd *cobra.Command, args []string) (texts iter.Seq2[string, error], done func(), err error) {
@@ -58,7 +58,7 @@ func wholeText(in io.Reader) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		text, err := io.ReadAll(io.LimitReader(in, MaxLine+1))
 		if err == nil && len(text) > MaxLine {
-			err = fmt.Errorf("the input has more than %d bytes, which is too much for a message: split it", MaxLine)
+			err = fmt.Errorf("the input has more than %d MiB, which is too much for a message: split it", MaxLine>>20)
 		}
 		yield(string(text), err)
 	}

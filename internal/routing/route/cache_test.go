@@ -478,3 +478,24 @@ func TestSetAddresses(t *testing.T) {
 		t.Errorf("with another name server: %v", err)
 	}
 }
+
+func TestFailureNamesEachNameServerOnce(t *testing.T) {
+	t.Parallel()
+	fail := func(err error) func(context.Context, string) (*remoting.Command, error) {
+		return func(context.Context, string) (*remoting.Command, error) { return nil, err }
+	}
+	s := &servers{answer: map[string]func(context.Context, string) (*remoting.Command, error){
+		"a:1": fail(&remoting.ConnectError{Addr: "a:1", Err: errors.New("connection refused")}),
+		"b:1": fail(errors.New("connection reset")),
+	}}
+	names := NewNameServers(Addresses{Fixed: []string{"a:1", "b:1"}}, s, time.Second)
+	_, err := names.Call(t.Context(), &remoting.Command{})
+	if !errors.Is(err, ErrNoNameServer) {
+		t.Fatal(err)
+	}
+	for addr := range s.answer {
+		if n := strings.Count(err.Error(), addr); n != 1 {
+			t.Errorf("%s stands %d times in %q", addr, n, err)
+		}
+	}
+}

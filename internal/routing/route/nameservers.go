@@ -132,13 +132,21 @@ func (n *NameServers) Call(ctx context.Context, req *remoting.Command) (*remotin
 			return nil, fmt.Errorf("call name server %s: %w", addr, err)
 		default:
 			n.skip(addr)
-			failures = append(failures, fmt.Errorf("%s: %w", addr, err))
+			failures = append(failures, withAddress(err, addr))
 		}
 	}
 	if refusal != nil {
 		return refusal, nil
 	}
 	return nil, fmt.Errorf("%w: %w", ErrNoNameServer, errors.Join(failures...))
+}
+
+// withAddress returns an error that names the address at which err has occurred.
+func withAddress(err error, addr string) error {
+	if _, named := errors.AsType[*remoting.ConnectError](err); named {
+		return err
+	}
+	return fmt.Errorf("%s: %w", addr, err)
 }
 
 // IsOutdated reports whether a name server has marked its response as possibly outdated, which means that another

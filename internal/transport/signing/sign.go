@@ -5,12 +5,16 @@
 package signing
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
+
+// ErrIncomplete is the error for credentials that have only one of their two keys.
+var ErrIncomplete = errors.New("the credentials need both an access key and a secret key")
 
 // Credentials identify a client. SecurityToken is only needed for temporary keys. The zero value signs nothing.
 type Credentials struct{ AccessKey, SecretKey, SecurityToken string }
