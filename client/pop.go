@@ -133,8 +133,10 @@ func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visib
 		// sends the message unchanged: with the name of the retry topic, and without that handle.
 		unchanged := m.Topic != c.topic && mark != protocol.NotRetried
 		if unchanged {
-			// The client must build the handle itself. With these three strings empty, the method Handle builds a new
-			// one that starts at the message's own offset.
+			// The broker has sent this retried message without a receipt handle, so headCopy.Handle must build one from
+			// the message's queue id and offset. Clear three inputs that would mislead it. From the first two, it would
+			// read data about the original topic, not the retry topic. And popCK, if set, does not belong to this
+			// delivery.
 			headCopy.StartOffsetInfo, headCopy.OrderCountInfo, popCK = "", "", ""
 		}
 		popped, err := headCopy.Handle(broker, int32(m.Queue.ID), m.Offset, popCK)

@@ -100,9 +100,9 @@ func (s *popSources) next(ctx context.Context, r *route.Route) (*popTurn, <-chan
 	return t, nil
 }
 
-// watch waits for new messages at a broker whose last POP request found nothing or failed. The consumer sends no POP
-// requests to that broker in the meantime. It resumes them after any response from the broker, even a response that
-// reports no messages.
+// watch waits for new messages at a broker whose last POP request found nothing or failed. It sends a NOTIFICATION
+// request, which is a long poll that fetches no messages. The consumer sends no POP requests to that broker until the
+// broker answers a NOTIFICATION request. Any answer is enough, even "no messages".
 func (s *popSources) watch(ctx context.Context, broker string, misses int, attemptID string) {
 	began := time.Now()
 	found := s.await(ctx, broker, attemptID)

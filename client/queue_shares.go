@@ -63,9 +63,9 @@ func (s *queueShares) assignBurst() {
 	if s.behind == nil {
 		s.behind = map[queueOfTopic]int{}
 	}
-	// Each message already has a queue, chosen by round robin. Pick one of these queues, because their brokers are
-	// known to be connected and usable. To keep the load even, prefer the queue that is furthest below its fair share
-	// of messages.
+	// Choose the one queue to which all messages in s.burst will go. The candidates are the queues that round robin has
+	// already given to these messages, because their brokers are known to be connected and usable. To keep the load
+	// even, take the candidate that is furthest below its fair share of messages.
 	var chosen *asyncSend
 	most := 0
 	for _, a := range s.burst {

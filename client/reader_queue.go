@@ -184,9 +184,9 @@ func (q *readQueue) deliverAll(ctx context.Context, d delivery) bool {
 	limit, bytes := q.r.cfg.pull.maxBody, 0
 	pulled, most := d.msgs, q.r.cfg.pull.batchSize
 	if q.r.cfg.pull.fixedBatch {
-		// The application has set PullBatch(n), so one call of Poll may return all messages of a pull. A limit of n
-		// would not be enough for that: a pull can return more than n messages if the broker has stored several
-		// messages as one record.
+		// most is the maximum number of messages that one call of Poll returns. If the application has set
+		// PullBatch(n), allow as many as the pull has fetched. That can be more than n, because a broker can store
+		// several messages as one record.
 		most = len(pulled)
 	}
 	part := delivery{q: d.q, epoch: d.epoch}

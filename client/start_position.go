@@ -65,9 +65,10 @@ const maxClockSkew = time.Hour
 func (s Start) ofLaterQueues(startedAt time.Time) Start {
 	switch s.kind {
 	case startLatest:
-		// Go back to the start of the client, and further in case the broker's clock is behind.
+		// Read the messages that were stored since the client started. Subtract maxClockSkew from that time, because
+		// the broker's clock may be behind.
 		//
-		// Beginning would go back too far. The queue may be an old one that was missing from the route while its broker
+		// Do not return Beginning() here. The queue may be an old one that was missing from the route while its broker
 		// was down, and the client would then get all its old messages.
 		return AtTime(startedAt.Add(-maxClockSkew))
 	case startOffset:

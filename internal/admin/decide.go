@@ -233,8 +233,8 @@ func (a *Conn) Confirm(
 			// This broker group has no master now. That is no error, because the controllers have recorded the change,
 			// and the next master will apply it.
 			later <- b.Name
-			// Confirm must return only the masters that have already applied the change. changeMasters omits entries
-			// with an empty name, so clear the name.
+			// b has not applied the change, so it must not be in the list that Confirm returns. Clearing its name makes
+			// changeMasters leave it out.
 			b.Name = ""
 			return nil
 		}

@@ -145,8 +145,11 @@ type needs struct {
 func (n needs) topic(name string) { n.check.Need(n.actions, auth.Topic, []byte(name)) }
 func (n needs) group(name string) { n.check.Need(n.actions, auth.Group, []byte(name)) }
 
-// topicAndGroup checks the caller's rights on a topic and on a consumer group. Use it only for a request that cannot
-// return another group's retry messages. An acknowledgement is safe, for example, because it returns no messages.
+// topicAndGroup checks the caller's rights on a topic and on a consumer group.
+//
+// The topic may be a retry topic that this group shares with another group. topicAndGroup does not check the rights on
+// that other group. So use it only for a request that cannot return the other group's messages, such as an
+// acknowledgement.
 func (n needs) topicAndGroup(topic, group string) {
 	// Two groups can share a retry topic. For example, %RETRY%a_b holds the retries of group "a_b", and also the POP
 	// retries of group "a" in topic "b". To read such a topic, a caller normally needs rights on both groups. AsMember

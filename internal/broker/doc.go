@@ -101,10 +101,12 @@
 // created again, the offsets reset, or the group deleted. The master must then ignore the outdated offset. So each of
 // these events raises a version number of the group's offsets, called their generation (see offset/generation.go).
 //
-// The generation is the larger of two stored numbers. Both come from the position at which the commit log ends, because
-// that position grows with each message:
-//   - The topic's settings hold the end of the log at the topic's creation.
-//   - offset.Table holds a number for the last reset or deletion. These can happen without any new message, so each
-//     gets a number above the end of the log, and above those of all earlier ones. While the log ends at 500, two
-//     resets get 501 and 502.
+// The events are recorded in two places, each with a number of its own. The generation is the larger of the two
+// numbers, so that an event in either place can raise it:
+//   - When a topic is created, its settings store the position at which the commit log ends, for example 500.
+//   - When offsets are reset or a group is deleted, offset.Table stores a number above the end of the log, and above
+//     all numbers that it has stored before. If the log still ends at 500, two resets get 501 and 502.
+//
+// New messages make the log longer, but change neither number. In the example, the generation stays 502 until the next
+// event. If the topic is created again when the log ends at 900, the generation becomes 900.
 package broker

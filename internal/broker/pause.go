@@ -43,18 +43,19 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	if !req.Resume {
-		// An older release does not support pausing, so refuse the request until the whole cluster has been upgraded.
-		//
-		// Until then, h.check refuses all group settings that list a paused member. So the group's real settings are
-		// not needed here: pass the default settings with this member added.
+		// An older release would ignore the pause, so pausing is refused until the whole cluster has been upgraded.
+		// h.check makes that decision, but it takes the settings of a group, not a request. So give it sample settings
+		// in which this member is paused. They are not stored.
 		if err := h.check(protocol.NewSubscriptionGroupConfig(req.Group).WithPausedList(req.Member)); err != nil {
 			return nil, err
 		}
 	}
-	// The request can apply to several brokers. pause takes the consumer group's settings on one of them, and returns
-	// these settings with the member paused or resumed. It stores nothing.
+	// One request can pause or resume the member on several brokers. pause computes the consumer group's new settings
+	// for one of these brokers, from the old settings there (before). It stores nothing.
 	pause := func(before *group.Config) (*group.Config, error) {
-		// On a broker that does not have the group, "before" is nil. In that case, start from this broker's settings.
+		// The parameter "before" holds the consumer group's settings on one of the brokers to be changed. It is nil if
+		// that broker does not have the group. Then use the settings from the local broker, which has received the
+		// request.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,

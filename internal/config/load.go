@@ -57,11 +57,12 @@ type Setting struct {
 type Layer struct {
 	Source   Source
 	Settings []Setting
-	// Only points to the one Config struct to which this layer applies. If it is nil, the layer applies to all of them.
+	// Only, if it is not nil, points to the single Config struct to which this layer applies. If the field is nil, the
+	// layer applies to all Config structs.
 	//
-	// A layer for one struct can also set the keys in that struct's Target.Except. For example, a name server in a
-	// broker's process normally ignores listenPort, because that is the broker's port. A layer for the name server
-	// alone can still set the name server's own listenPort.
+	// A struct can have keys that it normally skips, listed in Target.Except. A layer for that struct alone can set
+	// these keys too. For example, a name server in a broker's process skips listenPort, because that is the broker's
+	// port. A layer for the name server alone can still set the name server's own listenPort.
 	Only any
 	// Warnings describe problems in the file or other source from which the settings were read, such as a key that
 	// occurs twice.
@@ -148,11 +149,11 @@ func (l *Loaded) Lay(layers ...Layer) error {
 		}
 		for _, s := range layer.Settings {
 			hasField, processWide, err := l.applySetting(layer, s)
-			// A setting that asks for a safety feature that Goddard lacks can prevent the start (see
-			// Loaded.Unsupported). Two kinds of settings are exempt:
-			//   - Those that an admin request has saved. They must never prevent a start.
-			//   - Those that were just applied to the whole process, such as tls.enable=true. They do have an effect,
-			//     although trackUnsupported would list them as unsupported.
+			// trackUnsupported looks s up in a fixed list of safety settings that Goddard may be unable to apply. Such
+			// a setting can prevent the start (see Loaded.Unsupported). Skip this check in two cases:
+			//   - An admin request has saved s. Such a setting must never prevent a start.
+			//   - s has just been stored in the settings of the whole process, so it does take effect. For example,
+			//     tls.enable is on the list, but works if the TLS settings were passed to Load.
 			isSafetyKey := layer.Source != FromRequest && !processWide && l.trackUnsupported(layer.Source, s)
 			if err == nil && !isSafetyKey && !hasField && !l.warned[s.Key] {
 				l.warned[s.Key] = true

@@ -377,16 +377,16 @@ func (c *Cutover) Undo(ctx context.Context) error {
 //  4. Run A continues. It must not remove the new fence.
 func (c *Cutover) unfence(ctx context.Context) error {
 	var token int64
-	// Ask the mirror for the fencing token of this undo. Cutover.token explains these tokens.
+	// Ask the mirror for the fencing token of this run of the command. Cutover.token explains these tokens.
 	if err := persist(ctx, func() error {
 		status, err := askMirrorStatus(ctx, c.Mirror.conn, "")
 		if err != nil {
 			return err
 		}
 		if status.Undo.ID != c.undoID {
-			// The mirror reports only its latest undo, and that is not the undo of this command. The server that has
-			// answered may be out of date, so persist retries for a while. If the id stays different, a later undo has
-			// replaced this one.
+			// Each run of 'goddard mirror promote --undo' stores a new id at the mirror. A different id means that a
+			// later run has started, or that the server that answered is out of date. To allow for the second case, the
+			// function persist repeats this check for a while before it returns the error.
 			return errors.New("a later 'goddard mirror promote --undo' has taken over")
 		}
 		token = status.Undo.Token()

@@ -369,9 +369,11 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 //  4. The table moves the consumer to offset 0. Otherwise the consumer would skip the first 500 messages.
 func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 	t.mu.Lock()
-	// A topic may have been deleted and created again, and the group may still have a pending reset to offset 0 in it.
-	// Connected consumers keep pulling after their group is removed, so they still need that reset. removeLocked erases
-	// it together with the offsets, so collect such resets now, and restore them afterwards.
+	// When a topic is deleted and created again, the table resets its consumer groups to offset 0. Each reset stays
+	// pending until a consumer pulls at offset 0. A connected consumer needs the reset even after its group is removed,
+	// because it keeps pulling at its offset in the old topic.
+	//
+	// removeLocked below erases pending resets too. So collect these resets now, and restore them afterwards.
 	restarts := map[string][]int32{}
 	if hasMembers {
 		for _, e := range t.byGroup.with(group) {

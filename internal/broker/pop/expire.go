@@ -79,8 +79,10 @@ type expirer struct {
 	// There is one inner map for each retry or dead-letter queue. It maps a copy's PreparedOffset, which identifies the
 	// original message, to the time at which the copy was stored.
 	earlierCopies map[copyQueue]map[int64]int64
-	// wasReset holds the queues of the topic %RETRY%GROUP in which an operator has reset the group's offset. The method
-	// forward uses it to copy their messages again.
+	// wasReset holds the queues of %RETRY%GROUP in which an operator has reset the group's offset.
+	//
+	// expirer.forward copies messages from %RETRY%GROUP to the group's POP retry topics, and normally skips those that
+	// were copied before. In these queues it does not skip them, because the operator wants them redelivered.
 	wasReset map[key]bool
 	// unconfirmed prevents duplicates when messages are copied from %RETRY%GROUP to the group's POP retry topics (see
 	// forward.go). For example:
@@ -142,7 +144,8 @@ func (s *Service) levelOf(err error) slog.Level {
 
 // sleep blocks until ctx ends, or until it is time for one of the expirer's three jobs:
 //   - Retry the messages whose invisible time has ended (round).
-//   - Move a group's retries out of a retry topic that another group uses too (moveRetries).
+//   - Move POP retries to another topic if two groups have the same retry topic name (moveRetries). For example,
+//     %RETRY%a_b holds the POP retries of group "a" in topic "b", and also the retries of group "a_b".
 //   - Copy messages from %RETRY%GROUP to the group's POP retry topics (forwardRetries).
 func (e *expirer) sleep(ctx context.Context) {
 	for ctx.Err() == nil {
@@ -364,8 +367,9 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 	if len(m.Properties) > limit {
 		// The properties are too large. Remove the two that were just added, PropFirstPopTime and PropOriginGroup.
 		//
-		// Remove PropRetryTopic too. Otherwise retry.Filter would mistake the message for the retry of a pull consumer.
-		// If POP and pull consumers share the retry topic, the POP consumers would then never get the message.
+		// Remove PropRetryTopic too, in case a POP group and a pull group share the retry topic. There, retry.Filter
+		// uses PropOriginGroup to decide which group gets a message. If that is missing, it gives every message that
+		// has PropRetryTopic to the pull group, so the POP group would never get this retry.
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	deadLetter := x.deadLetter

@@ -216,8 +216,9 @@ func (r *request) reviveQueue() int32 {
 // of the member that reviveQueue identifies. If group is already such an internal name, groupOfHandle returns an error.
 func groupOfHandle(group string, reviveQueue int32) (string, error) {
 	if protocol.IsMemberGroup(group) {
-		// Rights are checked on the group name in the request. A client that sent a member's internal name would bypass
-		// the ACL of the real group.
+		// The broker tracks each member of a broadcasting group under an internal group name, such as
+		// "billing#7@broadcast" for member 7 of "billing". Refuse such a name from a client. Rights are checked on the
+		// name in the request, so the client would bypass the ACL of "billing".
 		return "", groupMissing(group)
 	}
 	if member := protocol.MemberOfReviveQueue(reviveQueue); member > 0 {

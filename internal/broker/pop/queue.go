@@ -47,9 +47,9 @@ type queue struct {
 	// reading is a mutex that a pop holds while it reads messages from the store and moves the cursor past them. It
 	// keeps two pops from taking the same messages.
 	reading vsync.Mutex
-	// contendedSince limits how long pops wait for q.reading while another pop reads from tiered storage, which can be
-	// slow. It is the time at which the wait began, or nil. The pop that holds q.reading sets it to nil when it is
-	// done. See taking.lockReading.
+	// contendedSince is the time since which pops have been waiting for a slow read from tiered storage, or nil. The
+	// first pop that has to wait sets it. The pop that is reading sets it to nil when it is done. All waiting pops give
+	// up once this time is more than maxContention ago (see taking.lockReading).
 	contendedSince atomic.Pointer[time.Time]
 	seen           observed
 	// users is the number of pops that are using this queue at this moment.
@@ -100,7 +100,8 @@ func (l *lease) nextRedeliveries(now int64) int32 {
 }
 
 // locked reports whether an ordered pop must wait because an earlier message of q is not finished. There are two cases:
-//   - A delivered message is still invisible. This does not stop a pop that repeats the previous one.
+//   - A delivered message is still invisible. A pop need not wait for it if the pop has the same attempt id as the last
+//     pop that got messages. A client reuses that id when it has missed the response.
 //   - A message has used up its retries, and is about to move to the dead-letter topic.
 func (q *queue) locked(d *demand, now int64) bool {
 	// A client that has missed a response repeats its pop with the same attempt id. No consumer is processing the

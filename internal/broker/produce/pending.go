@@ -40,10 +40,11 @@ type Pending struct {
 	uniqueID []byte
 	// handle is the recall handle, with which the client can cancel a timed message.
 	handle []byte
-	// duplicates holds the positions of messages that this send repeats, for the response. It is nil if there are none.
+	// duplicates records which messages of this send are duplicates, and where their first copies are stored. It is nil
+	// if the send has no duplicates.
 	//
-	// A topic with deduplication does not store a message twice. The first copy may have come in an earlier send, or
-	// earlier in the same batch.
+	// A topic with deduplication does not store a message twice, so the response gives the queue and offset of the
+	// first copy. That copy may have come in an earlier send, or earlier in the same batch.
 	duplicates *duplicates
 }
 

@@ -119,13 +119,16 @@ type failover struct {
 	// logEndAtRoleStart is the offset at which the log ended when the broker took its current role. A new master delays
 	// some requests until its log is readable up to this offset (see Role.Settling).
 	logEndAtRoleStart int64
-	// registrations maps each broker id to the newest registration number (see failover.registration) that the
-	// controllers have reported for it. A master uses the map to recognize outdated progress reports of its followers.
+	// registrations maps each broker id to the newest registration number that the controllers have reported for it.
+	//
+	// A broker gets a new number each time it registers with the controllers, for example after a restart. A follower
+	// sends its number whenever it reports its progress to the master. If a report has the number 4 and this map has 5,
+	// the master knows that the report is outdated.
 	registrations map[int64]int64
 
 	// stopPlanned is true once the broker has begun a planned stop. The broker's heartbeats pass this flag to the
-	// controllers. Unlike failover.leaving, it does not prevent a change of role: after Role.HandOver, a follower can
-	// still become the master.
+	// controllers, which then prefer other, equally suitable brokers in elections. The flag itself does not prevent
+	// this broker from becoming the master.
 	stopPlanned atomic.Bool
 	// stopsSent counts the heartbeats that have announced the planned stop, whether they succeeded or failed. The
 	// method leave waits briefly until the count reaches the number of controllers. Without that wait, a controller
@@ -533,7 +536,7 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	if err := f.setLogID(cmp.Or(f.identity.Log, f.newLogID())); err != nil {
 		return nil, err
 	}
-	promoted := f.endsInMirror()
+	promoted := f.mirrorAwaitsFirstMaster()
 	if len(f.epochs.All()) == 0 {
 		// Normally a new epoch (the term of one master) starts at the end of the log. The first epoch starts at the
 		// beginning instead, so that any messages that are already in the log belong to an epoch too.
@@ -545,7 +548,9 @@ func (f *failover) lead(epoch int32, begin, end int64) ([]background.Task, error
 	if err := f.promote(SyncMaster, func() (*protocol.Error, error) {
 		f.update()
 		if promoted {
-			// This is the group's first master since the mirror took over, so it has extra work to do.
+			// This cluster was a mirror (a standby copy of another cluster), and this broker is the first master of its
+			// group. Mirror.Lead prepares the copied data for use. For example, it finds messages that the new master
+			// must still upload to tiered storage.
 			return f.refusalOfMaster(false), f.d.Mirror.Lead()
 		}
 		return f.refusalOfMaster(false), nil

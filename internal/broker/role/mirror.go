@@ -51,11 +51,12 @@ func (f *failover) runMirror(ctx context.Context) error {
 	return f.epochs.Begin(replication.Epoch{Number: protocol.MirrorEpoch})
 }
 
-// endsInMirror reports whether this broker's cluster is a former mirror, and the broker group has had no master yet. A
-// mirror is a standby cluster that copies another cluster until it takes over.
-func (f *failover) endsInMirror() bool {
-	// The log has no epochs while the mirror copies. The takeover adds protocol.MirrorEpoch for all copied messages.
-	// That stays the only epoch until the first elected master adds its own.
+// mirrorAwaitsFirstMaster reports whether this broker belongs to a mirror that has replaced its source cluster, and its
+// broker group has had no master since then. A mirror is a standby cluster that copies another cluster, its source.
+func (f *failover) mirrorAwaitsFirstMaster() bool {
+	// f.epochs lists the terms of the group's masters: each new master adds an entry. When a mirror stops copying, it
+	// starts this list with the placeholder protocol.MirrorEpoch. If that is still the only entry, the group has had no
+	// master yet.
 	all := f.epochs.All()
 	return f.d.Mirror != nil && len(all) == 1 && all[0].Number == protocol.MirrorEpoch
 }
@@ -99,11 +100,11 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// The caller is one of the mirror's own servers, such as the gRPC endpoint, and has already checked the rights
-		// of its user. So send req with the rights of the mirror's account in the source cluster. That would be unsafe
-		// for any other caller.
+		// Clearing the remark makes remote.Client sign req with the mirror's own account in the source cluster. The
+		// request then runs with that account's rights.
 		//
-		// remote.Client signs a request with that account unless the remark is ForwardedMark. So remove the remark.
+		// That is safe only because the request comes from one of the mirror's servers, such as the gRPC endpoint. Such
+		// a server has already checked the rights of its client.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

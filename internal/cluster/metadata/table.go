@@ -121,8 +121,9 @@ func (t *Table) accepts(e *Entry) bool {
 // If the table is too large, some topics and consumer groups get no Origin. Such a topic has no revision to compare in
 // step 3, so A's version stays.
 func (t *Table) SetOrigin(source string, keep bool) {
-	// Each Origin makes the table larger. So handle topics and consumer groups last, and skip the remaining ones once
-	// the table exceeds MaxTable.
+	// Filling in an entry's field Origin (a cluster id and a revision) makes the table larger. Once the table exceeds
+	// its size limit, MaxTable, the remaining topics and consumer groups get no Origin. All other kinds of entries
+	// always get one, so the first pass handles those.
 	for _, definitions := range []bool{false, true} {
 		for _, e := range t.entries {
 			isDefinition := e.Kind == Topics || e.Kind == Groups
