@@ -18,7 +18,8 @@
 //     normally not elected.
 //   - A voter is a controller that takes part in raft's elections.
 //   - The leader is the voter that raft has elected. Only the leader adds new events to the raft log.
-//   - The raft loop is the method consensus.run. Comments call its goroutine "the goroutine of consensus".
+//   - The raft loop is the loop that runs raft, in the method consensus.run.
+//   - The goroutine of consensus is the goroutine that runs the raft loop.
 //
 // # Parts
 //
@@ -65,17 +66,28 @@
 //
 // # Decisions
 //
-// The reason for each decision stands at the code that implements it:
+// Each design decision is explained in a comment next to its code. The lists below say where to look.
 //
-//   - Registration: the controllers use Register.Previous to detect a broker that runs on an old copy of its data.
-//     forwarder.ofThisCluster refuses the brokers of another cluster.
-//   - The in-sync set: State.alter refuses outdated requests. two_copies.go decides whether a master may continue
-//     without its followers.
-//   - Elections: Liveness.chooseFirst chooses the first master of a group, and Liveness.allLostMemory chooses one after
-//     a power cut. Liveness.Check keeps a pause of the controller from causing elections.
-//   - Distribution over the servers: spread.go balances the masters, and newPlacement applies the flag --replicas.
-//   - The raft cluster: the function "voters" says how many controllers vote. addresses.go finds servers at new
-//     addresses, and exitWatcher.ended replaces a leader whose process has ended.
-//   - Lost files: joiner.join and membership.admit handle a server with an empty disk, and rejoin.go handles a
-//     controller with damaged files.
+// Brokers and their in-sync sets:
+//
+//   - How is a broker detected that runs on an old copy of its data? See Register.Previous.
+//   - Why are the brokers of another cluster refused? See forwarder.ofThisCluster.
+//   - When is a request to change an in-sync set outdated? See State.alter.
+//   - When may a master continue without its followers? See two_copies.go.
+//
+// Elections and placement:
+//
+//   - Which broker becomes the first master of a group? See Liveness.chooseFirst.
+//   - Which broker becomes the master after a power cut? See Liveness.allLostMemory.
+//   - What if the controller's process was paused, and has missed heartbeats? See Liveness.Check.
+//   - How are the masters balanced over the servers? See spread.go.
+//   - When does the flag --replicas take effect? See newPlacement.
+//
+// The cluster of controllers:
+//
+//   - How many controllers vote? See the function "voters".
+//   - How is a server found after its address has changed? See addresses.go.
+//   - What if the leader's process ends? See exitWatcher.ended.
+//   - What if a server starts with an empty disk? See joiner.join and membership.admit.
+//   - What if a controller's files are damaged? See rejoin.go.
 package controller

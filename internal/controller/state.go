@@ -137,13 +137,14 @@ type Replica struct {
 	// Lease is true if the broker, as master, needs a lease: a permission from the controllers to acknowledge messages
 	// for a limited time. Brokers that run with allAckInSyncStateSet=false need a lease.
 	Lease bool `json:"lease"`
-	// Since keeps a broker that has lost messages from continuing as the master. The broker may be the master only in
-	// epochs that are higher than Since. For example, the value 5 prevents this sequence:
+	// Since (an epoch number) limits when the broker may be the master: only in epochs higher than this value. It is
+	// set to the group's present epoch when the broker is new, or is outside the in-sync set and may have lost
+	// messages.
+	//
+	// For example, the value 5 prevents step 2 of this sequence:
 	//  1. The broker is the master of epoch 5, and writes a message at offset 100. A follower copies it.
 	//  2. The broker loses that message, but continues as the master of epoch 5.
 	//  3. It writes another message at offset 100. The two logs now differ, although epoch and offset are the same.
-	//
-	// Group.addReplica and Group.clearSuspects set the field to the group's present epoch.
 	Since int32 `json:"since"`
 }
 
@@ -257,8 +258,9 @@ func (g *Group) IsInSync(id int64) bool { return slices.Contains(g.InSync, id) }
 
 // addReplica adds a broker with the next free id.
 func (g *Group) addReplica() *Replica {
-	// The new broker could be a former master that has lost its disk. The field Since keeps it from continuing as the
-	// master of the present epoch.
+	// A broker that seems new may really be the group's master, restarted with an empty disk. If it acted as master in
+	// the same epoch again, it would write new messages at offsets that it has already used. So set Replica.Since to
+	// the present epoch, which lets the broker be the master only after another election.
 	r := &Replica{ID: g.NextID, Since: g.Epoch}
 	g.NextID++
 	g.Replicas = append(g.Replicas, r)
@@ -284,8 +286,11 @@ const (
 	maxPrevious = 1000
 )
 
-// check returns an error if a broker cannot register with these values. The argument is the newest epoch of the
-// broker's group.
+// check returns an error if a broker cannot register with the values in e.
+//
+// The epoch that the broker reports must normally not exceed maxEpoch. But elections ignore that limit: after a broker
+// has reported maxEpoch, the next election uses maxEpoch+1. The brokers of that group must still be able to register.
+// So check also accepts any epoch up to newest, which is the epoch of the group's latest election.
 func (e *Register) check(newest int32) error {
 	host, port, err := net.SplitHostPort(e.Addr)
 	switch {
@@ -298,8 +303,6 @@ func (e *Register) check(newest int32) error {
 		len(e.Previous) > maxPrevious:
 		return protocol.Errorf(protocol.ControllerInvalidRequest, "the registration is too long")
 	case e.Epoch < 0 || e.Epoch > max(maxEpoch, newest) || e.LogEnd < 0:
-		// Elections can raise a group's epoch above maxEpoch. Its brokers must still be able to register, so the limit
-		// is then the group's newest epoch.
 		return protocol.Errorf(protocol.ControllerInvalidRequest, "epoch %d or log end %d is invalid", e.Epoch,
 			e.LogEnd)
 	}
@@ -618,8 +621,9 @@ func (g *Group) clearSuspects() {
 	for _, r := range g.Replicas {
 		if r.Suspect != "" && !g.IsInSync(r.ID) {
 			r.Suspect = ""
-			// Clearing the mark does not bring the messages back. So the broker still must not continue as the master
-			// of the present epoch, or of an earlier one.
+			// The broker may still lack messages that it once had, so it must not act as master in an epoch that has
+			// already begun. It could write different messages at the same offsets. Setting r.Since to the present
+			// epoch lets it be the master only in later epochs.
 			r.Since = g.Epoch
 		}
 	}

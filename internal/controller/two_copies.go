@@ -56,11 +56,13 @@ type loneMaster struct {
 	// logEnds maps each broker id to the offset at which that broker's log ended when the master last asked to remove
 	// its followers. If a follower's log is longer when the master asks again, that follower is still copying.
 	logEnds map[int64]int64
-	// copyingUntil is the time until which the followers count as copying the master's log. Liveness.stalledFor
-	// measures from this time how long they have copied nothing.
-	copyingUntil time.Time
-	// replacedEpoch is 0 until the controller decides to replace a master from which no follower can copy. It then
-	// holds the epoch of that master, so that the next master is not replaced too (see Liveness.stranded).
+	// stallStart is the time from which Liveness.stalledFor measures how long no follower has copied anything. It
+	// begins as the time of the master's first request to continue alone. Each time a follower copies more, stallStart
+	// moves to the present, or slightly into the future to allow for a slow disk.
+	stallStart time.Time
+	// replacedEpoch is the epoch of the master that the controller has decided to replace, because no follower could
+	// copy from it. It is 0 before that decision. A master with any other epoch is a successor, and Liveness.stranded
+	// does not ask to replace it, even if the followers still cannot copy.
 	replacedEpoch int32
 }
 
@@ -75,9 +77,9 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trustTimeouts bool) (
 	if master == nil || e.Epoch != g.Epoch || e.SetEpoch != g.SetEpoch || !slices.Equal(e.InSync, []int64{g.Master}) {
 		return nil
 	}
-	// The field Lease is true for a broker that runs with allAckInSyncStateSet=false. Such a master acknowledges
-	// messages without waiting for the whole in-sync set. Keeping its followers in the set would not protect the
-	// messages, so let the master remove them.
+	// Normally a master acknowledges a message only when the whole in-sync set has it. Keeping a follower in the set
+	// therefore guarantees a second copy. A master with allAckInSyncStateSet=false gives no such guarantee, so let it
+	// remove its followers. Only masters with that setting need a lease, so master.Lease identifies them.
 	if master.Lease {
 		return nil
 	}
@@ -103,20 +105,21 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trustTimeouts bool) (
 func (l *Liveness) noteLoneRequest(now time.Time, g *Group) {
 	m := l.lone[g.Name]
 	if m == nil || now.Sub(m.lastRequest) > loneRequestGap {
-		m = &loneMaster{logEnds: map[int64]int64{}, copyingUntil: now}
+		m = &loneMaster{logEnds: map[int64]int64{}, stallStart: now}
 		l.lone[g.Name] = m
 	}
 	m.lastRequest = now
 	m.epoch = g.Epoch
 	for _, r := range g.Replicas {
 		c := l.contactOf(now, g, r)
-		// A follower whose log has grown counts as copying for two more disk syncs. The extra time lets a slow disk
-		// finish its next write.
+		// If this follower has copied more, restart the measurement of how long the followers have been stalled. Start
+		// it two disk syncs from now, so that a slow disk has time to finish its next write.
 		next := now.Add(2 * time.Duration(c.Health.SyncMillis) * time.Millisecond)
-		// An in-sync follower that reports a hung disk counts as copying, because its delay is not the master's fault.
-		copies := c.LogEnd > m.logEnds[r.ID] || (c.Health.HungMillis > 0 && g.IsInSync(r.ID))
-		if r.ID != g.Master && copies && next.After(m.copyingUntil) && l.Alive(now, g, r) {
-			m.copyingUntil = next
+		// Also restart the measurement if an in-sync follower reports that its own disk hangs. A long stall makes the
+		// controllers replace the master, but another master would not fix the follower's disk.
+		restart := c.LogEnd > m.logEnds[r.ID] || (c.Health.HungMillis > 0 && g.IsInSync(r.ID))
+		if r.ID != g.Master && restart && next.After(m.stallStart) && l.Alive(now, g, r) {
+			m.stallStart = next
 		}
 		m.logEnds[r.ID] = c.LogEnd
 	}
@@ -132,18 +135,22 @@ func (l *Liveness) stalledFor(now time.Time, g *Group) time.Duration {
 		// recently, so its followers may simply have nothing to copy.
 		return 0
 	}
-	return max(m.lastRequest.Sub(m.copyingUntil), 0)
+	return max(m.lastRequest.Sub(m.stallStart), 0)
 }
 
 // stranded reports whether the master of a group should be replaced because its followers cannot copy messages from it.
-// It returns true for only one master per outage (see loneRequestGap).
+//
+// If the followers cannot copy from the next master either, stranded returns false for that master. Once the followers
+// seem to have recovered (see loneRequestGap), a new failure can lead to another replacement.
 func (l *Liveness) stranded(now time.Time, g *Group) bool {
 	if l.stalledFor(now, g) < strandedAfter {
 		return false
 	}
 	m := l.lone[g.Name]
-	// Suppose that master A was replaced with B, and the followers cannot copy from B either. The fault is then not at
-	// the master, and a second replacement would not help. So remember the epoch of A, and return false for B.
+	// Replace the master only once. For example:
+	//  1. No follower can copy from master A in epoch 5. Remember epoch 5, and return true so that A is replaced.
+	//  2. B becomes the master in epoch 6, but no follower can copy from B.
+	//  3. The fault was evidently not at A, so another change of master would not help. Return false to keep B.
 	if m.replacedEpoch == 0 {
 		m.replacedEpoch = g.Epoch
 	}

@@ -317,9 +317,9 @@ func (s *Server) closeClients(firstSeen map[uint64]time.Time, closeUnused bool) 
 		language, _ := c.Peer()
 		// Skip registered brokers. Also skip Go clients, which switch to another name server by themselves.
 		client := s.masterCheck.isClient(c) && language != remoting.LanguageGo && !s.conns.has(c.ID())
-		// A Java client of version 5 reconnects within 3 s after it is disconnected, and could later send a query over
-		// the new connection. Until that query, the connection is silent, and is not known to belong to a client.
-		// closeUnused exists to close such connections too.
+		// With closeUnused, also close connections that have sent nothing yet, because they may belong to clients. A
+		// Java client of version 5 reconnects within 3 s after it is disconnected, and sends nothing until its next
+		// route query. If its new connection stayed open, that query could get this server's outdated routes again.
 		if !client && (!closeUnused || c.Received() > 0) {
 			return
 		}

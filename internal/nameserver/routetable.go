@@ -281,8 +281,10 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 // deleteTopic removes a topic's queues in the given cluster from the route table. The cluster name "" means all
 // clusters. If a broker still has the topic, the broker's next registration adds it again.
 //
-// abandoned is true if the sender of the delete request has already disconnected. deleteTopic then skips the broker
-// groups whose registrations remove deleted topics anyway.
+// abandoned is true if the sender of the delete request has already disconnected. Such a request may be old, and
+// somebody may have created the topic again in the meantime. So deleteTopic ignores the request for each broker group
+// whose master registers full lists of its topics. If the topic really is deleted, the master's next list lacks it, and
+// the name server removes the queues then.
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()
@@ -301,9 +303,12 @@ func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	for _, q := range slices.Clone(p.queues) {
 		g := t.brokers[q.BrokerName]
 		_, inCluster := t.clusters[cluster][q.BrokerName]
-		// If the sender has disconnected, its request may be old, and somebody may have created the topic again since
-		// then. Ignoring the request is safe only if the group's registrations remove deleted topics. In other groups,
-		// such as those of Java brokers by default, a deleted topic would stay in the routes.
+		// Skip the broker groups of other clusters.
+		//
+		// If the request may be old (abandoned), also skip a broker group that registers full lists of its topics
+		// (prunesTopics). Its next list will show whether the topic still exists. Other broker groups, such as Java
+		// brokers with default settings, must not be skipped: their registrations do not remove a topic from the
+		// routes.
 		if (cluster != "" && !inCluster) || (abandoned && g.prunesTopics) {
 			continue
 		}

@@ -73,8 +73,9 @@ func storedInstanceIDs(fsys vfs.FS, b *broker.Config) map[string][]string {
 func (n *node) serverReport(group string) protocol.ServerReport {
 	var storeIDs []string
 	for _, ids := range storedInstanceIDs(n.cfg.Env.FS(), n.cfg.Broker) {
-		// A store gets a new id at each start of its broker. Report the first id in the list, which is the last one
-		// that the controllers have accepted.
+		// A broker adds a random id to its store at each start, so ids can have several entries. Report ids[0], the id
+		// with which the broker last registered with the controllers. The other entries are from later starts that have
+		// not completed a registration.
 		storeIDs = append(storeIDs, ids[0])
 	}
 	return protocol.ServerReport{Group: group, Rack: n.cfg.Rack, Stores: strings.Join(storeIDs, ",")}
@@ -180,9 +181,12 @@ func (n *node) dropBrokers(a controller.Assignment) map[string]error {
 		}
 	}
 	undeleted := map[string]error{}
-	// A broker may have rejoined its group just before the loop above stopped it, and must then keep its store. So call
-	// deletableGroups again instead of using toDelete. That call omits the broker's group: by rejoining, the broker has
-	// replaced the ids in its store with a new id, which is not in a.Released.
+	// Call deletableGroups again instead of using toDelete, because a store may be needed again by now. For example:
+	//  1. The controllers allow this server to delete the store with the id X, so toDelete lists that store's group.
+	//  2. Just before the loop above stops the store's broker, that broker rejoins its group. It must now keep its
+	//     store.
+	//  3. By rejoining, the broker has changed the store's id from X to Y. So deletableGroups no longer lists the
+	//     group.
 	for _, group := range deletableGroups() {
 		// Load the broker's settings to find its store. The first argument of ownSettings only selects the broker's
 		// ports, which do not matter here, so pass 0.

@@ -144,8 +144,9 @@ func leaveNamespace(name string, resp any) any {
 // enterNamespace adds the client's namespace to the topic and group names in a request of the stream. It remembers the
 // namespace, so that SendMsg can remove it from the responses.
 func (r *readingStream) enterNamespace(req any) error {
-	// Of the telemetry commands, only the client's settings name topics and groups. Skip the other commands, which
-	// would clear the remembered namespace.
+	// Skip all telemetry commands except the client's settings, because they name no topic or group. For such a
+	// command, the code below might find no namespace, and would then set r.namespace to nil. SendMsg would stop
+	// removing the namespace from the names in responses.
 	if command, ok := req.(*pb.TelemetryCommand); ok && command.GetSettings() == nil {
 		return nil
 	}

@@ -155,8 +155,8 @@ func (s *Server) Adopt(conn net.Conn) { s.adopted.add(conn) }
 //
 // A client finds another server through a load balancer, or in its own list of addresses.
 //
-// A client may also connect to this server again. From here, a failure of all other servers looks the same as a broken
-// link, and this server is then the only one that the client can use.
+// Evict does not stop clients from connecting to this server again, because it may be the only server left. A server
+// cannot tell whether its own link is broken or all other servers have failed.
 func (s *Server) Evict(openedBefore time.Time) { s.conns.closeOpenedBefore(openedBefore) }
 
 // Run does the background work: it extends the invisible time of the messages that push consumers are processing, tells

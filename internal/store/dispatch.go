@@ -137,8 +137,9 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 // findSuperseded does not find every unnecessary wake-up. An extra wake-up does no harm.
 func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 	d.superseded = slices.Grow(d.superseded[:0], len(entries))[:len(entries)]
-	// Go through the entries backwards, so that the loop sees the next message of a queue first. nextInQueue remembers
-	// that message, at the index queue ID % 32.
+	// A message need not wake consumers if the message after it in the same queue has the same tag. To compare the two,
+	// go through the entries from last to first. When the loop reaches a message, it has already saved the following
+	// one in nextInQueue, at the index queue ID % 32.
 	var nextInQueue [32]*commitlog.Entry
 	for i := len(entries) - 1; i >= 0; i-- {
 		e := &entries[i]

@@ -335,7 +335,9 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, remainingUnits []byte
 	// if the record should contain its position in this queue but has another one. If repairUnit finds nothing wrong
 	// with u, the code below looks for damage in the record itself.
 	if (err != nil || (!x.q.isAt(x.dst[had:], n) && x.q.recordsHavePosition())) && x.repairUnit(u, n) {
-		// repairUnit has corrected the entry, or has failed. In both cases, discard the record.
+		// The bytes in x.dst[had:] came from the place in the log to which u pointed, and that place may be wrong. So
+		// discard them. If repairUnit has corrected u in the queue, the caller reads from the right place next. If the
+		// repair has failed, x.fault holds the error and ends the read.
 		x.dst = x.dst[:had]
 		return true
 	}

@@ -147,19 +147,21 @@ func (p *promotion) chooseFirstMaster(ctx context.Context) (finished, error) {
 			rank[a.Server == self]-rank[b.Server == self],
 		)
 	})
-	// Prefer the local server as the master, because clients may already be connected to it. Until the promotion, the
-	// mirror's routes list the leader of the controllers as the master, and the local server is that leader.
+	// The best master is the local server, because clients may already be connected to it: before the promotion, the
+	// mirror's routes point to the leader of the controllers, which is where this code runs.
 	//
-	// So ask the local server once more to finish copying. Skip this with --force, because FinishMirror then succeeds
-	// even if data is missing.
+	// If another server was chosen above, the local server may just have been slower. So give it a second chance to
+	// finish copying, and choose it if it succeeds. With --force, skip this, because the request FinishMirror would
+	// succeed without copying anything.
 	if first.Server != self && !p.request.Force {
 		again, cancel := context.WithTimeout(ctx, slowServerWait)
 		defer cancel()
 		own, err := askMirror[finished](again, p.client, p.controller.Info().Addr, protocol.FinishMirror, p.request)
 		if err == nil {
-			// The local server has all messages and consumer offsets, because the source cluster no longer accepts
-			// messages. Its log may still be shorter than another server's. But it lacks only internal records, and it
-			// already has the changes that these records describe.
+			// Choosing the local server loses no messages, even if another server's log is longer. The source cluster
+			// stopped accepting messages and consumer offsets earlier, and the local server has now copied them all.
+			// Since that stop, the source's log has grown only by records of the broker's own state (see package
+			// statelog).
 			return own, nil
 		}
 	}

@@ -220,8 +220,9 @@ func (r *releaser) ready() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.groups) == 0 {
-		// No batch waits any more. If waiting for followers was turned off, releaser.next must still set r.direct, so
-		// that new records become readable at once again.
+		// No batch is waiting, but releaser.next has one more job after waiting for followers is turned off. It sets
+		// r.direct, which lets new batches become readable without waiting. Return true if that job is still to be
+		// done.
 		return r.policy == Release{} && !r.direct.Load()
 	}
 	_, ok := r.checkOldestLocked()
@@ -321,8 +322,9 @@ func (l *Log) onTimeout() {
 		// Only notify the senders whose time is over. Their records stay unreadable.
 		l.notifyUnconfirmed(policy.Timeout, FlushSlaveTimeout, ErrUnconfirmed)
 	}
-	// Without Release.Keep, this call handles the timeout: the records whose time is over become readable, and their
-	// senders get FlushSlaveTimeout.
+	// If the policy lets consumers read unconfirmed records after the timeout (policy.Keep is false), release now makes
+	// the timed-out records readable, and gives their senders FlushSlaveTimeout. Otherwise release leaves them
+	// unreadable, and restarts the timer for the senders that still wait.
 	l.release()
 }
 

@@ -54,7 +54,9 @@ func (l *Log) writeLoop() {
 			} else {
 				l.writePending()
 			}
-			// With followers, let package linger choose the length of the next pause at the top of this loop.
+			// Followers must receive and confirm every write, so fewer and larger writes save work. Tell groups.Done
+			// how many requests are waiting. From that number it computes how long groups.Wait, at the top of this
+			// loop, pauses to collect records for the next write.
 			if l.releaser.waits() {
 				groups.Done(began, took, max(waiting, l.waitingRequests()))
 			}

@@ -283,14 +283,15 @@ func (r *round) removeLogFiles(ctx context.Context) {
 //   - The disk is filling up.
 //   - An operator has requested a cleaning (CleanSoon).
 //
-// After an operator's request, mayExpire also sets r.now to the time of the machine's clock.
+// An operator's request also changes which files count as expired. Normally r.now ignores a sudden forward jump of the
+// machine's clock for 12 hours, so that a wrong clock does not make all messages expire. After an operator's request,
+// mayExpire trusts the machine's clock, and sets r.now to its time.
 func (r *round) mayExpire() bool {
 	c := r.c
 	day, _ := c.o.Clock()
 	if c.manualRoundsLeft.Load() > 0 {
 		c.manualRoundsLeft.Add(-1)
-		// Other rounds ignore a forward jump of the machine's clock for a while (see Cleaner.Now). A round that an
-		// operator has requested accepts the jump, and removes the files that have expired by the new time.
+		// Compute the ages of the files from the machine's clock, even if it has just jumped forward (see Cleaner.Now).
 		r.now = day
 		r.files = plausibleTimes(c.fileTimes(), day.UnixMilli())
 		return true

@@ -97,20 +97,25 @@ type Config struct {
 	Silent      func(*Conn)
 	SilentAfter time.Duration
 
-	// FullHold is how long a stopping server delays its responses to make a client stop sending (see Conn.drain). It
-	// applies only to clients that are too old for the response code GO_AWAY and have sent a request in the last 5 s.
+	// FullHold is a fixed time for which a stopping server holds back its responses before it closes a connection. A
+	// client thread that waits for a response sends nothing more, so the close interrupts none of its requests.
+	// FullHold applies only to clients that are too old for the response code GO_AWAY and have sent a request in the
+	// last 5 s (see Conn.drain).
 	//
-	// Set FullHold if client threads sleep between their sends, and make it longer than that sleep. If it is zero, the
-	// delay can end after only 30 ms without a request. A thread that sleeps longer may then send just as the
-	// connection closes, and that send fails.
+	// If FullHold is zero, the server stops holding back responses once the client has been silent for 30 ms. A thread
+	// that sleeps longer between its sends may then send just as the connection closes, and that send fails. For such
+	// clients, set FullHold to more than their sleep.
 	FullHold time.Duration
 
-	// callGap determines how long the socket of a client may stay unread between two calls.
+	// callGap is the longest time between two responses at which a client's calls count as following each other
+	// quickly.
 	//
-	// While a client sends one request at a time, each caller reads its own response (see readTurn). Nobody reads
-	// between the calls, so requests from the server have to wait. To keep that wait short, callers begin to read only
-	// if responses arrive at most callGap apart. The reader goroutine takes over again when nothing has arrived for
-	// callGap.
+	// Normally the connection's reader goroutine reads all responses. But during a quick series of calls, one at a
+	// time, that goroutine pauses, and each caller reads its own response to save CPU time (see readTurn). The pause
+	// ends when nothing has arrived for callGap.
+	//
+	// callGap must be short, because nobody reads the socket between the calls of such a series. A request from the
+	// server has to wait during that time.
 	callGap time.Duration
 	// holdLimit lets tests replace the constant of the same name, which limits how long a stopping server delays its
 	// responses (see Conn.drain). Zero means that the constant applies.

@@ -282,15 +282,15 @@ func (c *Conn) drain() error {
 	}
 }
 
-// readUntilQuiet handles a client's last requests while the server stops, and waits for the client to pause. For
-// example, if quiet is 30 ms and limit is 400 ms, it waits up to 400 ms for a pause of 30 ms. Pass true for
-// holdsResponses if all responses are delayed until the method returns.
+// readUntilQuiet handles a client's requests until the client stops sending, so that a stopping server can close the
+// connection without interrupting a request. Normally it returns when all responses are ready and nothing has arrived
+// for the duration quiet. If the connection ends, it returns an error.
 //
-// It returns in any of these cases:
-//   - The client has paused, and all responses are ready.
-//   - The limit has passed, all responses are ready, and the socket is empty.
-//   - The limit has passed, and holdsResponses is true. The client must not wait too long for its responses.
-//   - The connection has ended.
+// A busy client may never be silent for that long. So after the duration limit, readUntilQuiet stops waiting for
+// silence:
+//   - If the caller is holding back the responses (holdsResponses), it returns even if requests are unanswered. The
+//     client must not wait too long for its responses.
+//   - Otherwise it returns as soon as all responses are ready and the socket is empty.
 func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holdsResponses bool) error {
 	began := time.Now()
 	for {
