@@ -152,6 +152,14 @@ func TestRemovedSetting(t *testing.T) {
 	off.start("enableLmq=false")
 	off.has("switched off", "enableLmq=false")
 
+	replica := newBroker(t, "")
+	replica.copies(parse(flags))
+	replica.start("enableLmq=false")
+	replica.has("false does not override an inherited index", "enableLmq=true")
+	replica.start("enableLmq=true")
+	replica.start("enableLmq=false")
+	replica.has("switched off after it was set here", "enableLmq=false")
+
 	single := newBroker(t, flags)
 	single.deps.Decides = true
 	single.start("")
