@@ -133,10 +133,11 @@ func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visib
 		// sends the message unchanged: with the name of the retry topic, and without that handle.
 		unchanged := m.Topic != c.topic && mark != protocol.NotRetried
 		if unchanged {
-			// The broker has sent this retried message without a receipt handle, so headCopy.Handle must build one from
-			// the message's queue id and offset. Clear three inputs that would mislead it. From the first two, it would
-			// read data about the original topic, not the retry topic. And popCK, if set, does not belong to this
-			// delivery.
+			// This retried message has arrived without a receipt handle. headCopy.Handle must build one from the
+			// message's queue id and offset in the retry topic. Clear the values that would lead to a wrong result:
+			//   - StartOffsetInfo and OrderCountInfo. Handle would read them as if the message came from the original
+			//     topic.
+			//   - popCK, the message's property POP_CK. If it is set, it holds the handle of some other delivery.
 			headCopy.StartOffsetInfo, headCopy.OrderCountInfo, popCK = "", "", ""
 		}
 		popped, err := headCopy.Handle(broker, int32(m.Queue.ID), m.Offset, popCK)

@@ -99,14 +99,18 @@
 //
 // A consumer can commit an offset at a slave, which passes it on to the master later. In between, the topic may be
 // created again, the offsets reset, or the group deleted. The master must then ignore the outdated offset. So each of
-// these events raises a version number of the group's offsets, called their generation (see offset/generation.go).
+// these events raises a version number of the group's offsets, called their generation (see offset/generation.go). The
+// slave sends the generation that it knew at the time of the commit, and the master compares it with the current one.
 //
-// The events are recorded in two places, each with a number of its own. The generation is the larger of the two
-// numbers, so that an event in either place can raise it:
-//   - When a topic is created, its settings store the position at which the commit log ends, for example 500.
-//   - When offsets are reset or a group is deleted, offset.Table stores a number above the end of the log, and above
-//     all numbers that it has stored before. If the log still ends at 500, two resets get 501 and 502.
+// topic.Table records the creation of a topic, while offset.Table records resets and deleted groups. The two tables
+// share no counter. Instead, both use the end position of the commit log as a clock, because it grows over time. For
+// example:
+//  1. A topic is created when the log ends at 500. topic.Table stores 500.
+//  2. The group's offsets are reset when the log ends at 700. offset.Table stores 701, just above the end of the log.
+//  3. They are reset again before the log has grown. offset.Table stores 702, because each of its numbers must be
+//     higher than the one before.
+//  4. The topic is deleted and created again when the log ends at 900. topic.Table stores 900.
 //
-// New messages make the log longer, but change neither number. In the example, the generation stays 502 until the next
-// event. If the topic is created again when the log ends at 900, the generation becomes 900.
+// The generation is the larger of the numbers in the two tables. In the example it is 500, 701, 702 and finally 900.
+// New messages alone do not change it.
 package broker

@@ -149,11 +149,12 @@ func (l *Loaded) Lay(layers ...Layer) error {
 		}
 		for _, s := range layer.Settings {
 			hasField, processWide, err := l.applySetting(layer, s)
-			// trackUnsupported looks s up in a fixed list of safety settings that Goddard may be unable to apply. Such
-			// a setting can prevent the start (see Loaded.Unsupported). Skip this check in two cases:
-			//   - An admin request has saved s. Such a setting must never prevent a start.
-			//   - s has just been stored in the settings of the whole process, so it does take effect. For example,
-			//     tls.enable is on the list, but works if the TLS settings were passed to Load.
+			// Some RocketMQ settings turn on a protection, such as DLedger replication or TLS. A server that would
+			// ignore such a setting normally refuses to start. trackUnsupported collects these settings for that check,
+			// and assumes that they are ignored. So do not call it in two cases:
+			//   - s is not ignored (processWide). For example, applySetting has just stored tls.enable in the TLS
+			//     configuration.
+			//   - s was saved by an admin request. A request must never make the server's next start fail.
 			isSafetyKey := layer.Source != FromRequest && !processWide && l.trackUnsupported(layer.Source, s)
 			if err == nil && !isSafetyKey && !hasField && !l.warned[s.Key] {
 				l.warned[s.Key] = true

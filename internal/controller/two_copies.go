@@ -77,9 +77,9 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trustTimeouts bool) (
 	if master == nil || e.Epoch != g.Epoch || e.SetEpoch != g.SetEpoch || !slices.Equal(e.InSync, []int64{g.Master}) {
 		return nil
 	}
-	// Normally a master acknowledges a message only when the whole in-sync set has it. Keeping a follower in the set
-	// therefore guarantees a second copy. A master with allAckInSyncStateSet=false gives no such guarantee, so let it
-	// remove its followers. Only masters with that setting need a lease, so master.Lease identifies them.
+	// master.Lease is true if the master runs with allAckInSyncStateSet=false. Such a master may acknowledge a message
+	// without waiting for all followers in the in-sync set. Forcing it to keep its followers in the set would not
+	// guarantee a second copy of each message, so let it remove them.
 	if master.Lease {
 		return nil
 	}

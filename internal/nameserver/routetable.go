@@ -288,8 +288,12 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()
-	// An abandoned request may be old, so keep the queues that are remembered for broker groups that are down. If the
-	// topic really is deleted, such a group removes those queues when it registers again.
+	// While a broker group is down, the route of an ordered topic still lists the group's queues. They are stored in
+	// t.lost, so delete the topic there too.
+	//
+	// Skip this if the sender of the delete request has already disconnected (abandoned). The request may then be old,
+	// and the topic may have been created again since. If the topic is really gone, its entry in t.lost is removed
+	// later: the name server clears a group's entries when the group is back and registers a full list of its topics.
 	if !abandoned {
 		for _, topics := range t.lost {
 			delete(topics, name)

@@ -177,11 +177,15 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 			return err
 		}
 	}
-	// When a user loses a permission, access control closes the connections on which that user's requests are still in
-	// effect. Spare the connection from a replica, because it carries the requests of many clients.
+	// The user may lose a permission after this check, for example while a long poll still waits for messages. k.Lasts
+	// tells the server to close the connection if that happens.
 	//
-	// Any client can claim to be a replica, by setting the remark ForwardedMark. So believe the remark only for a long
-	// poll: with the remark, the poll ends after one second anyway.
+	// Skip k.Lasts if a replica has forwarded the request, because closing the replica's connection would also affect
+	// its other clients. There are two ways to recognize a replica:
+	//   - identityInHeader is true. That is reliable, because it requires the cluster key.
+	//   - The request has the remark ForwardedMark. A client could set that remark itself, to keep its connection open.
+	//     So trust the remark only in a long poll. There the client gains at most one second, because the broker lets a
+	//     forwarded poll wait no longer than that.
 	fromReplica := identityInHeader || (forwarded && r.Rights.Lasts == LongPoll)
 	if r.Rights.Lasts != Brief && !fromReplica {
 		k.Lasts(x.Conn)

@@ -377,7 +377,9 @@ func (c *Cutover) Undo(ctx context.Context) error {
 //  4. Run A continues. It must not remove the new fence.
 func (c *Cutover) unfence(ctx context.Context) error {
 	var token int64
-	// Ask the mirror for the fencing token of this run of the command. Cutover.token explains these tokens.
+	// A slow undo must not reverse a cut-over that has started after it. So cut-overs and undos are numbered in the
+	// order in which they start, and the number is called a token. Ask the mirror for the token of this undo. endFences
+	// will then fail if a cut-over with a higher token is in effect at the source cluster.
 	if err := persist(ctx, func() error {
 		status, err := askMirrorStatus(ctx, c.Mirror.conn, "")
 		if err != nil {

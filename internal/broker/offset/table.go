@@ -369,11 +369,12 @@ func (t *Table) GroupsOf(topic string) (names []string) {
 //  4. The table moves the consumer to offset 0. Otherwise the consumer would skip the first 500 messages.
 func (t *Table) RemoveGroup(group string, hasMembers bool) bool {
 	t.mu.Lock()
-	// When a topic is deleted and created again, the table resets its consumer groups to offset 0. Each reset stays
-	// pending until a consumer pulls at offset 0. A connected consumer needs the reset even after its group is removed,
-	// because it keeps pulling at its offset in the old topic.
+	// Removing a group does not stop its running consumers, and they may still need a reset to offset 0. For example:
+	//  1. A consumer has read the topic "orders" up to offset 500.
+	//  2. "orders" is deleted and created again. The table stores a reset, to move the consumer to 0 at its next pull.
+	//  3. Before that pull, the group is removed. Without the reset, the consumer would continue at 500.
 	//
-	// removeLocked below erases pending resets too. So collect these resets now, and restore them afterwards.
+	// removeLocked below erases all resets of the group. So save the resets of this kind, and put them back afterwards.
 	restarts := map[string][]int32{}
 	if hasMembers {
 		for _, e := range t.byGroup.with(group) {

@@ -142,11 +142,10 @@ func (s *Service) levelOf(err error) slog.Level {
 	return slog.LevelError // For example, this broker is the master but cannot write its log.
 }
 
-// sleep blocks until ctx ends, or until it is time for one of the expirer's three jobs:
-//   - Retry the messages whose invisible time has ended (round).
-//   - Move POP retries to another topic if two groups have the same retry topic name (moveRetries). For example,
-//     %RETRY%a_b holds the POP retries of group "a" in topic "b", and also the retries of group "a_b".
-//   - Copy messages from %RETRY%GROUP to the group's POP retry topics (forwardRetries).
+// sleep blocks until ctx ends, or until it is time to call one of these methods:
+//   - expirer.round, which retries the messages whose invisible time has ended.
+//   - expirer.moveRetries, which moves a group's POP retries out of a retry topic that another group uses too.
+//   - expirer.forwardRetries, which copies messages from %RETRY%GROUP to the group's POP retry topics.
 func (e *expirer) sleep(ctx context.Context) {
 	for ctx.Err() == nil {
 		e.mu.Lock()
@@ -365,11 +364,12 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		limit -= maxMemberProperty
 	}
 	if len(m.Properties) > limit {
-		// The properties are too large. Remove the two that were just added, PropFirstPopTime and PropOriginGroup.
+		// The properties are too large, so remove those that were just added. The message then no longer names its
+		// group.
 		//
-		// Remove PropRetryTopic too, in case a POP group and a pull group share the retry topic. There, retry.Filter
-		// uses PropOriginGroup to decide which group gets a message. If that is missing, it gives every message that
-		// has PropRetryTopic to the pull group, so the POP group would never get this retry.
+		// Remove PropRetryTopic too, because that property is typical of a pull consumer's retry. If this POP group
+		// shares its retry topic with pull consumers, retry.Filter has to guess who owns a message that names no group.
+		// With PropRetryTopic, it would guess the pull consumers, and the POP group would never get the message.
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	deadLetter := x.deadLetter

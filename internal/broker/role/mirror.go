@@ -100,11 +100,12 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// Clearing the remark makes remote.Client sign req with the mirror's own account in the source cluster. The
-		// request then runs with that account's rights.
+		// remote.Client signs each request with the mirror's own account in the source cluster, unless the request has
+		// the remark ForwardedMark (see router.Signer). Clear that remark, so that req is signed and runs with the
+		// rights of the mirror's account.
 		//
-		// That is safe only because the request comes from one of the mirror's servers, such as the gRPC endpoint. Such
-		// a server has already checked the rights of its client.
+		// That is safe only because the caller has the cluster key. Normally the caller is one of the mirror's servers,
+		// such as the gRPC endpoint, and has already checked the rights of its client.
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

@@ -121,9 +121,10 @@ func (t *Table) accepts(e *Entry) bool {
 // If the table is too large, some topics and consumer groups get no Origin. Such a topic has no revision to compare in
 // step 3, so A's version stays.
 func (t *Table) SetOrigin(source string, keep bool) {
-	// Filling in an entry's field Origin (a cluster id and a revision) makes the table larger. Once the table exceeds
-	// its size limit, MaxTable, the remaining topics and consumer groups get no Origin. All other kinds of entries
-	// always get one, so the first pass handles those.
+	// Setting Origin makes an entry larger, so the table may grow beyond its size limit, MaxTable. Topics and consumer
+	// groups are the only entries that may be left without an Origin. So go through the table twice:
+	//  1. Set Origin in all entries that are not topics or consumer groups, even if that exceeds the limit.
+	//  2. Set Origin in topics and consumer groups, but only as long as the table is within the limit.
 	for _, definitions := range []bool{false, true} {
 		for _, e := range t.entries {
 			isDefinition := e.Kind == Topics || e.Kind == Groups

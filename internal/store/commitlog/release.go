@@ -220,9 +220,9 @@ func (r *releaser) ready() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.groups) == 0 {
-		// No batch is waiting, but releaser.next has one more job after waiting for followers is turned off. It sets
-		// r.direct, which lets new batches become readable without waiting. Return true if that job is still to be
-		// done.
+		// No batch is waiting, so the only possible work is to set the flag r.direct. The flag lets new batches become
+		// readable at once. releaser.next sets it if the policy is the zero value, which means "do not wait for
+		// followers". Return true if the policy is zero but the flag is not set yet.
 		return r.policy == Release{} && !r.direct.Load()
 	}
 	_, ok := r.checkOldestLocked()
@@ -322,9 +322,11 @@ func (l *Log) onTimeout() {
 		// Only notify the senders whose time is over. Their records stay unreadable.
 		l.notifyUnconfirmed(policy.Timeout, FlushSlaveTimeout, ErrUnconfirmed)
 	}
-	// If the policy lets consumers read unconfirmed records after the timeout (policy.Keep is false), release now makes
-	// the timed-out records readable, and gives their senders FlushSlaveTimeout. Otherwise release leaves them
-	// unreadable, and restarts the timer for the senders that still wait.
+	// By default, records become readable when their timeout expires, even without a confirmation. The call below makes
+	// them readable, and gives their senders FlushSlaveTimeout. It skips this if policy.Keep is set, which means "keep
+	// unconfirmed records hidden from consumers".
+	//
+	// In both cases, the call sets the timer again if there are newer records whose timeout has not expired yet.
 	l.release()
 }
 
