@@ -43,7 +43,7 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	if !req.Resume {
-		// An older release would ignore the pause, so pausing is refused until the whole cluster has been upgraded.
+		// An older release does not support pausing, so pausing is refused until the whole cluster has been upgraded.
 		// h.check makes that decision, but it takes the settings of a group, not a request. So give it sample settings
 		// in which this member is paused. They are not stored.
 		if err := h.check(protocol.NewSubscriptionGroupConfig(req.Group).WithPausedList(req.Member)); err != nil {
@@ -53,9 +53,8 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	// One request can pause or resume the member on several brokers. pause computes the consumer group's new settings
 	// for one of these brokers, from the old settings there (before). It stores nothing.
 	pause := func(before *group.Config) (*group.Config, error) {
-		// The parameter "before" holds the consumer group's settings on one of the brokers to be changed. It is nil if
-		// that broker does not have the group. Then use the settings from the local broker, which has received the
-		// request.
+		// The parameter "before" is nil if that broker does not have the group. Then use the settings from the local
+		// broker, which has received the request.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,
