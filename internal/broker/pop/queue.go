@@ -101,7 +101,7 @@ func (l *lease) nextRedeliveries(now int64) int32 {
 
 // locked reports whether an ordered pop must wait because an earlier message of q is not finished. There are two cases:
 //   - A delivered message is still invisible. A pop need not wait for it if the pop has the same attempt id as the last
-//     pop that got messages. A client reuses that id when it has missed the response.
+//     pop that got messages.
 //   - A message has used up its retries, and is about to move to the dead-letter topic.
 func (q *queue) locked(d *demand, now int64) bool {
 	// A client that has missed a response repeats its pop with the same attempt id. No consumer is processing the
