@@ -295,8 +295,8 @@ func (m *member) promote(kind Kind, checkReady func() (*protocol.Error, error)) 
 	if err := m.d.Assign(Identity{kind, protocol.MasterID}); err != nil {
 		return err
 	}
-	// Prepare the tables. This includes finding out which delayed and timed messages the old master has already
-	// delivered, so that they are not delivered again (redelivery.FindDelivered).
+	// Prepare the tables. This also sets up a search for the delayed and timed messages that the old master has already
+	// delivered, so that they are not delivered again. The search runs later (see State.findDelivered).
 	if err := m.state.Lead(); err != nil {
 		return err
 	}

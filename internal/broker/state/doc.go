@@ -33,8 +33,8 @@
 // To add a table, fill in a Table, pass it to State.Add, and write a test case in test/contract. Copies, backups and
 // the other operations of State then include the new table automatically.
 //
-// Use the questions below as a checklist. After each question come the fields of Table that answer it. All of these
-// fields are optional, and the type Table documents them.
+// The questions below are the contract between a table and this package. Use them as a checklist. After each question
+// come the fields of Table that answer it. All of these fields are optional, and the type Table documents them.
 //
 // Files:
 //   - How is the table saved, backed up and restored? Set Files, Open, Flush, Backup and Close. See State.Backup.
@@ -64,5 +64,5 @@
 //   - What must be removed with a topic or a consumer group? Set Dependents, RemoveTopic and RemoveGroup. See
 //     State.RemoveTopics and State.RemoveGroup.
 //   - Does the table store messages outside the commit log, as the table of compacted topics does? Set RemoveBefore.
-//     See State.RemoveBefore.
+//     See Table.RemoveBefore.
 package state

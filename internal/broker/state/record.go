@@ -39,7 +39,7 @@ func (s *State) OptionalRecorder(kind string) func(change []byte) {
 }
 
 // Recording reports whether changes are written to the log. A master starts to write them when a slave asks for the
-// tables, or when StartRecording is called.
+// tables, or when StartRecording is called. A slave that becomes the master writes them from the beginning.
 func (s *State) Recording() bool { return s.recorder.On() }
 
 // StartRecording makes a master write its changes to the log also without slaves, until it stops. The next start applies them. A table

@@ -432,8 +432,8 @@ func (f *serverFlags) layersAbove(
 // setHTTP sets the address of the HTTP port, which serves the console, the health checks and the metrics. A server that
 // runs in place of a RocketMQ script, such as mqbroker, opens this port only if the user asks for it.
 func (f *serverFlags) setHTTP(s *settings, flags *pflag.FlagSet) error {
-	// A server that replaces a RocketMQ script (f.asScript) opens the HTTP port only if the user asks for it, for
-	// example with --http-listen. Asking for the web console counts too, because the console is served on that port.
+	// The user can ask for the port with --http-listen. Asking for the web console counts too, because the console is
+	// served on that port.
 	askedForConsole := s.node.Console != nil && (s.node.Broker == nil || flags.Changed("console"))
 	asked := flags.Changed("http-listen") || askedForConsole
 	if f.httpListen == "" || (f.asScript && !asked) {
