@@ -85,6 +85,7 @@
 //
 // The cluster of controllers:
 //
+//   - Which data format does a new cluster start with? See joiner.create.
 //   - How many controllers vote? See the function "voters".
 //   - How is a server found after its address has changed? See addresses.go.
 //   - What if the leader's process ends? See exitWatcher.ended.

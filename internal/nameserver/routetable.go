@@ -292,8 +292,9 @@ func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	// t.lost, so delete the topic there too.
 	//
 	// Skip this if the sender of the delete request has already disconnected (abandoned). The request may then be old,
-	// and the topic may have been created again since. If the topic is really gone, its entry in t.lost is removed
-	// later: the name server clears a group's entries when the group is back and registers a full list of its topics.
+	// and the topic may have been created again since. If the topic is really gone, its entry in t.lost is normally
+	// removed later: the name server clears a group's entries when the group is back and registers a full list of its
+	// topics.
 	if !abandoned {
 		for _, topics := range t.lost {
 			delete(topics, name)

@@ -84,7 +84,7 @@ func (n *node) serverReport(group string) protocol.ServerReport {
 // assigned reports whether the controllers choose the brokers that this server runs. That is the normal case for a
 // server with a controller and a broker.
 //
-// The result is false if the setting brokerName differs from the name of the cluster's first broker group, which is
+// The result is false if brokerName is set and differs from the name of the cluster's first broker group, which is
 // usually broker-a. The server then has a broker group of its own. For example, a server with brokerName=payments runs
 // only a broker of the group "payments".
 func (n *node) assigned() bool {

@@ -161,7 +161,7 @@ func (p *promotion) chooseFirstMaster(ctx context.Context) (finished, error) {
 			// Choosing the local server loses no messages, even if another server's log is longer. The source cluster
 			// stopped accepting messages and consumer offsets earlier, and the local server has now copied them all.
 			// Since that stop, the source's log has grown only by records of the broker's own state (see package
-			// statelog).
+			// statelog). The local server already has the changes in these records, because it has copied the tables.
 			return own, nil
 		}
 	}
