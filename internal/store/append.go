@@ -48,7 +48,7 @@ type appender struct {
 }
 
 // Append encodes m and assigns its offsets. It does not wait for the disk. Call Commit afterwards to start the write.
-// Without Commit, a background goroutine writes the message 5 ms later.
+// Without Commit, a background goroutine starts the write within 5 ms.
 //
 // The waiter w gets the result when the message is as durable as the setting flushDiskType requires. If the message is
 // refused, w gets the error before Append returns, so the caller must not hold a lock that w needs.

@@ -137,11 +137,8 @@ func (d *dispatcher) dispatch(entries []commitlog.Entry, end int64) {
 // findSuperseded does not find every unnecessary wake-up. An extra wake-up does no harm.
 func (d *dispatcher) findSuperseded(entries []commitlog.Entry) []bool {
 	d.superseded = slices.Grow(d.superseded[:0], len(entries))[:len(entries)]
-	// Two messages in the same queue with the same tag would wake the same consumers, so one wake-up is enough. To find
-	// such pairs, compare each message with the next message of its queue.
-	//
-	// The loop runs backwards, so it sees the later message first, and remembers it in nextInQueue. That array is a
-	// small hash table, whose key is the queue ID.
+	// Compare each message with the next message of its queue. The loop runs backwards, so it sees the later message
+	// first, and remembers it in nextInQueue. That array is a small hash table, whose key is the queue ID.
 	var nextInQueue [32]*commitlog.Entry
 	for i := len(entries) - 1; i >= 0; i-- {
 		e := &entries[i]

@@ -312,6 +312,9 @@ func throttle(ctx context.Context) func(took time.Duration) {
 //
 // Without these syncs, tens of megabytes would be dirty in the page cache before a checkpoint. If the kernel writes
 // them all at once, as it does after some time or for sync(2), syncs of the log wait for that.
+//
+// syncEntries uses keyindex.Index.SyncEntries, which starts at the first new entry. Index.Sync would also go through
+// the slots at the start of the file, with one system call for every 256 KiB, even where nothing has changed.
 func (i *indexer) syncEntries(pause func(time.Duration)) error {
 	i.syncing.Lock()
 	defer i.syncing.Unlock()

@@ -54,9 +54,8 @@ func (l *Log) writeLoop() {
 			} else {
 				l.writePending()
 			}
-			// Followers must receive and confirm every write, so fewer and larger writes save work. Tell groups.Done
-			// how many requests are waiting. From that number it computes how long groups.Wait, at the top of this
-			// loop, pauses to collect records for the next write.
+			// Tell groups.Done how many requests are waiting. It uses that number to compute how long groups.Wait, at
+			// the top of this loop, pauses to collect records for the next write.
 			if l.releaser.waits() {
 				groups.Done(began, took, max(waiting, l.waitingRequests()))
 			}

@@ -196,7 +196,8 @@ func (c *Conn) answerInstead(err error, resp *Command, m meta, flush bool) {
 
 // Handler handles the requests of a connection. It answers through x.ReplyTo(), immediately or later.
 //
-// A Conn calls ServeCommand on the goroutine that reads the connection. A handler must follow these rules:
+// A Conn calls ServeCommand on the goroutine that reads the connection. A handler that runs on that goroutine is called
+// an inline handler. Handlers must follow these rules:
 //   - Copy any part of x.Request that you keep, because x and the request's memory are reused when ServeCommand
 //     returns. string(b) makes a copy, but slicing does not. A handler on a worker of package router already has its
 //     own copy (see router.HandlerFunc).
