@@ -286,11 +286,11 @@ func (a *asyncSend) setResult(resp *remoting.Command, h *protocol.SendResponse, 
 	return true
 }
 
-// decline sends the message again in a request of its own, after the broker has refused it as part of a merged request.
-// This does not use up a retry.
+// decline records that the broker wants this message in a request of its own, and not merged with other messages.
+// asyncSend.dropRef then sends the message again, without using up a retry.
 //
-// Call either decline or asyncSend.answered for a request, never both. Each of them calls dropRef to mark the arrival
-// of the response.
+// Call either decline or asyncSend.answered, never both. Each subtracts 1 from a.refs, the number of events that the
+// send still waits for. Calling both would count one response as two events.
 func (a *asyncSend) decline() {
 	a.declined = true
 	a.dropRef()

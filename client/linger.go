@@ -49,8 +49,10 @@ type lingering struct {
 	messages []*Message
 	calls    []lingeringCall
 
-	// resultBuffer is the memory for openBatch.results. If the batch has a message from a call of Send, the next batch
-	// does not reuse this buffer, because that call may still be reading its result from it.
+	// resultBuffer has room for the result of each message in the batch.
+	//
+	// A later batch reuses the buffer only if all messages came from SendAsync. A caller of the blocking Send reads its
+	// result on its own goroutine, and may not have done so yet when the later batch is sent.
 	resultBuffer []SendResult
 }
 
@@ -247,8 +249,8 @@ func (b *openBatch) sendOrHalve(p *Producer, deadline time.Time, indexes []int) 
 	for _, i := range indexes {
 		switch res := &b.results[i]; {
 		case res.Stored() && res.Status == Stored:
-			// A message with the status Stored has succeeded, so it gets no error. The batch was sent in several
-			// requests, and the request that failed contained only other messages.
+			// One batch can take several requests, and some of them can succeed while another fails. This message was
+			// in a request that succeeded, so do not report the batch's error for it.
 
 		case halve && !res.Stored():
 			again = append(again, i)

@@ -34,15 +34,15 @@ type merger struct {
 
 	mu       sync.Mutex
 	outboxes map[string]*outbox // by topic
-	ready    []*outbox          // the outboxes that have sends
+	ready    []*outbox          // the outboxes in which messages are waiting to be sent
 	running  bool               // whether a goroutine executes merger.run
 	// written wakes the goroutines that are blocked in awaitWritten. merger.run closes this channel when it has written
 	// the messages that they wait for. It is nil until a goroutine needs it.
 	written chan struct{}
 }
 
-// outbox holds the sends for one topic that wait to be combined into shared (merged) requests. A topic gets its outbox
-// when one of its brokers first announces that it accepts merged requests.
+// outbox holds the messages for one topic that wait to be combined into shared (merged) requests. A topic gets its
+// outbox when one of its brokers first announces that it accepts merged requests.
 //
 // A message that cannot be merged passes through the outbox too. If it were written directly to the connection, it
 // could overtake an earlier message that is still waiting in the outbox.
@@ -103,8 +103,8 @@ func (m *merger) withdrawOffer(box *outbox, broker string) {
 	delete(box.offers, broker)
 }
 
-// add puts a send into its topic's outbox, so that it can share a request with other sends. It does not block. It
-// returns false if the topic has no outbox. The caller must then write the send itself.
+// add puts a message into its topic's outbox, so that it can share a request with other messages. It does not block. It
+// returns false if the topic has no outbox. The caller must then write the message itself.
 func (m *merger) add(a *asyncSend) bool {
 	if !m.offered.Load() {
 		return false
@@ -129,7 +129,7 @@ func (m *merger) add(a *asyncSend) bool {
 	return true
 }
 
-// busy reports whether some sends may not have been written to their connections yet.
+// busy reports whether some messages may not have been written to their connections yet.
 func (m *merger) busy() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -158,8 +158,8 @@ func (m *merger) awaitWritten() {
 	}
 }
 
-// run writes the waiting sends of all topics to their connections, and returns when no send is waiting any more. A
-// write does not block, so a slow broker does not delay the sends to other brokers.
+// run writes the waiting messages of all topics to their connections, and returns when no message is waiting any more.
+// A write does not block, so a slow broker does not delay the messages for other brokers.
 func (m *merger) run() {
 	var boxes []*outbox
 	var conns []*remoting.Conn
@@ -202,7 +202,7 @@ func (m *merger) takeReady(boxes []*outbox) (ready []*outbox, written chan struc
 	return boxes, written
 }
 
-// write adds the sends in b.writing to the buffers of their connections. It appends these connections to conns.
+// write adds the messages in b.writing to the buffers of their connections. It appends these connections to conns.
 func (b *outbox) write(conns []*remoting.Conn) []*remoting.Conn {
 	b.shares.gather(b.writing)
 	slices.SortStableFunc(b.writing, func(x, y *asyncSend) int { return strings.Compare(x.queue.Broker, y.queue.Broker) })
@@ -222,7 +222,7 @@ func (b *outbox) write(conns []*remoting.Conn) []*remoting.Conn {
 	return conns
 }
 
-// mergeable returns how many sends at the front of the slice can share one request. They must go to the same broker
+// mergeable returns how many messages at the front of the slice can share one request. They must go to the same broker
 // over the same connection, and fit within the size limits of a request. The result is at least 1.
 func mergeable(sends []*asyncSend) int {
 	first := sends[0]

@@ -43,12 +43,13 @@ type outgoing struct {
 
 	// keys holds the message keys, such as an order id. It is not set for a batch.
 	keys []string
-	// home names the broker group that must receive every attempt to send the message, because only the brokers that
-	// have stored a message can recognize its duplicate. It is empty if the broker group is not chosen in advance.
+	// home is an optional broker name, such as "broker-a". SendAsync and batches may set it before the first attempt.
+	// All attempts then go to that broker, because other brokers would not recognize a retry as a duplicate.
+	//
+	// If home is empty, Producer.sendDeduplicated determines the broker for all attempts.
 	home string
-	// places holds the queue and the offset of each message of the request, as the broker has reported them. For a
-	// duplicate, they are those of the message that was stored first. The list is empty unless the request contained a
-	// duplicate.
+	// places is empty unless the broker has found a duplicate in the request. In that case, it lists the queue id and
+	// the offset of every message in the request. For a duplicate, it lists those of the original message.
 	places []protocol.SentPlace
 }
 

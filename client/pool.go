@@ -40,19 +40,19 @@ type pool struct {
 	sleeping int  // number of workers that are blocked in ready.Wait
 	waking   bool // true from waking a worker until that worker runs; no second worker is woken meanwhile
 
-	// idleQueues and idleTopics count the queues and topics for which the pool keeps free workers in reserve (see
-	// pool.reserved):
-	//   - A queue is idle if it is expected to get messages (taskQueue.active) and has no worker.
-	//   - A topic is idle if it has at least one idle queue, and none of its queues has a worker.
+	// idleQueues and idleTopics count the queues and topics that have no worker at the moment. The pool keeps some
+	// workers free for them, so that their next messages need not wait for the slow handlers of other queues.
 	//
-	// The counts also include queues and topics that are about to be added (see pool.expect).
+	// Closed queues are not counted, nor are retry queues that have not had a message yet. A topic with only such
+	// queues is not counted either. Queues and topics that are about to be added are counted in advance, by
+	// pool.expect.
 	idleQueues, idleTopics int
 }
 
 // poolTopic is the state shared by the queues of one topic.
 type poolTopic struct {
-	// active is the number of the topic's queues that are expected to get messages (see taskQueue.active). The pool
-	// tries to keep a worker free for the topic only if this number is above 0.
+	// active counts the topic's queues that have taskQueue.active set. The pool tries to keep a worker free for the
+	// topic only if this number is above 0.
 	active  int
 	workers int
 }
@@ -66,18 +66,17 @@ type taskQueue struct {
 	// turn is the value that the counter pool.turn had when this queue last got a worker. Among queues of equal
 	// priority, the one with the lowest turn has waited longest and is served first.
 	turn uint64
-	// active is true if this queue is expected to get messages. The pool keeps free workers in reserve for active
-	// queues that have no worker. A closed queue is not active. A queue of a retry topic becomes active only with its
-	// first message.
+	// active is true if the pool should try to keep a worker free for this queue whenever the queue has none. It is
+	// false only for a closed queue, and for a queue of a retry topic that has not had a message yet.
 	active bool
 	listed bool // whether the queue is in pool.waiting
 	paused bool // whether workers must skip the queue, for example until a retry is due; see pool.putBack
 	closed bool
 }
 
-// ready reports whether a worker may take a task from l.
-func (l *taskQueue) ready() bool {
-	return len(l.tasks) > 0 && !l.closed && !l.paused && !(l.serial && l.workers > 0)
+// ready reports whether a worker may take a task from q.
+func (q *taskQueue) ready() bool {
+	return len(q.tasks) > 0 && !q.closed && !q.paused && !(q.serial && q.workers > 0)
 }
 
 func newPool(size int) *pool {
@@ -99,21 +98,21 @@ func (p *pool) start(run func([]*task)) {
 
 // work is the loop of a worker goroutine: it runs tasks until the pool is closed.
 //
-// The argument l is normally nil. If this goroutine replaces a worker whose handler has called runtime.Goexit, l is the
+// The argument q is normally nil. If this goroutine replaces a worker whose handler has called runtime.Goexit, q is the
 // queue that the old worker was serving.
-func (p *pool) work(l *taskQueue, run func([]*task)) {
+func (p *pool) work(q *taskQueue, run func([]*task)) {
 	closed := false
 	defer func() {
 		if closed {
 			p.workerDone()
 		} else {
 			// A handler has called runtime.Goexit, which ends this goroutine. Continue on a new goroutine.
-			go p.work(l, run)
+			go p.work(q, run)
 		}
 	}()
 	for {
 		var tasks []*task
-		l, tasks = p.next(l)
+		q, tasks = p.next(q)
 		if tasks == nil {
 			closed = true
 			return
@@ -157,11 +156,11 @@ func (p *pool) newTaskQueue(topic string) *taskQueue {
 	if p.topics[topic] == nil {
 		p.topics[topic] = &poolTopic{}
 	}
-	l := &taskQueue{topic: p.topics[topic]}
+	q := &taskQueue{topic: p.topics[topic]}
 	// The pool keeps some workers free for active queues. A queue of the retry topic usually stays empty, and a worker
 	// that is kept free for it would be wasted. So such a queue becomes active only with its first message.
-	p.setActiveLocked(l, !protocol.IsRetryTopic(topic))
-	return l
+	p.setActiveLocked(q, !protocol.IsRetryTopic(topic))
+	return q
 }
 
 // expect keeps workers free for topics and queues that are about to be added. Without it, the first queue that is added
@@ -178,46 +177,48 @@ func (p *pool) expect(topics, queues int) (done func()) {
 	return func() { add(-1) }
 }
 
-func (p *pool) setActiveLocked(l *taskQueue, active bool) {
-	if l.active == active {
+func (p *pool) setActiveLocked(q *taskQueue, active bool) {
+	if q.active == active {
 		return
 	}
-	p.addIdleLocked(l, -1)
-	l.active = active
+	p.addIdleLocked(q, -1)
+	q.active = active
 	if active {
-		l.topic.active++
+		q.topic.active++
 	} else {
-		l.topic.active--
+		q.topic.active--
 	}
-	p.addIdleLocked(l, 1)
+	p.addIdleLocked(q, 1)
 }
 
-// addIdleLocked adds n to p.idleQueues if the queue l is idle, and to p.idleTopics if its topic is idle.
+// addIdleLocked updates the counts that decide how many workers the pool keeps free:
+//   - It adds n to p.idleQueues if the queue q may need a worker (q.active), but has none.
+//   - It adds n to p.idleTopics if some queue of q's topic may need a worker, but the whole topic has none.
 //
-// To keep both counts correct, wrap each change of l.active or l.workers in two calls:
+// To keep both counts correct, wrap each change of q.active or q.workers in two calls:
 //
-//	p.addIdleLocked(l, -1) // remove l and its topic from the counts
-//	l.workers++
-//	p.addIdleLocked(l, 1) // count them again if they are idle now
-func (p *pool) addIdleLocked(l *taskQueue, n int) {
-	if l.active && l.workers == 0 {
+//	p.addIdleLocked(q, -1) // remove q and its topic from the counts
+//	q.workers++
+//	p.addIdleLocked(q, 1) // count them again if they now meet the conditions
+func (p *pool) addIdleLocked(q *taskQueue, n int) {
+	if q.active && q.workers == 0 {
 		p.idleQueues += n
 	}
-	if l.topic.active > 0 && l.topic.workers == 0 {
+	if q.topic.active > 0 && q.topic.workers == 0 {
 		p.idleTopics += n
 	}
 }
 
 // add appends tasks to a queue. It discards the tasks if the queue or the pool is closed.
-func (p *pool) add(l *taskQueue, tasks ...*task) {
+func (p *pool) add(q *taskQueue, tasks ...*task) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.closed || l.closed || len(tasks) == 0 {
+	if p.closed || q.closed || len(tasks) == 0 {
 		return
 	}
-	p.setActiveLocked(l, true)
-	l.tasks = append(l.tasks, tasks...)
-	p.listLocked(l)
+	p.setActiveLocked(q, true)
+	q.tasks = append(q.tasks, tasks...)
+	p.listLocked(q)
 	p.wakeLocked()
 }
 
@@ -240,41 +241,41 @@ func (p *pool) wakeLocked() {
 //
 // A negative d pauses the queue forever. An orderly consumer uses this after a handler was interrupted, because no
 // later message may overtake the unfinished message.
-func (p *pool) putBack(l *taskQueue, tasks []*task, d time.Duration) {
+func (p *pool) putBack(q *taskQueue, tasks []*task, d time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.closed || l.closed || len(tasks) == 0 {
+	if p.closed || q.closed || len(tasks) == 0 {
 		return
 	}
-	l.tasks = slices.Concat(tasks, l.tasks)
-	l.paused = d != 0
+	q.tasks = slices.Concat(tasks, q.tasks)
+	q.paused = d != 0
 	if d > 0 {
-		time.AfterFunc(d, func() { p.resume(l) })
+		time.AfterFunc(d, func() { p.resume(q) })
 	}
-	p.listLocked(l)
+	p.listLocked(q)
 }
 
-func (p *pool) resume(l *taskQueue) {
+func (p *pool) resume(q *taskQueue) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	l.paused = false
-	p.listLocked(l)
+	q.paused = false
+	p.listLocked(q)
 	p.wakeLocked()
 }
 
-// listLocked updates p.waiting, the list of the queues that are waiting for a worker. It adds the queue l if a worker
-// may take a task from l, and removes l otherwise.
-func (p *pool) listLocked(l *taskQueue) {
-	ready := l.ready() && !p.closed
-	if ready == l.listed {
+// listLocked updates p.waiting, the list of the queues that are waiting for a worker. It adds the queue q if a worker
+// may take a task from q, and removes q otherwise.
+func (p *pool) listLocked(q *taskQueue) {
+	ready := q.ready() && !p.closed
+	if ready == q.listed {
 		return
 	}
-	l.listed = ready
+	q.listed = ready
 	if ready {
-		p.waiting = append(p.waiting, l)
+		p.waiting = append(p.waiting, q)
 		return
 	}
-	i := slices.Index(p.waiting, l)
+	i := slices.Index(p.waiting, q)
 	last := len(p.waiting) - 1
 	p.waiting[i] = p.waiting[last]
 	p.waiting[last] = nil
@@ -282,15 +283,15 @@ func (p *pool) listLocked(l *taskQueue) {
 }
 
 // closeTaskQueue discards the waiting tasks of a queue. Running tasks continue.
-func (p *pool) closeTaskQueue(l *taskQueue) {
+func (p *pool) closeTaskQueue(q *taskQueue) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	l.closed = true
-	l.tasks = nil
-	p.listLocked(l)
-	p.setActiveLocked(l, false)
-	// The pool keeps some workers free for queues that expect messages. l is no longer such a queue, so one of those
-	// workers may now be available for the tasks of another queue.
+	q.closed = true
+	q.tasks = nil
+	p.listLocked(q)
+	p.setActiveLocked(q, false)
+	// The pool may have kept a worker free in case this queue got new messages. A closed queue gets none, so that
+	// worker may now be able to take a task from another queue.
 	p.wakeLocked()
 }
 
@@ -307,9 +308,9 @@ func (p *pool) next(justServed *taskQueue) (*taskQueue, []*task) {
 	}
 	for !p.closed {
 		if i := p.nextLocked(); i >= 0 {
-			l, tasks := p.beginLocked(i)
+			q, tasks := p.beginLocked(i)
 			p.wakeLocked()
-			return l, tasks
+			return q, tasks
 		}
 		p.sleeping++
 		p.ready.Wait()
@@ -323,8 +324,8 @@ func (p *pool) next(justServed *taskQueue) (*taskQueue, []*task) {
 // all free workers are reserved for other queues.
 func (p *pool) nextLocked() int {
 	best := -1
-	for i, l := range p.waiting {
-		if best < 0 || l.before(p.waiting[best]) {
+	for i, q := range p.waiting {
+		if best < 0 || q.before(p.waiting[best]) {
 			best = i
 		}
 	}
@@ -334,67 +335,67 @@ func (p *pool) nextLocked() int {
 	return best
 }
 
-// before reports whether the queue l gets a worker before the queue o. The first difference decides:
+// before reports whether the queue q gets a worker before the queue o. The first difference decides:
 //  1. The lower rank (see taskQueue.rank).
 //  2. The topic with fewer workers.
 //  3. The queue with fewer workers.
 //  4. The queue that has waited longer.
-func (l *taskQueue) before(o *taskQueue) bool {
-	if a, b := l.rank(), o.rank(); a != b {
+func (q *taskQueue) before(o *taskQueue) bool {
+	if a, b := q.rank(), o.rank(); a != b {
 		return a < b
 	}
-	if l.topic.workers != o.topic.workers {
-		return l.topic.workers < o.topic.workers
+	if q.topic.workers != o.topic.workers {
+		return q.topic.workers < o.topic.workers
 	}
-	if l.workers != o.workers {
-		return l.workers < o.workers
+	if q.workers != o.workers {
+		return q.workers < o.workers
 	}
-	return l.turn < o.turn
+	return q.turn < o.turn
 }
 
 // rank returns the priority with which the queue gets a free worker. A lower number is served first:
 //   - 0: no worker is serving any queue of the topic.
 //   - 1: a worker is serving the topic, but not this queue.
 //   - 2: a worker is already serving this queue.
-func (l *taskQueue) rank() int {
+func (q *taskQueue) rank() int {
 	switch {
-	case l.topic.workers == 0:
+	case q.topic.workers == 0:
 		return 0
-	case l.workers == 0:
+	case q.workers == 0:
 		return 1
 	}
 	return 2
 }
 
-// reserved returns the number of free workers that the queue l must leave to other queues. This reserve keeps a queue
+// reserved returns the number of free workers that the queue q must leave to other queues. This reserve keeps a queue
 // with slow handlers from occupying all workers.
-func (p *pool) reserved(l *taskQueue) int {
-	switch l.rank() {
+func (p *pool) reserved(q *taskQueue) int {
+	switch q.rank() {
 	case 0:
 		// No handler is running for this queue's topic. Such topics have the highest priority, so the queue may take
 		// even the last free worker.
 		return 0
 	case 1:
-		// The topic of l already has a worker, on another queue. Keep one worker free for each topic that has no worker
+		// The topic of q already has a worker, on another queue. Keep one worker free for each topic that has no worker
 		// yet, but keep at most 1/8 of all workers free.
 		return min(p.size/8, p.idleTopics)
 	}
-	// The queue l already has a worker. Leave one worker for each queue that has no worker, up to 1/4 of the pool.
+	// The queue q already has a worker. Leave one worker for each queue that has no worker, up to 1/4 of the pool.
 	return min(p.size/4, p.idleQueues)
 }
 
 // beginLocked assigns the calling worker to the queue p.waiting[i], and returns that queue and the tasks to run. It
 // removes these tasks from the front of the queue, as many as the handler accepts in one call.
 func (p *pool) beginLocked(i int) (*taskQueue, []*task) {
-	l := p.waiting[i]
-	n := batchSize(l.tasks)
-	tasks := l.tasks[:n:n]
-	l.tasks = l.tasks[n:]
+	q := p.waiting[i]
+	n := batchSize(q.tasks)
+	tasks := q.tasks[:n:n]
+	q.tasks = q.tasks[n:]
 	p.turn++
-	l.turn = p.turn
-	p.addWorkersLocked(l, 1)
-	p.listLocked(l)
-	return l, tasks
+	q.turn = p.turn
+	p.addWorkersLocked(q, 1)
+	p.listLocked(q)
+	return q, tasks
 }
 
 // batchSize returns how many tasks from the front of the slice are passed to one call of a handler.
@@ -411,12 +412,12 @@ func batchSize(tasks []*task) int {
 }
 
 // addWorkersLocked adds n to the number of workers of a queue.
-func (p *pool) addWorkersLocked(l *taskQueue, n int) {
-	p.addIdleLocked(l, -1)
-	l.workers += n
-	l.topic.workers += n
+func (p *pool) addWorkersLocked(q *taskQueue, n int) {
+	p.addIdleLocked(q, -1)
+	q.workers += n
+	q.topic.workers += n
 	p.free -= n
-	p.addIdleLocked(l, 1)
+	p.addIdleLocked(q, 1)
 }
 
 // drain closes the pool, discards the waiting tasks, and waits up to d for the running handlers. It returns the
@@ -424,8 +425,8 @@ func (p *pool) addWorkersLocked(l *taskQueue, n int) {
 func (p *pool) drain(d time.Duration) int {
 	p.mu.Lock()
 	p.closed = true
-	for _, l := range p.waiting {
-		l.listed = false
+	for _, q := range p.waiting {
+		q.listed = false
 	}
 	p.waiting = nil
 	started := p.running > 0

@@ -44,9 +44,11 @@ func (c *SimpleConsumer) call(
 }
 
 // member returns the header fields that identify this consumer in a request for messages:
-//   - The client id tells a Goddard broker which consumer is asking, even before the consumer's first heartbeat.
-//   - The time of the first call of Receive matters in a broadcasting group (deliver.to=all). There, a new consumer
-//     gets the messages that were stored since that time.
+//   - MemberID is the client id. It tells a Goddard broker which consumer is asking, even before the consumer's first
+//     heartbeat.
+//   - MemberSince is the time when the application first called Receive. In a broadcasting group (deliver.to=all), a
+//     new consumer gets the messages that were stored since then.
+//   - MemberAge is how long ago that call was. The broker uses it to limit the effect of a wrong client clock.
 func (c *SimpleConsumer) member() protocol.MemberFields {
 	return protocol.NewMemberFields(c.s.id, c.firstReceive(), time.Now())
 }
@@ -133,10 +135,10 @@ func (c *SimpleConsumer) readPopped(resp *remoting.Command, broker string, visib
 		// sends the message unchanged: with the name of the retry topic, and without that handle.
 		unchanged := m.Topic != c.topic && mark != protocol.NotRetried
 		if unchanged {
-			// This retried message has arrived without a receipt handle. headCopy.Handle must build one from the
-			// message's queue id and offset in the retry topic. Clear the values that would lead to a wrong result:
-			//   - StartOffsetInfo and OrderCountInfo. Handle would read them as if the message came from the original
-			//     topic.
+			// This retried message has arrived without a receipt handle. The method Handle, called below, must build
+			// one from the message's queue id and offset in the retry topic. Clear the inputs that would mislead it:
+			//   - Two lists in headCopy, this message's copy of the response header. They can describe queues of both
+			//     the original topic and the retry topic, but Handle always looks up the original topic.
 			//   - popCK, the message's property POP_CK. If it is set, it holds the handle of some other delivery.
 			headCopy.StartOffsetInfo, headCopy.OrderCountInfo, popCK = "", "", ""
 		}

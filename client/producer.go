@@ -38,8 +38,8 @@ type Producer struct {
 	replies  *replies
 
 	// The next three fields carry out the work of SendAsync.
-	merger merger // combines several sends into one request, if the broker supports that
-	// flusher writes requests to the network in the background. It is not used for the sends that were given to
+	merger merger // combines several messages into one request, if the broker supports that
+	// flusher writes requests to the network in the background. It is not used for the messages that were given to
 	// Producer.merger, which writes those itself.
 	flusher flusher
 	// callbacks runs the callback that the application has passed to SendAsync, once that send has a result.
@@ -84,8 +84,8 @@ func newProducer(cfg producerConfig) (*Producer, error) {
 	role := roles{producer: cfg.group, handler: producerRequests{c, waiting}, allBrokers: c != nil}
 	// Use binary request headers if possible, because JSON headers would take a fifth of the CPU time of a send.
 	//
-	// With TopicTemplate(""), the producer must use JSON. The header field that names the template topic is then empty,
-	// and the binary encoding would omit it. But brokers require that field.
+	// A producer that has turned off the auto-creation of topics must use JSON. Its header field defaultTopic, normally
+	// "TBW102", is empty. Brokers require this field, and in a binary header an empty field counts as missing.
 	if cfg.template != "" {
 		role.headers = remoting.Binary
 	}
@@ -198,9 +198,11 @@ func (p *Producer) Send(ctx context.Context, m *Message) (SendResult, error) {
 
 // SendTo sends a message to the given queue and blocks until the broker has stored it.
 //
-// SendTo retries in two cases:
-//   - The broker cannot be reached. SendTo then keeps trying until [SendTimeout] has passed.
-//   - The topic has a deduplication window. SendTo then retries other temporary failures too, like [Producer.Send].
+// If the broker cannot be reached, SendTo keeps trying until [SendTimeout] has passed. It may give up at once if the
+// topic's route does not list the broker.
+//
+// After other temporary failures, such as a lost response, SendTo retries only if the topic has a deduplication window.
+// Within that period, brokers store a repeated message only once, so a retry is safe. See [Producer.Send].
 //
 // Setting [SendRetries] to 0 turns off all retries.
 func (p *Producer) SendTo(ctx context.Context, q Queue, m *Message) (SendResult, error) {

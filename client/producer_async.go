@@ -86,15 +86,16 @@ type inFlight struct {
 // flushPeriod counts the unfinished calls of SendAsync that began between two calls of Flush. Each Flush starts a new
 // period and waits only for the earlier periods. So Flush can return even while other goroutines keep sending.
 type flushPeriod struct {
-	// before is closed when all SendAsync calls that began before this flushPeriod was created have finished.
-	before <-chan struct{}
-	calls  sync.WaitGroup
+	// earlierDone is closed when the SendAsync calls of all earlier periods have finished. A period is the time from
+	// one call of Flush to the next.
+	earlierDone <-chan struct{}
+	calls       sync.WaitGroup
 }
 
 func newInFlight(limit int) *inFlight {
 	none := make(chan struct{})
 	close(none)
-	return &inFlight{slots: make(chan struct{}, limit), current: &flushPeriod{before: none}}
+	return &inFlight{slots: make(chan struct{}, limit), current: &flushPeriod{earlierDone: none}}
 }
 
 // begin counts one more call of SendAsync as in flight. At the limit MaxInFlight, it first waits until another send has
@@ -130,10 +131,10 @@ func (f *inFlight) flushed() <-chan struct{} {
 	done := make(chan struct{})
 	f.mu.Lock()
 	g := f.current
-	f.current = &flushPeriod{before: done}
+	f.current = &flushPeriod{earlierDone: done}
 	f.mu.Unlock()
 	go func() {
-		<-g.before
+		<-g.earlierDone
 		g.calls.Wait()
 		close(done)
 	}()

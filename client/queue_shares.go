@@ -5,11 +5,13 @@ package client
 
 import "github.com/goddard-mq/goddard/internal/wire/multisend"
 
-// queueShares chooses one common queue for each burst. A burst is a set of messages of one topic that are waiting to be
-// sent at the same time. Messages in one queue can be sent, stored and pulled together, which takes fewer operations.
+// queueShares decides which queue of a topic gets each burst: a set of messages that are waiting to be sent at the same
+// time. It has two goals:
+//   - The messages of a burst go to the same queue, if possible. Sending, storing and pulling them then takes fewer
+//     operations than if they were spread over many queues.
+//   - Over time, every queue gets about the same share of the messages. So later bursts go to other queues.
 //
-// Later bursts go to other queues, so that over time all queues get about the same number of messages. The zero value
-// is ready to use.
+// The zero value is ready to use.
 type queueShares struct {
 	// behind holds, for each queue, the number of messages that were moved to other queues, minus the number that were
 	// moved to this queue. These counts help to give all queues a similar load.
@@ -28,8 +30,9 @@ type queueOfTopic struct {
 	id     int
 }
 
-// gather moves messages to a common queue, so that they can share a request. It collects as many messages as fit into
-// one request, gives them all the same queue, and repeats this with the remaining messages.
+// gather changes the destination of unsent messages, so that they can share a request. For example, three messages that
+// were meant for the queues 0, 1 and 2 of a topic may all go to queue 0. If the messages need several requests, gather
+// chooses a queue for each request.
 //
 // A message keeps its queue if it must go to a particular queue or broker, or if it needs a request of its own.
 func (s *queueShares) gather(sends []*asyncSend) {
@@ -37,7 +40,8 @@ func (s *queueShares) gather(sends []*asyncSend) {
 	for _, a := range sends {
 		// Do not move a message to another queue in these cases:
 		//   - The message's sharding key has selected the queue.
-		//   - The topic drops duplicates. The message's id or keys then determine which brokers must get the message.
+		//   - The topic drops duplicates. Another queue could be on another broker, and a broker recognizes a duplicate
+		//     only if it has stored the original message.
 		//   - The message must be sent in a request of its own.
 		if a.selected != (Queue{}) || a.route.Dedup || a.alone {
 			continue
@@ -53,8 +57,7 @@ func (s *queueShares) gather(sends []*asyncSend) {
 	s.assignBurst()
 }
 
-// assignBurst moves all messages in s.burst to one queue, so that they can be sent, stored and pulled together. It then
-// empties s.burst.
+// assignBurst gives all messages in s.burst the same destination queue. It then empties s.burst.
 func (s *queueShares) assignBurst() {
 	defer func() { s.burst = emptied(s.burst) }()
 	if len(s.burst) < 2 {

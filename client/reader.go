@@ -50,7 +50,9 @@ type Reader struct {
 	started     bool
 	fixedQueues bool // whether new queues of the topic are ignored, because of ReadQueues, Assign or UntilEnd
 	queues      map[Queue]*readQueue
-	leftovers   []delivery // messages that were still unread when the application left a loop over Messages
+	// leftovers holds messages that the reader has pulled, but the application has not seen yet. They remain when the
+	// application breaks out of the loop "for m, err := range r.Messages(ctx)".
+	leftovers   []delivery
 	earlyPauses earlyPauses
 }
 
@@ -378,8 +380,8 @@ func (r *Reader) yieldAll(d delivery, yield func(*Received, error) bool) bool {
 	return true
 }
 
-// takeLeftovers removes and returns the next messages that were still unread when the application left a range loop
-// over Reader.Messages. If there are none, the result has no messages.
+// takeLeftovers removes and returns the next messages that were still unread when the application broke out of a range
+// loop over Reader.Messages. If there are none, the result has no messages.
 //
 // It discards messages that Seek, Pause or Assign has made outdated.
 func (r *Reader) takeLeftovers() delivery {

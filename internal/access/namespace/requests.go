@@ -18,7 +18,8 @@ type entry struct {
 	// request. It is nil if this kind of request has no such names.
 	request func(*translation, *remoting.Exchange) error
 	// response removes the namespace from the names in the body of a successful response. It is nil if the body has no
-	// names to change. It is also nil if the body consists of messages, because those are translated separately.
+	// names to change. It is also nil if the body consists of messages, because separate code removes the namespace
+	// from those.
 	response func(*translation, []byte) ([]byte, error)
 	// returnsMessages is true if the body of the response consists of messages.
 	returnsMessages bool
@@ -84,16 +85,14 @@ var (
 
 // requests describes, for each request code, where the request and its response contain topic and group names.
 //
-// The table also decides which requests a client with a namespace may send:
-//   - If the code has a non-nil entry, the request is allowed.
-//   - If the code is listed with the value nil, the request is refused.
-//   - If the code is not listed, the request is refused if it concerns topics, groups or messages. Each request handler
+// The table also limits what a client with a namespace may send. Two kinds of request are refused:
+//   - Requests for which the table has the value nil.
+//   - Requests that are missing from the table, although they concern topics, groups or messages. Each request handler
 //     declares what its requests concern (see router.Access.AboutNames).
+//
+// Any other request that is missing from the table is passed on unchanged.
 var requests = map[int32]*entry{
 	// These are the requests of producers.
-	//
-	// A producer that sends a timed message gets a recall handle, with which it can cancel the message. The handle
-	// contains the topic's name with its namespace, but needs no translation: clients only pass it back to the broker.
 	protocol.SendMessage:        sendV1,
 	protocol.SendReplyMessage:   sendV1,
 	protocol.SendMessageV2:      sendV2,
@@ -101,10 +100,13 @@ var requests = map[int32]*entry{
 	protocol.SendReplyMessageV2: sendV2,
 	protocol.SendMessages:       {fields: usualFields, request: declineNames},
 	protocol.EndTransaction:     inHeader,
-	protocol.RecallMessage:      inHeader,
+	// RecallMessage cancels a timed message. It carries a recall handle, which the producer got when it sent that
+	// message. The topic name inside the handle always keeps its namespace, because clients only pass the handle back
+	// to the broker.
+	protocol.RecallMessage: inHeader,
 
-	// These are the requests of consumers. The receipt handle that acknowledges a message needs no translation, because
-	// it contains no topic or group name.
+	// These are the requests of consumers. The receipt handle that acknowledges a message stays unchanged, because it
+	// contains no topic or group name.
 	protocol.HeartBeat:                  {request: fullHeartbeat},
 	protocol.UnregisterClient:           inHeader,
 	protocol.GetConsumerListByGroup:     inHeader,
