@@ -46,13 +46,13 @@ func withScope(req *remoting.Command, scope *protocol.Scope) *remoting.Command {
 	return &remoting.Command{Code: req.Code, Fields: fields, Body: req.Body}
 }
 
-// Request returns the request that the caller must send to each broker after Conn.Decide. req is the admin request that
-// was passed to Decide.
-//
-// There are two cases:
-//   - The controllers have recorded the change. The result is a copy of req that asks the broker to respond once it has
-//     applied the recorded change.
-//   - The controllers have not recorded the change. The result is req itself, which the broker executes directly.
+// Request prepares an admin change, such as the creation of a topic, for sending to a broker. req describes the change.
+// The caller has already asked the controllers to record it and deliver it to the brokers (Conn.Decide), and d is the
+// outcome:
+//   - If the controllers have recorded the change, Request returns a copy of req that means "respond when you have
+//     applied the change from the controllers".
+//   - Otherwise, for example if the controllers have not answered, Request returns req itself. The broker then makes
+//     the change directly.
 func (d *Decision) Request(req *remoting.Command) *remoting.Command {
 	if d.Position == "" {
 		return req
@@ -168,10 +168,11 @@ const applyGap = 10 * time.Millisecond
 //     recorded if the cluster has no shared metadata, or if the controllers do not answer.
 //  2. It sends the change to each master, and waits until that master has applied it.
 //
-// An entry of masters with an empty Addr stands for a broker group that has no master now. That is not an error if step
-// 1 has recorded the change, because the group's next master gets the change from the controllers.
-//
-// With includeAbsent, step 1 records the change also for broker groups that the name servers do not list at the moment.
+// A broker group without a master can apply a recorded change later, when it has a master again:
+//   - If some of its brokers are running, the group appears in masters with an empty Addr. That is not an error if step
+//     1 has recorded the change.
+//   - If none of its brokers is running, the name servers do not list the group, so it is missing from masters. Set
+//     includeAbsent to record the change for such groups too.
 func (a *Conn) ChangeAll(
 	ctx context.Context, op string, masters []Broker, includeAbsent bool, req *remoting.Command,
 ) ([]Broker, *Decision, error) {

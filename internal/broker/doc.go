@@ -37,7 +37,8 @@
 //
 // # Lock order
 //
-// The lists below use this notation:
+// Consult the lists below before you take a lock while holding another. Taking two locks in the opposite order can
+// cause a deadlock. The lists use this notation:
 //   - "a > b" means that a goroutine may lock b while it holds a. "a > b, c" means both a > b and a > c.
 //   - A name in parentheses at the end of a line, such as (Store.SetRelease), shows where the code nests these locks.
 //   - "The tables" are the locks of topic.Table, group.Table, offset.Table and the broker's other tables.
@@ -102,15 +103,12 @@
 // these events raises a version number of the group's offsets, called their generation (see offset/generation.go). The
 // slave sends the generation that it knew at the time of the commit, and the master compares it with the current one.
 //
-// topic.Table records the creation of a topic, while offset.Table records resets and deleted groups. The two tables
-// share no counter. Instead, both use the end position of the commit log as a clock, because it grows over time. For
-// example:
-//  1. A topic is created when the log ends at 500. topic.Table stores 500.
-//  2. The group's offsets are reset when the log ends at 700. offset.Table stores 701, just above the end of the log.
-//  3. They are reset again before the log has grown. offset.Table stores 702, because each of its numbers must be
-//     higher than the one before.
-//  4. The topic is deleted and created again when the log ends at 900. topic.Table stores 900.
+// The generation is the larger of two numbers, one in topic.Table and one in offset.Table. These tables share no
+// counter, so both use the end position of the commit log, which grows over time. Suppose that the log ends at 500:
+//   - If the topic is created now, topic.Table stores 500.
+//   - If the offsets are then reset or the group is deleted, offset.Table stores 501, and the next time 502. It always
+//     goes above both the end of the log and its own last number, so the generation rises even if the log has not
+//     grown.
 //
-// The generation is the larger of the numbers in the two tables. In the example it is 500, 701, 702 and finally 900.
-// New messages alone do not change it.
+// New messages alone do not change the generation.
 package broker

@@ -3,7 +3,8 @@
 
 package broker
 
-// This file has the part of a planned stop during which the broker still serves its clients.
+// This file prepares a planned stop of the broker. A master first hands its role over to another broker, if it can. It
+// then forwards requests to that new master, until the clients have had time to switch to it.
 
 import (
 	"strings"

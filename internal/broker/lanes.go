@@ -69,8 +69,8 @@ func newLanes(c *LaneConfig) *lanes {
 	}
 }
 
-// byProcessor maps the names of RocketMQ's thread pools to the lanes that run the same requests. Not every lane is in
-// the map.
+// byProcessor returns the goroutine pools (lanes) that appear in the metric rocketmq_processor_watermark. The key of
+// each is the name of the RocketMQ thread pool that runs the same requests.
 func (l *lanes) byProcessor() map[string]*router.Lane {
 	return map[string]*router.Lane{
 		"send":             l.send,

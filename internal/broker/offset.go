@@ -196,10 +196,13 @@ func hasAmbiguousKey(topic string, group []byte) bool {
 	return read != topic
 }
 
-// whenCommitted answers a successful offset commit. If nothing has to be replicated, it returns the response. Otherwise
-// it returns nil, and the response is sent later, when the offset has been replicated.
+// whenCommitted answers a successful offset commit. It returns the response, except in two cases in which other brokers
+// must get the offset first:
+//   - This broker is a slave, and the controllers elect its master. It waits until that master has the offset.
+//   - This broker is a master that replicates offsets. It waits until its slaves have the offset.
 //
-// The client of a oneway request expects no response, so nothing is sent later for such a request.
+// In these cases whenCommitted returns nil, and the response is sent later. A oneway request needs no response, so
+// nothing waits for it.
 func (h *offsetHandler) whenCommitted(x *remoting.Exchange) *remoting.Command {
 	if h.role.FollowsElectedMaster() && !x.ReplyTo().Oneway() {
 		// This broker is a slave, and forwards the offset to its master. Respond only when the master has the offset.

@@ -50,11 +50,11 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 			return nil, err
 		}
 	}
-	// One request can pause or resume the member on several brokers. pause computes the consumer group's new settings
-	// for one of these brokers, from the old settings there (before). It stores nothing.
+	// One request can pause or resume the member in several broker groups, each with its own settings for the consumer
+	// group. pause takes the old settings in one broker group, and returns the new ones. It stores nothing.
 	pause := func(before *group.Config) (*group.Config, error) {
-		// The parameter "before" is nil if that broker does not have the group. Then use the settings from the local
-		// broker, which has received the request.
+		// A broker group may not have this consumer group yet, and "before" is then nil. In that case, start from the
+		// consumer group's settings at the broker that has received the request.
 		return group.PreviewPause(cmp.Or(before, h.groups.Get(req.Group)), &req)
 	}
 	settings := edit(req.Group, metadata.GroupConfig, pause,

@@ -177,15 +177,14 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 			return err
 		}
 	}
-	// The user may lose a permission after this check, for example while a long poll still waits for messages. k.Lasts
-	// tells the server to close the connection if that happens.
+	// Have the connection closed if the user loses a permission while the request is still in effect, for example while
+	// a long poll waits for messages. Make an exception for a request that a replica has forwarded, because the replica
+	// uses the same connection for its other clients.
 	//
-	// Skip k.Lasts if a replica has forwarded the request, because closing the replica's connection would also affect
-	// its other clients. There are two ways to recognize a replica:
-	//   - identityInHeader is true. That is reliable, because it requires the cluster key.
-	//   - The request has the remark ForwardedMark. A client could set that remark itself, to keep its connection open.
-	//     So trust the remark only in a long poll. There the client gains at most one second, because the broker lets a
-	//     forwarded poll wait no longer than that.
+	// A client might pretend to be a replica, to keep receiving messages after it has lost the permission:
+	//   - It cannot fake identityInHeader, which requires the cluster key.
+	//   - It can put ForwardedMark into its request, so that mark is trusted only in a long poll. A poll with the mark
+	//     stops waiting after at most one second, and the client's next poll is checked again.
 	fromReplica := identityInHeader || (forwarded && r.Rights.Lasts == LongPoll)
 	if r.Rights.Lasts != Brief && !fromReplica {
 		k.Lasts(x.Conn)

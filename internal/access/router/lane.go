@@ -63,7 +63,8 @@ type job struct {
 // release frees the memory reservation of a job that was handled, refused or dropped.
 func (j *job) release() { j.memory.Release() }
 
-// NewLane returns a lane. It does not have to be closed.
+// NewLane returns a Lane: a pool of up to c.Workers goroutines that handle requests. The goroutines exist only while
+// there is work, so a Lane does not have to be closed.
 func NewLane(c LaneConfig) *Lane {
 	c.Workers = max(c.Workers, 1)
 	c.Capacity = max(c.Capacity, 1)

@@ -377,9 +377,11 @@ func (c *Cutover) Undo(ctx context.Context) error {
 //  4. Run A continues. It must not remove the new fence.
 func (c *Cutover) unfence(ctx context.Context) error {
 	var token int64
-	// A slow undo must not reverse a cut-over that has started after it. So cut-overs and undos are numbered in the
-	// order in which they start, and the number is called a token. Ask the mirror for the token of this undo. endFences
-	// will then fail if a cut-over with a higher token is in effect at the source cluster.
+	// Fetch the token of this undo. A token is a sequence number: a command that starts later has a higher one.
+	//
+	// The token matters if this undo hangs afterwards, and a new cut-over makes the source cluster read-only in the
+	// meantime. That cut-over stores its own, higher token at the source. When this undo continues, it finds the higher
+	// token there, and fails instead of making the source writable again.
 	if err := persist(ctx, func() error {
 		status, err := askMirrorStatus(ctx, c.Mirror.conn, "")
 		if err != nil {

@@ -50,7 +50,9 @@ type Result struct {
 	// Resumed is true if the pull was postponed and has finished on another goroutine. For example, a pull is postponed
 	// if it has to wait for messages or for memory, or if its filter is expensive.
 	Resumed bool
-	Waited  bool // true if the pull was held until a message arrived or its timeout ended; implies Resumed
+	// Waited is true if the pull has waited for new messages (long polling), whether or not any arrived. Such a pull
+	// always finishes on another goroutine, so Resumed is true as well.
+	Waited bool
 }
 
 // Reply receives the result of a pull.

@@ -243,12 +243,12 @@ func (h *Reader) subscription(p *attempt, consumers *group.Consumers) *pullRefus
 	return refusalOf(err)
 }
 
-// maySkipFilter reports whether the broker may answer a pull with unfiltered messages.
+// maySkipFilter reports whether the broker may answer a pull with unfiltered messages. That avoids refusing the pull
+// when the client's current subscription has not yet arrived in a heartbeat.
 //
-// That is safe if the client filters by tag, because RocketMQ's clients check the tag of each received message anyway.
-// They have to: the broker compares only hashes of tags, which can collide.
-//
-// The result is false if the request contains a subscription, because the broker can then filter by that subscription.
+// The result is true if the pull says that the client filters by tag, but does not contain the tags. Unfiltered
+// messages do no harm then, because RocketMQ's clients check the tag of each received message anyway. They have to: the
+// broker compares only hashes of tags, which can collide.
 func maySkipFilter(req *protocol.PullRequest) bool {
 	return string(req.ExpressionType) == protocol.ExpressionTag && len(req.Subscription) == 0
 }

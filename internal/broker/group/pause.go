@@ -89,9 +89,11 @@ func (c *Consumers) OnConn(conn uint64) string {
 	return ""
 }
 
-// MayRead reports whether a member of a consumer group may be consuming a topic, judging by its heartbeats. It returns
-// true if they list that topic, or no topic at all. It returns false if the client is not a member. Despite its name,
-// MayRead does not check permissions.
+// MayRead reports whether a member of a consumer group might be subscribed to a topic. It returns false if the client
+// is not a member.
+//
+// The broker learns a member's topics from its heartbeats. If it knows no topic of this member, it cannot rule any out,
+// so MayRead returns true for every topic.
 func (m *Members) MayRead(group, clientID, topic string) bool {
 	g := m.consumers.Get(group)
 	if g == nil {

@@ -60,7 +60,9 @@ type PendingPulls struct {
 	nextDue atomic.Int64  // when Run next checks the deadlines, in Unix nanoseconds
 	kick    chan struct{} // wakes Run when nextDue becomes earlier
 	runner  runner
-	slow    runner // resumes the pulls whose Pull.Slow is set
+	// slow resumes the pulls whose filter may take long to evaluate, such as a complex SQL92 expression (Pull.Slow). It
+	// has its own goroutines, so that these pulls do not delay the others.
+	slow    runner
 	closing atomic.Bool
 }
 

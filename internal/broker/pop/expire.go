@@ -144,7 +144,8 @@ func (s *Service) levelOf(err error) slog.Level {
 
 // sleep blocks until ctx ends, or until it is time to call one of these methods:
 //   - expirer.round, which retries the messages whose invisible time has ended.
-//   - expirer.moveRetries, which moves a group's POP retries out of a retry topic that another group uses too.
+//   - expirer.moveRetries, which separates the retries of two groups whose retry topics have the same name. For
+//     example, %RETRY%a_b can belong both to group "a_b" and to a POP group "a" that consumes topic "b".
 //   - expirer.forwardRetries, which copies messages from %RETRY%GROUP to the group's POP retry topics.
 func (e *expirer) sleep(ctx context.Context) {
 	for ctx.Err() == nil {
@@ -194,22 +195,22 @@ func (e *expirer) round() (removed int, full bool, err error) {
 	list, ordered := e.table.ended(e.d.Now(), expiryBatch, e.retries)
 	e.unlock()
 	if len(list) > 0 {
-		// Write the leases' end times to the log before copying their messages to the retry topic. Otherwise a message
-		// could be retried twice after a crash:
-		//  1. shortenFutureLeases moves the end of a message's lease from 10:05 to 10:01. The log still says 10:05.
-		//  2. At 10:01, this broker copies the message to the retry topic, and crashes.
-		//  3. The next master checks whether the message was already copied (copiedBefore). It counts only copies that
-		//     were stored after the lease ended, which according to the log was at 10:05.
-		//  4. So the next master overlooks the copy from 10:01, and copies the message again.
+		// Write any changed invisible times to the commit log before copying the messages. Otherwise a message could be
+		// retried twice after a crash:
+		//  1. The system clock is set back, which would hide message A for too long. So shortenFutureLeases ends A's
+		//     invisible time earlier, but the log still has the original end.
+		//  2. This broker copies A to the retry topic, and crashes.
+		//  3. The next master checks whether A was already copied (copiedBefore), but counts only copies stored after
+		//     the original end. It overlooks the earlier copy, and copies A again.
 		//
 		// Ignore a failed write. At worst, a message is retried twice.
 		_ = e.commit()
 		copies := e.copyAll(list)
 		e.saveMoved()
 		removed, err = e.finish(copies)
-		// Write the removal of the leases to the log before the next round starts. Otherwise a message could be retried
-		// twice after a crash:
-		//  1. This round copies message A to a retry queue. The log still shows A as unacknowledged.
+		// Before the next round starts, record in the commit log that these messages have been handled. Otherwise a
+		// message could be retried twice after a crash:
+		//  1. This round copies the unacknowledged message A to a retry queue. The log still says that A needs a retry.
 		//  2. The next round appends expiryBatch more messages to that retry queue, and the broker crashes.
 		//  3. The next master looks for a copy of A, but only among the last expiryBatch messages of the retry queue
 		//     (copiedBefore). It finds none, and copies A again.
@@ -364,19 +365,19 @@ func (s *Service) copyOf(r *message.Record, x *expiry) (store.Message, error) {
 		limit -= maxMemberProperty
 	}
 	if len(m.Properties) > limit {
-		// The properties are too large, so remove those that were just added. The message then no longer names its
-		// group.
+		// The properties are too large, so take back the additions of PropFirstPopTime and PropOriginGroup. The message
+		// then has no group name.
 		//
-		// Remove PropRetryTopic too, because that property is typical of a pull consumer's retry. If this POP group
-		// shares its retry topic with pull consumers, retry.Filter has to guess who owns a message that names no group.
-		// With PropRetryTopic, it would guess the pull consumers, and the POP group would never get the message.
+		// Remove PropRetryTopic too, or this POP group might never get the message. Its retry topic may be shared with
+		// a group of pull consumers. There, a message with PropRetryTopic and no group name is treated as theirs (see
+		// retry.Filter).
 		m.Properties = message.NormalizeProperties(nil, m.Properties[:own], message.PropRetryTopic)
 	}
 	deadLetter := x.deadLetter
 	if group != x.queue.group && !nameMember(&m, s.d.Broadcast.Label(x.queue.group), b.PropertyLimit) {
-		// This message's properties are so large that the name of the group member cannot be added. Without that name,
-		// a retry would go to every member of the broadcasting group (deliver.to=all), not only to the member that has
-		// failed. So make the message a dead letter instead.
+		// In a broadcasting group (deliver.to=all), all members share one retry topic. So a retry needs a property that
+		// names the member that has failed, or every member would receive it. This message has no room for that
+		// property, so make it a dead letter instead.
 		deadLetter = true
 	}
 	if deadLetter || (!x.uncounted && r.ReconsumeTimes >= s.retries(group)) {
@@ -441,8 +442,8 @@ func (e *expirer) copiedBefore(c *copying) bool {
 		var buffer []byte
 		for offset := max(first, end-expiryBatch); offset < end; offset++ {
 			var r message.Record
-			// Skip a record that cannot be read. At worst, that record is the very retry that this function looks for.
-			// The broker then stores a second retry of the same message.
+			// Skip a record that cannot be read. The only risk is a duplicate: if this record happens to be the copy
+			// that this function looks for, the message is copied a second time.
 			buffer, _ = e.readOne(buffer[:0], key{name{topic: to.Topic}, to.QueueID}, offset)
 			if _, err := message.DecodeRecord(buffer, &r, false); err != nil {
 				continue

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package split divides messages between a consumer group and its consumer lanes. A lane is a second consumer group
-// that takes some of the messages, for example for a canary release.
+// Package split divides the messages of a consumer group between that group and other groups, for example for a canary
+// release. A group that takes some of another group's messages is called a lane.
 //
 // In this example, the consumer group "billing-canary" is a lane of the group "billing". The position of a message in
 // the commit log, its physical offset, selects the row that applies:
@@ -16,13 +16,14 @@
 // Each row is a rule: it says which messages the lane takes. Tying rules to physical offsets has two advantages:
 //   - The group that gets a message depends only on the rules, the message and its physical offset. So "billing" and
 //     "billing-canary" never disagree about a message, even if one of them is far behind the other.
-//   - A rule also covers topics that are created later, because all topics share the commit log.
+//   - All topics share the commit log, so one range of physical offsets serves for all their queues. That includes
+//     topics that are created after the rule.
 //
 // This package only applies the rules, when pulls and pops read their queues through Sides.Read. Package canary stores
 // and changes the rules.
 //
-// In the code, "billing" and "billing-canary" are each called a side. The side that gets a message is the message's
-// owner. The documentation of package canary defines further terms, such as "base", "family" and "period".
+// The code calls each of the two groups a side, and the group that gets a message its owner. Other terms are defined in
+// the documentation of package canary.
 //
 // RocketMQ has no counterpart.
 package split
