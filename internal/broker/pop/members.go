@@ -70,9 +70,13 @@ const (
 	startPause = 100 * time.Millisecond
 )
 
-// errNotStarted means that the broker cannot yet serve a new member of a broadcasting group (deliver.to=all). Each
-// member of such a group has its own offsets, which the broker must set up first. That may be impossible at the moment,
-// for example because too many members are starting. The broker tries again at the member's next request.
+// errNotStarted means that the broker cannot serve a new member of a consumer group yet. The broker tries again at the
+// member's next request.
+//
+// The error occurs only in groups in which every member gets every message (group attribute deliver.to=all). There, a
+// new member needs its own offsets, and its request blocks a worker goroutine until they are saved. If maxStarting
+// workers are already blocked in this way, the broker returns the error instead of blocking another one. It also
+// returns the error if the member's offsets no longer belong to the client that has sent the request.
 var errNotStarted = errors.New("the member has not started yet")
 
 // admitMember fills in the fields of p that depend on which group member has sent the request. It sets p.paused if an
@@ -184,8 +188,9 @@ func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader
 // without messages, and the client sends a new request. A pop is outdated after any of these events:
 //   - An operator has paused or resumed the client.
 //   - The group's attribute deliver.to has changed.
-//   - In a broadcasting group (deliver.to=all), the offsets that p reads from no longer belong to its client. For
-//     example, a new client on the same host has taken them over.
+//   - The client has lost its offsets. This happens only in a broadcasting group (deliver.to=all), where the broker
+//     keeps separate offsets for each client. For example, a new client appears on the same host. The broker may assume
+//     that the old client has restarted, and give its offsets to the new one.
 func (s *Service) outdated(p *poll) bool {
 	isMember := p.label != ""
 	return p.paused != s.isPaused(p.request) ||
@@ -231,9 +236,12 @@ func groupOfHandle(group string, reviveQueue int32) (string, error) {
 // broadcasting group (deliver.to=all), this property names the member that must receive a retry.
 const maxMemberProperty = 100
 
-// nameMember adds the property ORIGIN_MEMBER to m, which is a retry or a dead letter. The property names the group
-// member that has failed to process the message. Its value is label, for example "10.0.0.5#7". A broadcasting group
-// (deliver.to=all) needs this property, because all its members share one retry topic and one dead-letter topic.
+// nameMember records in m which member of a consumer group has failed to process it. m is a retry or a dead letter. The
+// property ORIGIN_MEMBER is set to label, the member's host and number, such as "10.0.0.5#7".
+//
+// The property is for groups in which every member gets every message (deliver.to=all). Such a group has retries too,
+// and all its members share one retry topic. So the broker needs the property to deliver a retry only to the member
+// that has failed (see memberFilter).
 //
 // limit is the maximum size of m's properties, in bytes. To make room, nameMember may remove properties that the broker
 // or a client library has added. If that does not free enough space, it returns false and leaves m unchanged.

@@ -100,12 +100,12 @@ func (l *lease) nextRedeliveries(now int64) int32 {
 }
 
 // locked reports whether an ordered pop must wait because an earlier message of q is not finished. There are two cases:
-//   - A delivered message is still invisible. A pop need not wait for it if the pop has the same attempt id as the last
-//     pop that got messages.
+//   - A delivered message is still invisible, so a consumer may be processing it.
 //   - A message has used up its retries, and is about to move to the dead-letter topic.
+//
+// The first case does not apply to a client that has missed the last response with messages, and repeats its request
+// with the same attempt id. That client never got the invisible messages, so nobody is processing them.
 func (q *queue) locked(d *demand, now int64) bool {
-	// A client that has missed a response repeats its pop with the same attempt id. No consumer is processing the
-	// invisible messages then, so the pop need not wait for them.
 	repeated := q.ordered && d.attempt != "" && d.attempt == q.attempt
 	for l := range q.leases.from(0) {
 		held := l.visibleAt > now && !repeated
@@ -174,10 +174,13 @@ func (t *table) take(q *queue, d *demand, offsets []int64, newCursor int64) {
 	}
 }
 
-// retake marks unacknowledged messages as redelivered by an ordered pop, and restarts their invisible time.
+// retake records that an ordered pop delivers unacknowledged messages again. It restarts their invisible time.
 //
-// The argument "planned" holds the leases that table.plan has returned for these messages. retake updates them in
-// place. If any of them has changed in q since table.plan ran, retake does nothing and returns false.
+// q has a record, called a lease, for each of these messages. The argument "planned" holds the caller's copies of those
+// records. retake updates both the records in q and the copies.
+//
+// If a copy is out of date, for example because its message was acknowledged in the meantime, retake changes nothing
+// and returns false.
 func (t *table) retake(q *queue, d *demand, planned []lease, now int64) bool {
 	if slices.ContainsFunc(planned, func(l lease) bool { return !q.has(l) }) {
 		return false
@@ -320,8 +323,9 @@ func (t *table) ended(now int64, limit int, maxRetries func(group string) int32)
 	return list, ordered
 }
 
-// finish removes l, the record of an unacknowledged message, because the message was copied to another topic or is no
-// longer in the store. It does nothing if the record has changed since the caller got l.
+// finish removes l, the record of an unacknowledged message, so that q no longer waits for an acknowledgement. For
+// example, the message was copied to the retry or dead-letter topic, was skipped by an operator, or is no longer in the
+// store. finish does nothing if the record has changed since the caller got l.
 func (t *table) finish(q *queue, l lease) {
 	if q.has(l) {
 		t.do(q, atOffset(opRemove, l.offset))

@@ -29,8 +29,11 @@ type MergedRequest struct {
 	// Quota charges one message of the given size to the quotas. If it returns an error, the message is refused with
 	// that error. Quota is nil if there are no quotas.
 	Quota func(bytes int) error
-	// Refund undoes the charge of Quota for a message that is refused with ErrDeclined. The client sends that message
-	// again, and must not be charged twice. Refund is nil if there are no quotas.
+	// Refund gives back the quota that one message of the given size has used. It is nil if there are no quotas.
+	//
+	// The broker calls it if it has already counted a message, but then cannot store it without blocking. The broker
+	// tells the client to send that message again in a separate request (ErrDeclined). Without the refund, the message
+	// would count twice.
 	Refund func(bytes int)
 }
 

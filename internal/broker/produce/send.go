@@ -48,13 +48,13 @@ type Result struct {
 // Start checks a message or a batch, and appends it to the log. It does not wait for the append to be written, but a
 // large message may wait until the log has enough free buffer memory. Start keeps no reference to req.
 //
-// If both results are nil, the store reports the outcome to the waiter w, possibly even before Start returns.
-// w.Appended must then call p.Finish to get the result of the send.
+// If Start returns (nil, nil), the outcome is reported to the waiter w, possibly even before Start returns. w.Appended
+// must then call p.Finish to get the result of the send.
 //
-// In all other cases, Start has stored nothing, and w is never called:
-//   - A non-nil *Result is an error response for the client, for example because the topic does not exist.
-//   - ErrWouldBlock means that the caller must repeat the request without req.Inline.
-//   - Any other error means that the broker cannot accept messages now.
+// In the following cases, the message is not appended, and w is never called:
+//   - refused is not nil. It is an error response for the client, for example because the topic does not exist.
+//   - err is ErrWouldBlock. The caller must repeat the request without req.Inline.
+//   - err is any other error. The broker cannot accept messages now.
 func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Result, err error) {
 	if req.Inline && h.mustNotRunInline(&req.SendRequest) {
 		return nil, ErrWouldBlock
@@ -75,10 +75,10 @@ func (h *Sender) Start(req *Request, p *Pending, w store.Waiter) (refused *Resul
 
 // appendPrepared appends the message in s to the log. The message must already be checked and built.
 //
-// If both results are nil, the waiter w is notified of the outcome. Otherwise nothing was stored, and w is never
-// called:
-//   - A non-nil *Result is an error response, which the caller must pass on to the client.
-//   - ErrWouldBlock means that the caller must repeat the send on a goroutine that may block, with s.req.Inline unset.
+// Normally it returns (nil, nil), and the outcome of the send is reported to the waiter w. In two cases, the message is
+// not appended, and w is never called:
+//   - refused is not nil. The caller must pass this error response on to the client.
+//   - err is ErrWouldBlock. The caller must repeat the send on a goroutine that may block, with s.req.Inline unset.
 func (h *Sender) appendPrepared(s *sending, p *Pending, w store.Waiter) (refused *Result, err error) {
 	if s.cancels() {
 		return h.cancel(s, p, w)
@@ -89,8 +89,8 @@ func (h *Sender) appendPrepared(s *sending, p *Pending, w store.Waiter) (refused
 	p.set(s)
 	h.inFlight.Add(1)
 	h.d.Store.Append(&s.message, w)
-	// Start writing the message to the log. For an inline request, the goroutine that reads the connection calls
-	// Store.Commit later, once for all requests that it has read, so that their messages share one write.
+	// Store.Commit starts writing the message to the log. Call it here unless the caller has set Inline, which is a
+	// promise to call Commit itself. Such a caller can commit many requests at once, so that they share one write.
 	if !s.req.Inline {
 		h.d.Store.Commit()
 	}

@@ -166,8 +166,9 @@ type ending struct {
 	reply   redelivery.Reply
 	inline  bool
 	many    bool
-	// users is the reference count of this pooled value. The request handler holds one reference. The store holds
-	// another one, from the append until it calls e.Flush.
+	// users is the reference count of this struct. When it drops to 0, the struct is reused for another request. The
+	// request handler holds one reference. During an append, the store holds a second one, which the callback
+	// ending.Flush releases.
 	users atomic.Int32
 
 	// memory holds the bytes of the half message. The decoded e.record points into them.
@@ -267,7 +268,9 @@ func (e *ending) begin(half *transaction.Half, d transaction.Decision) (taken bo
 	}
 	inline := e.inline
 	h.inFlight.Add(1)
-	e.users.Add(1) // keep e out of the pool until the store has called e.Flush
+	// The store may call e.Appended and e.Flush after begin has returned. Raise e's reference count, so that e is not
+	// reused for another request before then. e.Flush lowers the count again.
+	e.users.Add(1)
 	h.d.Store.AppendTogether(messages, e)
 	if !inline {
 		h.d.Store.Commit()

@@ -37,8 +37,9 @@ type failover struct {
 	lostLog  *replication.LostParts
 	damage   logRepair
 	vitals   vitals
-	// instance is a random id for the current run of the broker. The broker chooses a new id at each start, and saves
-	// it on its disk.
+	// instance is a random id that the broker chooses at each start. It lets the controllers detect a disk that was
+	// restored from an old backup. The broker sends the id to the controllers, and saves it on disk. At its next start,
+	// it must show them the saved id, which an older backup does not have (see failover.previous).
 	instance string
 	// previous lists the ids of the broker's earlier starts (see failover.instance), separated by commas. The list is
 	// stored on disk (see replication.Saved). It lets the controllers detect that the broker runs on an old copy of its
@@ -114,7 +115,9 @@ type failover struct {
 	wasMaster bool
 	// leaving is true if the broker is about to stop, and must no longer switch to a new role.
 	leaving bool
-	// failed is the error that failover.run has to return, or nil.
+	// failed is the first error that forces the broker to stop or to reopen, or nil. For example, a follower must
+	// reopen to truncate a log that differs from the master's. failover.fail sets the field, and failover.run then
+	// returns the error.
 	failed error
 	// logEndAtRoleStart is the offset at which the log ended when the broker took its current role. A new master delays
 	// some requests until its log is readable up to this offset (see Role.Settling).

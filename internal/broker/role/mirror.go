@@ -100,12 +100,12 @@ func (f *forwarder) askSource(ctx context.Context, x *remoting.Exchange) (*remot
 		Body:   x.Request.Body,
 	}
 	if f.gate.Guard != nil && f.gate.Caller(x).HasKey {
-		// remote.Client signs each request with the mirror's own account in the source cluster, unless the request has
-		// the remark ForwardedMark (see router.Signer). Clear that remark, so that req is signed and runs with the
-		// rights of the mirror's account.
+		// The sender of x has proved that it has this cluster's secret key. Normally it is one of the mirror's own
+		// servers, such as the gRPC endpoint, and has already checked the rights of its client. Only for such a trusted
+		// sender is it safe to run the request with the rights of the mirror's account in the source cluster.
 		//
-		// That is safe only because the caller has the cluster key. Normally the caller is one of the mirror's servers,
-		// such as the gRPC endpoint, and has already checked the rights of its client.
+		// To use that account, clear the remark. A request without ForwardedMark counts as the mirror's own, and is
+		// signed with the mirror's account when it is sent (see router.Signer).
 		req.Remark = ""
 	}
 	resp, err := callOnce(ctx, remote.Client, addr, req)

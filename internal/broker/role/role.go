@@ -55,12 +55,12 @@ type Deps struct {
 	// Server is the id of the server process in which this broker runs. A server can run brokers of several broker
 	// groups, and all of them report this id to the controllers.
 	Server string
-	// Groups is the number of broker groups that this server is configured to run. The broker reports it to the
-	// controllers when it registers, and they keep the highest reported value (controller.State.GroupCount). For
-	// example, if one server reports 2 and another 3, every server runs 3 groups.
+	// Groups is the number of broker groups in this server's settings. A server process runs one broker for each group.
+	// For example, with 2 groups it runs one broker of broker-a and one of broker-b.
 	//
-	// A cluster can instead assign each group to certain servers (controller.State.Placement). Then that assignment
-	// decides which groups a server runs.
+	// The setting is only a proposal, which the broker sends to the controllers when it registers. They apply the
+	// highest proposed number to all servers (controller.State.GroupCount), unless the cluster assigns each group to
+	// certain servers (controller.State.Placement).
 	Groups int
 	// Copying reports whether the cluster is moving a replica from another server to this server. During the move, this
 	// broker is the new replica, and must first copy the master's log. The result "rate" limits the speed of that copy,
@@ -122,8 +122,10 @@ type member struct {
 	store  *store.Store
 	status atomic.Pointer[status]
 
-	// mirroring is true while this broker belongs to a mirror, a standby cluster that copies another cluster. It
-	// becomes false when the mirror has been promoted and the broker has registered with the mirror's controllers.
+	// mirroring is true while this broker belongs to a mirror, a standby cluster that copies another cluster.
+	//
+	// A mirror elects no masters, so its brokers register with its controllers only after it has taken over from the
+	// other cluster. That registration sets the field to false.
 	mirroring atomic.Bool
 	// handedOver is true after this broker, which is about to stop, has passed the master role to another broker in
 	// Role.HandOver.
@@ -295,8 +297,10 @@ func (m *member) promote(kind Kind, checkReady func() (*protocol.Error, error)) 
 	if err := m.d.Assign(Identity{kind, protocol.MasterID}); err != nil {
 		return err
 	}
-	// Prepare the tables. This also sets up a search for the delayed and timed messages that the old master has already
-	// delivered, so that they are not delivered again. The search runs later (see State.findDelivered).
+	// Prepare the broker's tables (topics, offsets and so on) for its work as the master.
+	//
+	// Lead also sets up a search for the delayed and timed messages that the old master has already delivered, so that
+	// they are not delivered again. The search runs later (see State.findDelivered).
 	if err := m.state.Lead(); err != nil {
 		return err
 	}
