@@ -145,16 +145,16 @@ func (l *Loaded) Lay(layers ...Layer) error {
 	for _, layer := range layers {
 		l.Warnings = append(l.Warnings, layer.Warnings...)
 		for _, lost := range layer.Lost {
-			l.misread(lost.Setting, lost.Why)
+			l.warnMisread(lost.Setting, lost.Why)
 		}
 		for _, s := range layer.Settings {
 			hasField, processWide, err := l.applySetting(layer, s)
-			// Some RocketMQ settings turn on a protection, such as DLedger replication or TLS. A server that would
-			// ignore such a setting normally refuses to start. trackUnsupported collects these settings for that check,
-			// and assumes that they are ignored. So do not call it in two cases:
-			//   - s is not ignored (processWide). For example, applySetting has just stored tls.enable in the TLS
-			//     configuration.
-			//   - s was saved by an admin request. A request must never make the server's next start fail.
+			// A server normally refuses to start if a setting asks for a protection that the server lacks, such as
+			// RocketMQ's DLedger replication. trackUnsupported collects the settings for that check. Two kinds of
+			// settings are exempt:
+			//   - Settings that this process supports, such as tls.enable. processWide is true for them, because they
+			//     have a field in a Config struct that applies to the whole process.
+			//   - Settings that an admin request has saved. A request must never make the server's next start fail.
 			isSafetyKey := layer.Source != FromRequest && !processWide && l.trackUnsupported(layer.Source, s)
 			if err == nil && !isSafetyKey && !hasField && !l.warned[s.Key] {
 				l.warned[s.Key] = true
@@ -228,11 +228,11 @@ func (l *Loaded) applySetting(layer Layer, s Setting) (hasField, processWide boo
 			return true, processWide, err
 		}
 		if r.Ignored {
-			l.misread(s, "ignored: "+r.Note)
+			l.warnMisread(s, "ignored: "+r.Note)
 			continue
 		}
 		if r.Note != "" {
-			l.misread(s, r.Note)
+			l.warnMisread(s, r.Note)
 		}
 		if _, err := Set(t.Config, s.Key, r.Value); err != nil {
 			return true, processWide, err
@@ -242,9 +242,9 @@ func (l *Loaded) applySetting(layer Layer, s Setting) (hasField, processWide boo
 	return hasField, processWide, nil
 }
 
-// misread warns that the setting s was ignored, or is used with another value than the user wrote. The same key and
-// value cause only one warning.
-func (l *Loaded) misread(s Setting, explanation string) {
+// warnMisread adds a warning that Goddard has ignored the setting s, or has changed its value. It warns only once about
+// the same key and value.
+func (l *Loaded) warnMisread(s Setting, explanation string) {
 	warning := s.Where + ": " + Excerpt(explanation)
 	if l.Misread[s.KV] == "" {
 		l.Misread[s.KV] = warning
@@ -261,7 +261,7 @@ func (l *Loaded) notApplied(source Source, s Setting) error {
 	}
 	warning, err := unknown(source, s, l.targets, len(l.Misread) < maxSuggested)
 	if err == nil {
-		l.misread(s, warning)
+		l.warnMisread(s, warning)
 	}
 	return err
 }
@@ -296,7 +296,7 @@ func (l *Loaded) discard(at place, faults error) error {
 		if _, err := Set(at.config, at.key, l.defaults[at]); err != nil {
 			return err
 		}
-		l.misread(Setting{KV{at.key, value}, l.origins[at].where}, "ignored: "+strings.TrimSpace(fault))
+		l.warnMisread(Setting{KV{at.key, value}, l.origins[at].where}, "ignored: "+strings.TrimSpace(fault))
 		delete(l.origins, at)
 		return validate(at.config)
 	}

@@ -166,9 +166,9 @@ func (c *call) checkRights(o *operation, params any) error {
 	o.require(k, n)
 	holdsCopies := protocol.IsRetryTopic(n.Topic) || protocol.IsDeadLetterTopic(n.Topic)
 	if c.user.byKey && strings.HasSuffix(o.path, "/messages") && holdsCopies {
-		// Require the right to send (Pub) to all topics. A message in a retry or dead-letter topic names its original
-		// topic in a property, and consumers treat it as a message of that topic. So the sender could make the message
-		// appear to come from any topic.
+		// To send to a retry or dead-letter topic, the user needs the right to send (Pub) to all topics. A message in
+		// such a topic names its original topic in a property, and consumers treat it as a message of the named topic.
+		// The user could write any topic's name into that property.
 		k.Need(auth.Pub, auth.Topic, nil)
 	}
 	if e, ok := errors.AsType[*protocol.Error](k.End()); ok {

@@ -41,7 +41,9 @@ type State struct {
 	// controllers, Recover lets one controller continue under a new cluster id, and adds the old id here.
 	Former []Former `json:"former"`
 
-	// Placement assigns the broker groups to servers. If it is nil, every server has every group.
+	// Placement says on which servers the brokers of each broker group run. A server is one Goddard process, and can
+	// run several brokers, for example one of broker-a and one of broker-b. If Placement is nil, all servers run
+	// brokers of the same groups (see ServerGroups).
 	Placement *Placement `json:"placement,omitempty"`
 	// Released lists the broker stores that servers may delete, because their replicas have moved to other servers.
 	// Each entry is the random string that the old broker generated at its start (Replica.Instance). That string is
@@ -396,8 +398,12 @@ type Register struct {
 	// Server is the id of the server on which the broker runs, written in base 36, or "" if that is unknown. A server
 	// with a controller uses the controller's id (Node.ID). A server without a controller uses a random number.
 	Server string
-	// Groups is the number of broker groups that the broker's process is configured to run. State.GroupCount is raised
-	// to this number, but only if that process also runs one of the cluster's controllers.
+	// Groups is the number of broker groups that the broker's process is configured to run. The cluster keeps the
+	// highest reported number in State.GroupCount. For example, if one server reports 3, every server normally runs
+	// brokers of 3 groups.
+	//
+	// The number counts only if it comes from one of the cluster's own servers (State.Nodes). Otherwise any broker that
+	// registers could make all servers start more brokers.
 	Groups int
 	Lease  bool
 }

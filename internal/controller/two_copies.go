@@ -27,9 +27,9 @@ const (
 	// The value must stay below one second. After one second without an answer, a master assumes that it is cut off
 	// from the cluster.
 	loneRequestWait = 400 * time.Millisecond
-	// loneRequestGap is the pause that separates two outages. A master that has lost its followers asks repeatedly to
-	// continue without them. If these requests pause for longer than loneRequestGap, the controller assumes that the
-	// followers have recovered. The next request then counts as the start of a new outage.
+	// loneRequestGap is how long a master must stop asking to continue alone before the controller assumes that its
+	// followers have recovered. A master that has lost its followers needs permission to continue without them, and
+	// keeps asking until it gets permission or they return. A request after a longer pause counts as a new outage.
 	loneRequestGap = 3 * time.Second
 	// strandedAfter is how long the controllers wait before they replace a master from which no follower can copy
 	// messages. If the followers are alive but have copied nothing for this long, the controllers assume that the fault
@@ -77,9 +77,12 @@ func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trustTimeouts bool) (
 	if master == nil || e.Epoch != g.Epoch || e.SetEpoch != g.SetEpoch || !slices.Equal(e.InSync, []int64{g.Master}) {
 		return nil
 	}
-	// master.Lease is true if the master runs with allAckInSyncStateSet=false. Such a master may acknowledge a message
-	// without waiting for all followers in the in-sync set. Forcing it to keep its followers in the set would not
-	// guarantee a second copy of each message, so let it remove them.
+	// Normally a master waits for every follower in the in-sync set, so a follower that stays in the set guarantees a
+	// second copy of each message. A master with allAckInSyncStateSet=false need not wait for them all. Keeping its
+	// followers would not guarantee that copy, so let it remove them.
+	//
+	// master.Lease identifies such a master, because only with that setting does a master need a lease: a permission to
+	// acknowledge messages for a limited time.
 	if master.Lease {
 		return nil
 	}

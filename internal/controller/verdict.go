@@ -166,11 +166,11 @@ func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 	return t.relief
 }
 
-// startingSet returns the in-sync set with which a new master begins. The set consists of the given live brokers,
-// except those that would slow the new master down:
-//   - A broker whose server is slow.
-//   - The old master, if it is unhealthy. It cannot copy messages until it has reopened its store, and sends would have
-//     to wait for that.
+// startingSet returns the in-sync set with which a new master begins. Sends normally wait for the followers in that
+// set. So the set consists of the given live brokers, except followers that would delay the sends:
+//   - A broker that the health check has found slow, for example because of its disk or its network.
+//   - The old master, if it is unhealthy. A master cannot turn directly into a follower. It must first close its store
+//     and open it again, and copies no messages during that time.
 //
 // If too few brokers would remain, startingSet returns all live brokers. The minimum is two, or the number of copies
 // that the new master requires (MinCopies) if that is higher.
@@ -236,9 +236,12 @@ func (l *Liveness) compareCandidates(now time.Time, g *Group, a, b *Replica) int
 	} else if l.preferable(now, g, b, a) {
 		byHealth = 1
 	}
-	// Normally every in-sync replica has all acknowledged messages, so choose by health first. With
-	// allAckInSyncStateSet=false (r.Lease), a shorter log may lack acknowledged messages. So if any broker of the group
-	// has that setting, choose by the length of the log first.
+	// Normally every in-sync replica has all acknowledged messages, so choose by health first. But if any broker of the
+	// group has allAckInSyncStateSet=false, a shorter log may lack acknowledged messages. Then choose by the length of
+	// the log first.
+	//
+	// r.Lease identifies such a broker, because only with that setting does a master need a lease: a permission to
+	// acknowledge messages for a limited time.
 	if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Lease }) {
 		return cmp.Or(byLog, byHealth)
 	}

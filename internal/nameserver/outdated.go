@@ -166,9 +166,12 @@ type comparison struct {
 	//
 	// A group that is not in the route table at all is counted in comparison.absent instead.
 	noMaster string
-	// absent counts the broker groups that the controllers know, but that are not in the route table at all. Such a
-	// group may never register here: it may use other name servers, or may no longer exist. So the name server delays
-	// route queries only briefly for such a group, and does not send clients to another name server because of it.
+	// absent counts the broker groups that the controllers know, but that are not in the route table at all. When the
+	// count rises, the name server delays route queries for up to 2 s (queryWait), so that the missing group can
+	// register. After that it answers as usual, because the group may never register here: it may use other name
+	// servers, or may no longer exist.
+	//
+	// Unlike a wrong master, a missing group is no reason to send clients to another name server.
 	absent int
 }
 

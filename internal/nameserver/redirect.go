@@ -151,9 +151,9 @@ func (r *redirector) serveSet(x *remoting.Exchange) (*remoting.Command, error) {
 	if err := to.To.Check(); err != nil {
 		return nil, err
 	}
-	// If this request turns forwarding on, first test that the mirror's name servers answer a route query. Once
-	// forwarding is on, clients get routes only from the mirror, so an unreachable mirror would leave them without any
-	// route.
+	// The request can tell this name server to start forwarding route queries to a mirror, a standby copy of this
+	// cluster. If the mirror's name servers were unreachable, clients would then get no routes at all. So send them a
+	// test query first.
 	if !to.To.IsZero() && r.now.Load().To.IsZero() {
 		probe := &remoting.Command{Code: protocol.GetRouteInfoByTopic}
 		probe.Fields.Add("topic", protocol.TopicSelfTest)
@@ -252,11 +252,13 @@ func (r *redirect) ask(req *remoting.Command) *remoting.Command {
 	return &remoting.Command{Code: resp.Code, Remark: resp.Remark, Fields: resp.Fields, Body: body}
 }
 
-// SiteFiles returns the paths of the files in which the name server keeps data between restarts: its key-value
-// settings, and the addresses to which it forwards queries (the redirect). The list includes the .bak copies.
+// SiteFiles returns the paths of two files of the name server, and of their .bak copies:
+//   - The file with the key-value settings.
+//   - The file with the addresses of another cluster's name servers, to which this name server forwards queries.
 //
-// When a cluster restarts as a mirror of another cluster, this data no longer applies. Package oldsite then renames the
-// files.
+// The list is needed when an operator turns this cluster into a mirror, a standby copy of another cluster. A mirror
+// must take all its data from the cluster that it copies. So the server renames these files, and starts without them
+// (see package oldsite).
 func SiteFiles(cfg *Config) []string {
 	kv := cfg.Files.KV
 	if kv == "" {

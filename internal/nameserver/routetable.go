@@ -91,9 +91,11 @@ type brokerGroup struct {
 	data protocol.BrokerData
 	// topics holds the topics that have queues in this group, by name.
 	topics map[string]*topic
-	// ordered maps the name of each ordered topic to the number of its write queues in this broker group. In an ordered
-	// topic, each sharding key must stay in the same queue. So the route still needs this number while the group has no
-	// master (see order.go).
+	// ordered maps the name of each ordered topic to the number of its write queues in this broker group. The name
+	// server uses it to keep these queues in the topic's route while the group has no master (see order.go).
+	//
+	// A producer typically chooses a queue by the hash of the sharding key, modulo the number of queues in the route.
+	// If that number dropped, keys would move to other queues, and their messages could get out of order.
 	ordered map[string]int32
 	// since is the time of the first registration under this broker name.
 	since time.Time
@@ -288,13 +290,14 @@ func (t *routeTable) addWritePerm(brokerName string) int {
 func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	t.lock()
 	defer t.unlock()
-	// While a broker group is down, the route of an ordered topic still lists the group's queues. They are stored in
-	// t.lost, so delete the topic there too.
+	// t.lost keeps the queues of ordered topics in the routes while their broker group is down. Delete the topic there
+	// too, unless the request is abandoned, which means that it may be outdated:
+	//  1. The request waits unread, for example because this name server is paused.
+	//  2. Its sender gives up and disconnects.
+	//  3. Somebody creates the topic again.
 	//
-	// Skip this if the sender of the delete request has already disconnected (abandoned). The request may then be old,
-	// and the topic may have been created again since. If the topic is really gone, its entry in t.lost is normally
-	// removed later: the name server clears a group's entries when the group is back and registers a full list of its
-	// topics.
+	// In that case, let the broker group decide. When it is back, it normally registers a full list of its topics,
+	// which replaces its entries in t.lost. The code below likewise spares running groups that register such lists.
 	if !abandoned {
 		for _, topics := range t.lost {
 			delete(topics, name)

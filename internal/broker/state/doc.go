@@ -5,13 +5,15 @@
 // group. Other packages own the data, and register callbacks here to copy, save and delete it. The commit log is not
 // part of this state: package replication copies it.
 //
-// The package uses these terms:
-//   - A table is one stateful part of a broker, described by the type Table. Examples are the topics, the consumer
-//     groups, the consumer offsets, the pending transactions and the progress of delayed messages.
-//   - A copy is the transfer of all tables, page by page, from the master to a slave that has just connected.
-//   - A record describes one change of a table. The master writes it to the commit log, using package statelog. A slave
-//     first copies the tables, and then applies the records that were written later.
-//   - To lead means to be the master. A broker that leads changes its tables directly, and applies no records.
+// Each part of the state is called a table, and is described by the type Table. Examples are the topics, the consumer
+// groups, the consumer offsets, the pending transactions and the progress of delayed messages. A slave keeps its tables
+// up to date like this:
+//  1. When it connects to the master, it copies all tables, page by page.
+//  2. Whenever the master changes a table, the master writes a record of that change to the commit log, using package
+//     statelog.
+//  3. The slave receives these records with the log, and applies them to its own tables.
+//
+// The master changes its tables directly, and applies no records. In this package, "to lead" means to be the master.
 //
 // This package does not decide whether a broker is the master, or which master a slave copies. Package role does.
 //
@@ -33,36 +35,33 @@
 // To add a table, fill in a Table, pass it to State.Add, and write a test case in test/contract. Copies, backups and
 // the other operations of State then include the new table automatically.
 //
-// The questions below are the contract between a table and this package. Use them as a checklist. After each question
-// come the fields of Table that answer it. All of these fields are optional, and the type Table documents them.
+// Use the questions below as a checklist. The type Table has six sections of optional fields, in the same order as
+// these six lists. Each section documents the fields that answer the questions of its list.
 //
-// Files:
-//   - How is the table saved, backed up and restored? Set Files, Open, Flush, Backup and Close. See State.Backup.
-//   - What happens if the broker starts and the table's file is lost? Set Derived, Rebuild or SavedAtOnce. See
-//     State.Unapplied and State.Lead.
+// Copying to a slave (see State.Follow):
+//   - How does a slave copy the table, and how does it apply a later change?
+//   - Can a slave lack a part of the table, so that the slave must not be elected?
 //
-// Replication and failover:
-//   - How does a slave copy the table? Set Kind, Page, Restore, Apply and CaughtUp. See State.Follow.
-//   - Does the table have a background task at a slave? Set Follow.
-//   - Must the table react when a slave gets another master? Set Cut.
-//   - Can a slave lack a part of the table, so that the slave must not be elected? Set Incomplete. See State.Unapplied.
-//   - Could a planned change of the master lose any of the table's data? Set Lacks or Compare. See State.Lacks and
-//     State.Compare.
-//   - Must the table be prepared when the broker becomes the master? Set Lead. See State.Lead.
-//   - Does the table have a background task at the master? Set Run.
+// Planned changes of the master (see State.Lacks and State.Compare):
+//   - Would any of the table's data be lost if a slave became the master now?
 //
-// Some tables track messages in the log, such as timed messages that wait for delivery. For these tables:
-//   - Must the table react when a message becomes readable? Set Arrived.
-//   - Which log files must retention keep for the table? Set Needs and FreesSpace. See ForStore.
-//   - Must the table react after retention has removed messages? Set Expired and Cleaned.
-//   - Can the waiting messages move to the end of the log, to free an old log file? Set Waiting and Move. See
-//     ForStore.Free.
-//   - How many messages must still be delivered before the broker group is drained or removed? Set Pending. See
-//     State.Pending.
+// Files (see State.Backup):
+//   - How is the table saved, backed up and restored?
+//   - What happens if the broker starts and the table's file is lost?
 //
-// Deletions:
-//   - What must be removed with a topic or a consumer group? Set Dependents, RemoveTopic and RemoveGroup. See
-//     State.RemoveTopics and State.RemoveGroup.
-//   - Does the table store messages outside the commit log, as the table of compacted topics does? Set RemoveBefore.
-//     See Table.RemoveBefore.
+// Work at the master and at a slave (see State.Lead):
+//   - Does the table have a background task at the master, or at a slave?
+//   - Must the table be prepared when the broker becomes the master?
+//   - Must the table react when a slave gets another master, or when a message becomes readable?
+//
+// Messages that wait in the commit log, such as timed messages (see ForStore and State.Pending):
+//   - Which old log files must the broker keep, because the table still needs messages in them?
+//   - Can these messages move to the end of the log, so that an old file can be deleted?
+//   - Must the table react after the broker has deleted old messages?
+//   - How many messages must the table still deliver before the broker group is drained or removed?
+//
+// Deletions (see State.RemoveTopics and State.RemoveGroup):
+//   - What must be removed together with a topic or a consumer group?
+//   - Does the table store messages outside the commit log, as the table of compacted topics does? If so, see
+//     Table.RemoveBefore.
 package state

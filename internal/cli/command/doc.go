@@ -8,10 +8,11 @@
 //   - ReadContexts reads the user's contexts. A context holds the address and the credentials of a cluster, saved under
 //     a name.
 //   - Confirmation and Watching implement the flags --yes and --watch.
-//   - Settling implements the flag --settle. Some commands take queues away from producers, and then wait for the
-//     producers to refresh their routes. The flag sets the length of that wait.
+//   - Settling implements the flag --settle. For example, 'goddard topic shrink' makes some queues read-only before it
+//     removes them. Producers notice that only when they refresh their routes. The flag sets how long the command waits
+//     for the producers.
 //   - CheckArgs sets up argument checks and shell completion for a whole command tree.
 //   - ParseValues makes all flags of a command tree parse durations and numbers with package textvalue.
-//   - Attempt decides whether a command has failed because of invalid arguments. If so, the program exits with
-//     code 2. A command can mark an error as an invalid argument by returning a UsageError.
+//   - Attempt helps to choose the exit code after an error. It reports whether invalid arguments caused the error, in
+//     which case the code is 2. A command can report invalid arguments explicitly by returning a UsageError.
 package command

@@ -196,8 +196,9 @@ func (f *serverFlags) addTo(cmd *cobra.Command, r roles) {
 	}
 }
 
-// canJoin reports whether a process with these roles can join a cluster with --join. To join, a process must run a
-// controller. Only the command "controller" and processes with a name server can run one.
+// canJoin reports whether a process with these roles can join a cluster with --join. A process that joins needs a
+// controller of its own. The command "controller" always has one. A process with a name server starts a controller when
+// it is given --join.
 func (r roles) canJoin() bool { return r.nameServer || r.controller }
 
 // hasData reports whether a process with these roles needs a data directory. Every process needs a data directory,

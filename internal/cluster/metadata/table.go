@@ -121,10 +121,13 @@ func (t *Table) accepts(e *Entry) bool {
 // If the table is too large, some topics and consumer groups get no Origin. Such a topic has no revision to compare in
 // step 3, so A's version stays.
 func (t *Table) SetOrigin(source string, keep bool) {
-	// Setting Origin makes an entry larger, so the table may grow beyond its size limit, MaxTable. Topics and consumer
-	// groups are the only entries that may be left without an Origin. So go through the table twice:
-	//  1. Set Origin in all entries that are not topics or consumer groups, even if that exceeds the limit.
-	//  2. Set Origin in topics and consumer groups, but only as long as the table is within the limit.
+	// An entry's Origin holds the id of the old cluster and the entry's revision there. Without it, a server that joins
+	// later cannot replace the entry with a newer version.
+	//
+	// Origin takes space, and the table has a size limit (MaxTable). If space runs out, we accept an outdated topic or
+	// consumer group, but no other outdated entry, such as a user or a password. So go through the table twice:
+	//  1. Set Origin in all entries except topics and consumer groups, even if that exceeds the limit.
+	//  2. Set Origin in topics and consumer groups, as long as the table is within the limit.
 	for _, definitions := range []bool{false, true} {
 		for _, e := range t.entries {
 			isDefinition := e.Kind == Topics || e.Kind == Groups
@@ -200,9 +203,11 @@ func (t *Table) collect(keep func(*Entry) bool) []Entry {
 type Update struct {
 	Source   string `json:"source,omitempty"`
 	Revision int64  `json:"revision"`
-	// Forgotten is the highest revision among the tombstones that the table has removed. A tombstone is an entry that
-	// records a deletion, and old tombstones are removed to save space. For example, if Forgotten is 70, Entries may
-	// lack the deletions of revisions 1 to 70.
+	// Forgotten is the revision of the newest deletion that the sending table no longer remembers. A table numbers its
+	// changes with rising revisions, and forgets old deletions to save space.
+	//
+	// For example, if Forgotten is 70, the table cannot report that a topic was deleted in revision 65. A receiver that
+	// is still at revision 60 would keep that topic, so it needs the whole table (see Table.Since).
 	Forgotten int64 `json:"forgotten,omitempty"`
 	// Whole is true if Entries holds all entries of the table, and not only the changed entries.
 	Whole   bool    `json:"whole,omitempty"`
