@@ -86,8 +86,9 @@ type Addresses struct {
 	// GRPC is the address of the gRPC port. If that port could not be opened, GRPC is the address of the name server,
 	// whose port serves gRPC too.
 	GRPC string
-	// Further lists this server's brokers other than the first, each as "NAME at HOST:PORT". It is empty unless the
-	// server runs several broker groups. The address of the first broker is in the field Broker.
+	// Further holds the addresses of additional brokers, each as "NAME at HOST:PORT". A server in a cluster can run
+	// brokers of several broker groups. The field Broker holds the address of at most one of them, usually broker-a,
+	// and Further holds the rest.
 	Further     []string
 	Groups      []string // the names of the broker groups on this server
 	Advertised  string   // the address of the broker that name servers give to clients
@@ -192,8 +193,8 @@ type node struct {
 	//   - Normally, broker-a uses "store", and broker-b uses "store-broker-b".
 	//   - If restored is "broker-b", then broker-b uses "store", and broker-a uses "store-broker-a".
 	restored       string
-	brokerPort     int32          // the configured main port of the first broker
-	slavesPort     int32          // the configured replication port of the first broker
+	brokerPort     int32          // the setting listenPort; each broker's main port is computed from it
+	slavesPort     int32          // the setting haListenPort; each broker's replication port is computed from it
 	deleteFailures faultlog.Fault // limits the log lines about a store that cannot be deleted
 	removalTimer   *time.Timer    // schedules the next check whether the cluster has removed this server
 	stopFuncs      []func() error // one function for each started part; stop calls them in reverse order

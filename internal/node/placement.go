@@ -81,12 +81,12 @@ func (n *node) serverReport(group string) protocol.ServerReport {
 	return protocol.ServerReport{Group: group, Rack: n.cfg.Rack, Stores: strings.Join(storeIDs, ",")}
 }
 
-// assigned reports whether the controllers choose the brokers that this server runs. That is the normal case for a
-// server with a controller and a broker.
+// assigned reports whether the cluster's controllers tell this server which brokers to run, for example one broker of
+// the group broker-a and one of broker-b. That is the normal case for a server with a controller and a broker.
 //
-// The result is false if brokerName is set and differs from the name of the cluster's first broker group, which is
-// usually broker-a. The server then has a broker group of its own. For example, a server with brokerName=payments runs
-// only a broker of the group "payments".
+// The operator can instead choose the group, with the setting brokerName. With brokerName=payments, the server runs
+// only a broker of the group "payments", and assigned returns false. The exception is the name of the cluster's first
+// group, usually broker-a: with that brokerName, the controllers still decide.
 func (n *node) assigned() bool {
 	return n.controller != nil && n.cfg.Broker != nil && n.inServerGroup()
 }
@@ -102,8 +102,9 @@ func (n *node) waitForAssignment(ctx context.Context) (a controller.Assignment, 
 		case <-n.failed:
 			return a, false
 		case <-n.clusterChanges:
-			// The cluster's servers or broker groups have changed. The node's main loop, followChanges, waits on the
-			// same channel and must learn of the change too. So send on the channel again when this function returns.
+			// Receiving from the channel n.clusterChanges has used up the signal that the cluster has changed. But the
+			// node's main loop, followChanges, needs that signal too. So call n.clusterChanged, which sends it again.
+			// Defer the call, or this loop would receive the new signal itself.
 			defer n.clusterChanged()
 		}
 	}

@@ -31,9 +31,10 @@ type renewal struct {
 	// stopped is true if the proxy no longer extends this message's invisible time, for example because the client has
 	// acknowledged the message. handles.take sets it.
 	stopped bool
-	// holderKnown is true once the proxy has extended the message's invisible time. An extension stores the client id
-	// at the broker, so that another proxy can keep the message invisible if the client moves there (reconnect.go).
-	holderKnown bool
+	// clientIDSent is true once the proxy has sent the consumer's client id to the broker, as part of a successful
+	// request to extend this message's invisible time. If the consumer moves to another proxy, that proxy can use the
+	// id to keep the message invisible (see reconnect.go).
+	clientIDSent bool
 }
 
 // handles holds the messages that the proxy keeps invisible for one client. The key is the receipt handle that the
@@ -53,10 +54,8 @@ func (h *handles) add(clientHandle string, d delivery) {
 	h.resume(clientHandle, &renewal{delivered: time.Now(), broker: d.Broker, ordered: d.Ordered(), delivery: d})
 }
 
-// resume makes the proxy extend a message's invisible time regularly. It stores r under the receipt handle that the
-// client has.
-//
-// Call resume for a newly delivered message, or to undo h.take. For example:
+// resume undoes h.take, so that the proxy extends a message's invisible time again. r is the proxy's entry for the
+// message. clientHandle is the receipt handle that the client has for it. For example:
 //  1. A client acknowledges a message, so the proxy calls h.take to stop extending the invisible time.
 //  2. The proxy cannot reach the broker to pass the acknowledgement on.
 //  3. The proxy calls resume, so that the message stays invisible while the client tries again.
@@ -185,7 +184,7 @@ func (s *service) renew(ctx context.Context, from caller, r *renewal, maxLeft ti
 	//  4. The first consumer finishes A after B.
 	//
 	// An unordered message needs no early extension. After a crash, it is at worst delivered twice.
-	due := left <= maxLeft || (r.ordered && !r.holderKnown)
+	due := left <= maxLeft || (r.ordered && !r.clientIDSent)
 	if r.stopped || !due || ctx.Err() != nil {
 		return true
 	}
@@ -197,7 +196,7 @@ func (s *service) renew(ctx context.Context, from caller, r *renewal, maxLeft ti
 	handle, err := s.changeInvisible(context.WithoutCancel(ctx), from, r.delivery, change)
 	if err == nil {
 		r.delivery.handle = handle
-		r.holderKnown = true
+		r.clientIDSent = true
 	}
 	return !isHandleError(asHandleError(err))
 }

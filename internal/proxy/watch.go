@@ -29,7 +29,8 @@ const (
 	watchUnused = time.Minute
 )
 
-// watchKey identifies a set of receives (ReceiveMessage calls) that wait for the same messages.
+// watchKey identifies the ReceiveMessage calls that can share their long polls at the brokers. Calls with the same
+// consumer group, topic and filter normally have the same key.
 type watchKey struct {
 	group, topic string
 	// liteClient is the client id if the ReceiveMessage calls read lite topics, otherwise "". Each client subscribes to
@@ -85,11 +86,13 @@ type watch struct {
 // slows down retries.
 type notifier func(w *watch, from *source, longPoll bool, minDuration time.Duration)
 
-// source describes one master from which ReceiveMessage calls can read a topic: whether the master may have messages,
-// and which requests to it are in progress. Calls that wait for the same messages share one source for each master, in
-// watch.sources.
+// source holds what the proxy knows about one master from which a consumer group reads a topic: whether the master may
+// have messages, and which requests to it are in progress. For example, reading a topic that has queues on broker-a and
+// broker-b takes two sources. ReceiveMessage calls with the same consumer group, topic and filter normally share their
+// sources.
 //
-// watch.mu guards all fields except master, which never changes.
+// A source is stored in the field sources of the type watch. The mutex in that struct guards all fields of the source
+// except master, which never changes.
 type source struct {
 	master *remote
 	// credit is the number of pop requests that may be sent to this master now. Without this limit, one new message
@@ -117,26 +120,26 @@ type source struct {
 // visit is the state of one ReceiveMessage call while that call waits for messages from several masters.
 type visit struct {
 	began time.Time
-	// mayBeRetry is true if this call asks for ordered messages and has an attempt id. Such a call may be a retry,
-	// which must get the same messages as the first attempt:
-	//  1. The first attempt pops messages, but its response is lost.
-	//  2. The client repeats the call with the same attempt id.
-	//  3. The messages are already popped, so no master reports them as new.
+	// mayBeRetry is true if this call asks for ordered messages and has an attempt id. The client may then be repeating
+	// a call whose response was lost, and must get the same messages again.
 	//
-	// So the call sends one pop to each healthy master, without waiting for the master to report messages.
+	// Normally the proxy sends a long poll to a master to wait for new messages, and pops them afterwards. That would
+	// not work for a retry, because its messages were already popped and are no longer new. So this call tries one pop
+	// at each healthy master, without waiting for a long poll.
 	mayBeRetry bool
 	tried      []*source
 }
 
-// watches holds all watches of a server. A watch lets the ReceiveMessage calls that wait for the same messages share
-// their long polls at the brokers. The zero value is empty.
+// watches holds all watches of a server. A watch lets ReceiveMessage calls with the same consumer group, topic and
+// filter share their long polls at the brokers. The zero value is empty.
 type watches struct {
 	mu    sync.Mutex
 	byKey map[watchKey]*watch
 }
 
-// join lets the ReceiveMessage call r share its long polls at the brokers with all other calls that wait for the same
-// messages. It returns the *watch that holds these shared long polls, and creates one if none exists yet.
+// join lets the ReceiveMessage call r share its long polls at the brokers with other calls that have the same consumer
+// group, topic and filter (see watchKey). It returns the *watch that holds these shared long polls, and creates one if
+// none exists yet.
 func (all *watches) join(r *receiving, notify notifier) (*watch, error) {
 	key := watchKey{group: r.pop.ConsumerGroup, topic: r.pop.Topic, ordered: r.pop.Order}
 	if r.lite {
@@ -276,9 +279,11 @@ func (w *watch) backoff(s *source) time.Duration {
 	return time.Millisecond << min(s.misses-usualMisses, 8)
 }
 
-// refusedSince reports whether the master's last error is a refusal that arrived at or after t. A refusal is an error
-// response such as "no permission", which would be the same after a failover. A timeout is not a refusal, and neither
-// are the responses GO_AWAY and "service not available".
+// refusedSince reports whether the broker s.master has refused a request at or after t. It looks only at the latest
+// error, s.err.
+//
+// To refuse means to respond with an error, such as "no permission". The responses GO_AWAY and "service not available"
+// do not count, because the request may still succeed after a failover. A timeout does not count either.
 func (s *source) refusedSince(t time.Time) bool {
 	_, answered := errors.AsType[*protocol.Error](s.err)
 	return answered && !repeatable(s.err) && !s.failedAt.Before(t)

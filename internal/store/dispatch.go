@@ -55,7 +55,10 @@ type dispatcher struct {
 	dispatched  *dispatched
 	checkpoints *checkpointer
 	index       *indexer // nil if the key index is disabled
-	superseded  []bool   // is a buffer that findSuperseded reuses for its result
+	// superseded holds one bool for each record of the current batch. True means that the record need not wake waiting
+	// consumers, because a later record in the batch wakes the same ones. findSuperseded fills the slice, and reuses
+	// its memory for the next batch.
+	superseded []bool
 }
 
 // dispatch adds each message in entries to its queue, and reports the message to the broker with State.Arrived. The
@@ -242,8 +245,8 @@ func (d *dispatched) takeUnsavedLocked() []*queue {
 // scanFrom returns the physical offset at which recovery will start to read the log after a crash. The caller saves the
 // result in a new checkpoint.
 //
-// checkpointOffset is the position in the log up to which that checkpoint covers the records. The result is roughly
-// checkpointOffset - scanBack, so that recovery also checks the last of these records for damage.
+// All records below checkpointOffset are already saved in their queues, so recovery could start there. But it starts
+// roughly 16 MiB (the constant scanBack) earlier, to check that part of the log for damage.
 func (d *dispatched) scanFrom(checkpointOffset, logMin int64) int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -158,10 +158,12 @@ func (p *promotion) chooseFirstMaster(ctx context.Context) (finished, error) {
 		defer cancel()
 		own, err := askMirror[finished](again, p.client, p.controller.Info().Addr, protocol.FinishMirror, p.request)
 		if err == nil {
-			// Choosing the local server loses no messages, even if another server's log is longer. The source cluster
-			// stopped accepting messages and consumer offsets earlier, and the local server has now copied them all.
-			// Since that stop, the source's log has grown only by records of the broker's own state (see package
-			// statelog). The local server already has the changes in these records, because it has copied the tables.
+			// The local server now has every message and consumer offset: it has finished copying the source cluster,
+			// which accepts no new ones.
+			//
+			// Another server's log may still be longer, but its extra records are not messages. They only describe the
+			// broker's state, such as topic settings (see package statelog). The local server has copied that state
+			// too.
 			return own, nil
 		}
 	}

@@ -220,9 +220,9 @@ func (r *releaser) ready() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.groups) == 0 {
-		// No batch is waiting, so the only possible work is to set the flag r.direct. The flag lets new batches become
-		// readable at once. releaser.next sets it if the policy is the zero value, which means "do not wait for
-		// followers". Return true if the policy is zero but the flag is not set yet.
+		// The list of waiting batches is empty. If the policy is Release{}, which never waits for followers, new
+		// batches can skip that list from now on. Turning on this shortcut (r.direct) also counts as work, so return
+		// true if it is still off.
 		return r.policy == Release{} && !r.direct.Load()
 	}
 	_, ok := r.checkOldestLocked()
@@ -322,11 +322,10 @@ func (l *Log) onTimeout() {
 		// Only notify the senders whose time is over. Their records stay unreadable.
 		l.notifyUnconfirmed(policy.Timeout, FlushSlaveTimeout, ErrUnconfirmed)
 	}
-	// By default, records become readable when their timeout expires, even without a confirmation. The call below makes
-	// them readable, and gives their senders FlushSlaveTimeout. It skips this if policy.Keep is set, which means "keep
-	// unconfirmed records hidden from consumers".
-	//
-	// In both cases, the call sets the timer again if there are newer records whose timeout has not expired yet.
+	// l.release does two things here:
+	//   - It makes the records whose timeout has expired readable, and gives their senders FlushSlaveTimeout. The
+	//     exception is policy.Keep, which hides records from consumers until the followers confirm them.
+	//   - It restarts the timer if there are newer records whose timeout has not expired yet.
 	l.release()
 }
 
@@ -341,8 +340,11 @@ func (l *Log) FailWaiting(status Status, err error) {
 // confirmation. Their records stay unreadable and continue to wait.
 func (l *Log) notifyUnconfirmed(minWait time.Duration, status Status, err error) {
 	r := &l.releaser
-	// Hold r.releasing until the senders are notified. Otherwise another goroutine could make a batch readable and
-	// reuse its memory, while this function still reads it.
+	// Hold r.releasing until the senders are notified. Without the lock, the wrong senders could get the error:
+	//  1. This function adds a *group, which holds a batch of records, to the slice "late".
+	//  2. The followers confirm these records, so another goroutine makes them readable. The log no longer needs the
+	//     *group, and reuses it for new records.
+	//  3. This function reports the error to the senders of the new records.
 	r.releasing.Lock()
 	defer r.releasing.Unlock()
 	var late []*group

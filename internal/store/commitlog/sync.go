@@ -22,8 +22,8 @@ func (l *Log) writeLoop() {
 	late := time.AfterFunc(time.Hour, l.expire)
 	late.Stop()
 	defer late.Stop()
-	var groups linger.Groups
-	defer groups.Close()
+	var pause linger.Groups
+	defer pause.Close()
 	for {
 		select {
 		case <-l.wakeWriter:
@@ -36,7 +36,7 @@ func (l *Log) writeLoop() {
 			//
 			// Even a short pause tends to collect many records: the senders of a batch all get their responses at the
 			// same time, and most immediately send their next message.
-			groups.Wait(l.pendingRequests, l.wakeWriter)
+			pause.Wait(l.pendingRequests, l.wakeWriter)
 			// Let other goroutines run, so that they can append their records before the next write. More records then
 			// share one sync. That is worthwhile, because a sync takes as much CPU time as handling a dozen messages.
 			// On an idle machine, Gosched returns at once.
@@ -54,10 +54,11 @@ func (l *Log) writeLoop() {
 			} else {
 				l.writePending()
 			}
-			// Tell groups.Done how many requests are waiting. It uses that number to compute how long groups.Wait, at
-			// the top of this loop, pauses to collect records for the next write.
+			// Compute how long pause.Wait, at the top of this loop, may collect records for the next write. The time
+			// depends on how many send requests are waiting to be written, or to be confirmed by followers. Many such
+			// requests mean many active senders, so a longer pause is worthwhile.
 			if l.releaser.waits() {
-				groups.Done(began, took, max(waiting, l.waitingRequests()))
+				pause.Done(began, took, max(waiting, l.waitingRequests()))
 			}
 		}
 	}
@@ -117,9 +118,9 @@ type delivery struct {
 	reached chan struct{}
 }
 
-// largeGroup is the number of records in the smallest batch that finishSyncedBatch treats as large. Notifying the
-// senders of so many records takes longer than a disk sync. So the goroutine deliverLoop takes over that work if other
-// records are waiting for the next sync.
+// largeGroup is the number of records at which a batch counts as large. Normally the goroutine that syncs a batch also
+// notifies its senders. For a large batch, notifying takes longer than a disk sync. So if other records are waiting,
+// the syncing goroutine passes a large batch to the goroutine deliverLoop, and is free to start the next sync.
 const largeGroup = 256
 
 // finishSyncedBatch takes over a batch of records that has just been synced. It makes the records readable and notifies

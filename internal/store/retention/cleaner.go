@@ -380,8 +380,9 @@ func (r *round) checkEarlyRemoval(fileEnd int64, why Cause) Cause {
 	return ""
 }
 
-// delivered reports whether the broker has delivered all messages below fileEnd that it holds back itself, such as
-// delayed messages. It does not look at what consumers have read.
+// delivered reports whether the broker itself has no more work to do on the messages below the physical offset fileEnd.
+// For example, the result is false while a delayed message there still waits for its delivery time. It does not look at
+// what consumers have read.
 func (r *round) delivered(fileEnd int64) bool {
 	return r.c.o.Undelivered == nil || r.c.o.Undelivered() >= fileEnd
 }

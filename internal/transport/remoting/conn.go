@@ -87,10 +87,10 @@ type Conn struct {
 type remoteAddr struct {
 	text string
 	port netip.AddrPort
-	// origin holds the address and identity of a client that has connected through a listener, which is Goddard's proxy
-	// port (package listener). It is nil for all other clients.
+	// origin holds the address and identity of a client that uses Goddard's built-in proxy for the remoting protocol
+	// (see package listener). It is nil for all other clients.
 	//
-	// For example, a client connects to the listener on server A, and needs a broker on server B:
+	// For example, a client connects to that proxy on server A, and needs a broker on server B:
 	//  1. A stores the origin on the client's connection.
 	//  2. A opens a connection to B for this client alone, and sends B the stored origin.
 	//  3. B stores the origin on that connection, so that the broker sees the client instead of A.

@@ -299,10 +299,12 @@ func (c *Conn) readUntilQuiet(quiet, limit time.Duration, holdsResponses bool) e
 		}
 		answered := c.Unanswered() <= 0
 		late := time.Since(began) > limit
-		// Compute how long to wait for the next request. The wait gets shorter when the time limit is near, but not
-		// shorter than 30 ms (quietTime). A client needs that moment after a response to send its next request.
+		// Wait for the next request for the duration quiet, or until the time limit if that comes first. Normally wait
+		// at least 30 ms (quietTime), so that a client that has just got a response has time to send again.
 		wait := max(min(quiet, limit-time.Since(began)), quietTime)
 		if late && answered && !holdsResponses {
+			// The time limit has passed and all responses are ready. So do not wait, and read only what has already
+			// arrived.
 			wait = 0
 		}
 		n, err := c.fillWithin(wait)
