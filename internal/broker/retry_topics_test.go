@@ -5,8 +5,14 @@ package broker
 
 import (
 	"fmt"
+	"strings"
+	"sync"
 	"testing"
+	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/disk/faultfs"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -111,5 +117,48 @@ func TestUpgradeSeparatesMixedRetries(t *testing.T) {
 	}
 	if got := r.pull(contestedRetryTopic, "a_b_c", 0, nil).bodies(); got != "pulled" {
 		t.Errorf("the pull group gets %q", got)
+	}
+}
+
+// The first retry of a group creates its retry topic. Here that retry falls due while the topic is being deleted.
+func TestRetryDuringADeletionDoesNotReachTheNextTopic(t *testing.T) {
+	const retryAfter, delay = time.Second, 2 * time.Second
+	for situation, slowDown := range map[string]func(*running, *faultfs.Disk){
+		"before the name of the topic is reserved": func(r *running, _ *faultfs.Disk) {
+			var once sync.Once
+			r.state.Add(state.Table{Name: "slow", Dependents: func(*state.Deletion) []string {
+				once.Do(func() { time.Sleep(delay) })
+				return nil
+			}})
+		},
+		"while the deletion is written to disk": func(_ *running, disk *faultfs.Disk) {
+			disk.Delay(func(op faultfs.Op) time.Duration {
+				if op.Syncs() && strings.Contains(op.Path, "deletions.json") {
+					return delay
+				}
+				return 0
+			})
+		},
+	} {
+		t.Run(situation, func(t *testing.T) {
+			virtual.Test(t, func(t *testing.T) {
+				disk := faultfs.NewDisk()
+				r := startWith(t, testConfig(t), func(d *Deps) { d.FS = disk })
+				p := r.namedPopper("g", "orders")
+				p.sends("old")
+				p.hide(p.gets("old")[0], retryAfter.Milliseconds())
+				slowDown(r, disk)
+				if err := r.state.RemoveTopics("orders"); err != nil {
+					t.Fatal(err)
+				}
+				disk.Delay(nil)
+
+				r.topic(func(c *protocol.TopicConfig) { c.TopicName = "orders" })
+				time.Sleep(time.Minute)
+				p.sends("new")
+				p.gets("new")
+				p.gets("")
+			})
+		})
 	}
 }

@@ -305,14 +305,19 @@ func (e *expirer) prepare(c *copying, record []byte) (needed bool, err error) {
 	return e.isDue(&c.expiry) && !e.copiedBefore(c), nil
 }
 
-// isDue reports whether an unacknowledged message still has to be copied to the retry or dead-letter topic. It returns
-// false in two cases:
+// isDue reports whether an unacknowledged message still has to be copied to the retry or dead-letter topic. It blocks
+// while the message's topic is being deleted. It returns false in two cases:
 //   - The broker's record of the delivery (the lease) has changed or is gone, for example after a late acknowledgement.
 //   - The topic or the consumer group has been deleted.
 func (s *Service) isDue(x *expiry) bool {
+	q := x.queue
+	// Deleting a topic also deletes its retry topics, but only those that existed when the deletion began. A message in
+	// a newer retry topic would survive the deletion. So wait until the deletion has ended.
+	origin, _ := protocol.SplitPopRetryTopic(q.base(), q.topic)
+	s.d.Topics.AwaitRemoval(origin)
+
 	s.mu.Lock()
 	defer s.unlock()
-	q := x.queue
 	if s.currentLocked(q.key) == q && (s.d.Topics.Get(q.topic) == nil || !s.groupExists(q.name)) {
 		// The topic or the group was deleted, so discard the group's POP state for this queue.
 		//

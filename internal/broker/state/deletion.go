@@ -81,21 +81,39 @@ func (s *State) RemoveGroup(name string, progress bool) error {
 }
 
 func (s *State) delete(d *Deletion) error {
-	for _, t := range s.tables() {
-		if t.Dependents != nil {
-			d.Dependents = append(d.Dependents, t.Dependents(d)...)
-		}
-	}
 	d.ID = rand.Text()
-	end := s.beginRemoval(d)
-	d.At, d.Parents = s.store.LogEnd(), s.parents(d.Topics)
 	s.deleting.Store(d.ID, nil)
+	s.addDependents(d)
+	end := s.beginRemoval(d)
+	// A retry topic may have been created between the last two calls. If so, begin again and include that topic.
+	for s.addDependents(d) {
+		end()
+		end = s.beginRemoval(d)
+	}
+	d.At, d.Parents = s.store.LogEnd(), s.parents(d.Topics)
 	err := s.execute(d)
 	s.deleting.Delete(d.ID)
 	if end(); err != nil {
 		background.Notify(s.resume)
 	}
 	return err
+}
+
+// addDependents adds to d.Dependents the topics that must be deleted along with d, such as retry topics. It reports
+// whether it has added any.
+func (s *State) addDependents(d *Deletion) (added bool) {
+	for _, t := range s.tables() {
+		if t.Dependents == nil {
+			continue
+		}
+		for _, name := range t.Dependents(d) {
+			if !slices.Contains(d.Dependents, name) {
+				d.Dependents = append(d.Dependents, name)
+				added = true
+			}
+		}
+	}
+	return added
 }
 
 // beginRemoval keeps the names of a deletion out of use, until end is called when the deletion is not pending any more. Light queues have no
@@ -106,7 +124,8 @@ func (s *State) beginRemoval(d *Deletion) (end func()) {
 	endRemoval := s.d.Topics.BeginRemoval(names...)
 	s.store.FenceLMQs(d.ID, names...)
 	return func() {
-		finished := !s.isPending(d.ID)
+		_, running := s.deleting.Load(d.ID)
+		finished := !running && !s.isPending(d.ID)
 		if finished {
 			s.store.FenceLMQs(d.ID)
 		}

@@ -112,7 +112,8 @@ type Table struct {
 
 	// What deleting a topic or group means. A deletion can be repeated after a crash.
 
-	// Dependents returns the topics that go with those of a deletion, or with its group. It is called at the master before anything is removed.
+	// Dependents returns the topics that go with those of a deletion, or with its group. It is called at the master
+	// before anything is removed, and more than once for each deletion.
 	Dependents func(d *Deletion) (topics []string)
 	// RemoveTopic is called at every broker of the group when a topic is deleted.
 	RemoveTopic func(name string)

@@ -31,6 +31,13 @@ func (t *Table) BeginRemoval(names ...string) (end func(finished bool)) {
 	}
 }
 
+// AwaitRemoval blocks while the topic is being deleted. The topic still exists afterwards if its deletion has failed.
+func (t *Table) AwaitRemoval(name string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.waitRemovedLocked(name)
+}
+
 // waitRemovedLocked waits until no topic of these names is being removed. It unlocks t.mu meanwhile.
 func (t *Table) waitRemovedLocked(names ...string) {
 	removing := func(name string) bool {
