@@ -35,8 +35,9 @@
 // To add a table, fill in a Table, pass it to State.Add, and write a test case in test/contract. Copies, backups and
 // the other operations of State then include the new table automatically.
 //
-// Use the questions below as a checklist. The type Table has six sections of optional fields, in the same order as
-// these six lists. Each section documents the fields that answer the questions of its list.
+// The questions below are the contract between a table and this package. Use them as a checklist. The type Table has
+// six sections of optional fields, in the same order as these six lists. Each section documents the fields that answer
+// the questions of its list.
 //
 // Copying to a slave (see State.Follow):
 //   - How does a slave copy the table, and how does it apply a later change?
