@@ -487,8 +487,9 @@ func TestFailureNamesEachNameServerOnce(t *testing.T) {
 	s := &servers{answer: map[string]func(context.Context, string) (*remoting.Command, error){
 		"a:1": fail(&remoting.ConnectError{Addr: "a:1", Err: errors.New("connection refused")}),
 		"b:1": fail(errors.New("connection reset")),
+		"c:1": fail(errors.New("c:1: connection closed")),
 	}}
-	names := NewNameServers(Addresses{Fixed: []string{"a:1", "b:1"}}, s, time.Second)
+	names := NewNameServers(Addresses{Fixed: []string{"a:1", "b:1", "c:1"}}, s, time.Second)
 	_, err := names.Call(t.Context(), &remoting.Command{})
 	if !errors.Is(err, ErrNoNameServer) {
 		t.Fatal(err)

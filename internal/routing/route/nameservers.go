@@ -143,7 +143,7 @@ func (n *NameServers) Call(ctx context.Context, req *remoting.Command) (*remotin
 
 // withAddress returns an error that names the address at which err has occurred.
 func withAddress(err error, addr string) error {
-	if _, named := errors.AsType[*remoting.ConnectError](err); named {
+	if strings.Contains(err.Error(), addr) {
 		return err
 	}
 	return fmt.Errorf("%s: %w", addr, err)
