@@ -46,8 +46,8 @@ type State struct {
 	// brokers of the same groups (see ServerGroups).
 	Placement *Placement `json:"placement,omitempty"`
 	// Released lists the broker stores that servers may delete, because their replicas have moved to other servers.
-	// Each entry is the random string that the old broker generated at its start (Replica.Instance). That string is
-	// also saved in the store, so a server can find the store by it.
+	// A broker generates a random id at each start (Replica.Instance), and saves that id in its store. Each entry is
+	// such an id, so a server finds the store by looking for the id.
 	Released []string `json:"released,omitempty"`
 
 	// Mirror is set if this cluster was created as a mirror, a cluster that copies another one. It holds the state of
