@@ -57,7 +57,7 @@ func (s *queueShares) gather(sends []*asyncSend) {
 	s.assignBurst()
 }
 
-// assignBurst gives all messages in s.burst the same destination queue. It then empties s.burst.
+// assignBurst sets the same destination queue in all messages of s.burst. It then empties s.burst.
 func (s *queueShares) assignBurst() {
 	defer func() { s.burst = emptied(s.burst) }()
 	if len(s.burst) < 2 {

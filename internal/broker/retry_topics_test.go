@@ -162,3 +162,26 @@ func TestRetryDuringADeletionDoesNotReachTheNextTopic(t *testing.T) {
 		})
 	}
 }
+
+// The master must not pass the retry on to its slave either, which would deliver it after a failover.
+func TestRetryDuringADeletionDoesNotReachTheNextMaster(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		master, slave := startGroup(t)
+		p := master.namedPopper("g", "orders")
+		p.sends("old")
+		p.hide(p.gets("old")[0], time.Second.Milliseconds())
+		var once sync.Once
+		master.state.Add(state.Table{Name: "slow", Dependents: func(*state.Deletion) []string {
+			once.Do(func() { time.Sleep(2 * time.Second) })
+			return nil
+		}})
+		master.success(protocol.DeleteTopicInBroker, ext{"topic": "orders"})
+		master.topic(func(c *protocol.TopicConfig) { c.TopicName = "orders" })
+		p.sends("new")
+		slave.copied(master)
+
+		p = p.at(promote(t, slave))
+		p.gets("new")
+		p.gets("")
+	})
+}

@@ -41,8 +41,8 @@ type State struct {
 	// controllers, Recover lets one controller continue under a new cluster id, and adds the old id here.
 	Former []Former `json:"former"`
 
-	// Placement says on which servers the brokers of each broker group run. A server is one Goddard process, and can
-	// run several brokers, for example one of broker-a and one of broker-b. If Placement is nil, all servers run
+	// Placement lists, for each broker group, the servers that run its brokers. A server is one Goddard process, and
+	// can run several brokers, for example one of broker-a and one of broker-b. If Placement is nil, all servers run
 	// brokers of the same groups (see ServerGroups).
 	Placement *Placement `json:"placement,omitempty"`
 	// Released lists the broker stores that servers may delete, because their replicas have moved to other servers.

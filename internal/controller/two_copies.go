@@ -70,7 +70,7 @@ type loneMaster struct {
 // returns the ids of those that must stay in the set, because they may still be running. For any other request, it
 // returns nil.
 //
-// trustTimeouts says whether a follower whose heartbeat has timed out counts as failed. Pass false if this controller
+// If trustTimeouts is true, a follower whose heartbeat has timed out counts as failed. Pass false if this controller
 // may itself be cut off from the network, because a missing heartbeat then proves nothing.
 func (l *Liveness) Keep(now time.Time, g *Group, e *Alter, trustTimeouts bool) (mustStay []int64) {
 	master := g.Replica(g.Master)

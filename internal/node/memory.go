@@ -19,7 +19,7 @@ import (
 //
 // A broker usually has a small heap, because messages are in files, and it produces little garbage. Letting a small
 // heap grow to three times its size costs a few megabytes, and avoids most collections, which show in tail latency.
-// Resident memory stays below 200 MB under full load with 20,000 queues.
+// A large heap must grow less: with 20,000 queues under load, tripling the heap takes about 400 MB.
 const (
 	mostGrowth  = 200
 	leastGrowth = 25

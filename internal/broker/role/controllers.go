@@ -330,7 +330,9 @@ func (f *failover) requestSet(ctx context.Context, r *replication.Request) {
 	if len(r.InSync) == 1 && len(set.Members) > 1 {
 		// All followers are slow, so the master has asked to remove them from the in-sync set. The controllers have
 		// kept at least one of them in the set, so that each message is still stored on two brokers.
-		f.slowFollowers.Failed(f.log, slog.LevelInfo, "no follower keeps up, but they run: messages wait, so that they have a second copy", "members", set.Members)
+		f.slowFollowers.Failed(f.log, slog.LevelInfo,
+			"no follower keeps up, but they run: messages wait, so that they have a second copy",
+			"members", set.Members)
 	} else {
 		f.log.Info("the in-sync set has changed", "members", set.Members, "requested", r.InSync)
 	}

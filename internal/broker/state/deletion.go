@@ -85,7 +85,8 @@ func (s *State) delete(d *Deletion) error {
 	s.deleting.Store(d.ID, nil)
 	s.addDependents(d)
 	end := s.beginRemoval(d)
-	// A retry topic may have been created between the last two calls. If so, begin again and include that topic.
+	// A retry topic may have been created after addDependents ran, but before beginRemoval reserved the names. If so,
+	// release the names, and reserve them again together with that topic.
 	for s.addDependents(d) {
 		end()
 		end = s.beginRemoval(d)
@@ -93,7 +94,8 @@ func (s *State) delete(d *Deletion) error {
 	d.At, d.Parents = s.store.LogEnd(), s.parents(d.Topics)
 	err := s.execute(d)
 	s.deleting.Delete(d.ID)
-	if end(); err != nil {
+	end()
+	if err != nil {
 		background.Notify(s.resume)
 	}
 	return err
@@ -124,6 +126,8 @@ func (s *State) beginRemoval(d *Deletion) (end func()) {
 	endRemoval := s.d.Topics.BeginRemoval(names...)
 	s.store.FenceLMQs(d.ID, names...)
 	return func() {
+		// State.delete can call this function before it has recorded the deletion, to reserve more names. The deletion
+		// is not pending yet at that point, but it is not finished either.
 		_, running := s.deleting.Load(d.ID)
 		finished := !running && !s.isPending(d.ID)
 		if finished {
