@@ -129,7 +129,7 @@ func (f *produceFlags) run(cmd *cobra.Command, topic string, args []string) erro
 	}
 	p, err := client.NewProducer(options...)
 	if err != nil {
-		return err
+		return f.Explain(err)
 	}
 	defer func() { _ = p.Close() }()
 	command.BeginWork(cmd)
