@@ -45,12 +45,27 @@ var layers = []string{
 	"budget/metered,budget/usage", "budget/...", "observe/...", "parallel,sleep,vsync",
 }
 
+// brokerFamilies lists the families of packages in the folder broker from the highest to the lowest. A package may
+// import packages of its own family and of lower ones.
+var brokerFamilies = []string{
+	"broker",
+	"broker/handler/...",
+	"broker/view/...",
+	"broker/replica/...",
+	"broker/upkeep/...",
+	"broker/produce/...",
+	"broker/consume/...",
+	"broker/state/...",
+	"broker/deferred/...",
+	"broker/table/...",
+	"broker/background",
+}
+
 // rules lists forbidden imports. They apply in addition to the import order that the variable "layers" defines.
 var rules = []rule{
 	{from: "...", to: roles, except: "node/...," + roles + ",testcluster/...,client/clienttest", direct: true, why: "only node builds roles; all other packages send them requests"},
-	{from: "broker/...", to: "broker", why: "package broker connects the packages below it, which get what they need as interfaces or functions"},
-	{from: "broker/produce/...,broker/consume/...,broker/group/...,broker/transaction/...,broker/redelivery/...", to: "transport/remoting/...,access/router/...", direct: true, why: "sending and reading know no transport: they take typed requests, and reach clients through group.Peer"},
-	{from: "broker/produce/...,broker/consume/...", to: "broker/role/...,broker/state/...", why: "sending and reading declare the little that they need to know about the role"},
+	{from: "broker/produce/...,broker/consume,broker/table/group/...,broker/deferred/transaction/...,broker/deferred/redelivery/...", to: "transport/remoting/...,access/router/...", direct: true, why: "sending and reading know no transport: they take typed requests, and reach clients through group.Peer"},
+	{from: "broker/produce/...,broker/consume", to: "broker/replica/role/...,broker/state/...", why: "sending and reading declare the little that they need to know about the role"},
 	{from: "...", to: "store/...", except: "node/...,broker/...,store/...,cli/...,cli/inspect/...,backup/...,testcluster/...", direct: true, why: "only brokers store messages, and a restore builds a store for them"},
 	{from: "...", to: "github.com/minio/...", except: "disk/archive", direct: true, why: "only archive knows S3"},
 	{from: "...", to: "store/commitlog/...,store/consumequeue/...,store/keyindex/...", except: "store/...,cli/inspect/...", direct: true, why: "package store is the API of the message store; only inspect decodes its files, while no broker uses them"},
@@ -111,6 +126,28 @@ func TestNoImportPointsUpward(t *testing.T) {
 			from, fromFolder := place(p.ImportPath)
 			if to, toFolder := place(imported); to < from || to == from && toFolder != fromFolder {
 				t.Errorf("%s may not import %s, which is not below it", shortPath(p.ImportPath), shortPath(imported))
+			}
+		}
+	}
+}
+
+func TestBrokerFamiliesImportOnlyLowerOnes(t *testing.T) {
+	t.Parallel()
+	family := func(name string) int {
+		return slices.IndexFunc(brokerFamilies, func(f string) bool { return matches(f, name) })
+	}
+	for _, p := range listPackages(t) {
+		from := shortPath(p.ImportPath)
+		if !matches("broker/...", from) || len(p.Imports) == 0 {
+			continue
+		}
+		if family(from) < 0 {
+			t.Errorf("%s is in no family of the broker", from)
+		}
+		for _, imported := range p.Imports {
+			to := shortPath(imported)
+			if matches("broker/...", to) && family(to) < family(from) {
+				t.Errorf("%s may not import %s, whose family is above its own", from, to)
 			}
 		}
 	}

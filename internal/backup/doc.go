@@ -10,7 +10,7 @@
 //   - A chunk is an object that holds one range of a broker group's log. Several backups can share a chunk, so a range
 //     that an earlier backup has copied need not be copied again.
 //
-// Create reads the data from the masters (see package broker/snapshot) and writes it to the archive. It runs either in
+// Create reads the data from the masters (see package broker/replica/backupsource) and writes it to the archive. It runs either in
 // the command-line tool goddard, or in a server that makes scheduled backups (see package schedule).
 //
 // RocketMQ has no backup feature like this package.

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/registration"
+	"github.com/goddard-mq/goddard/internal/broker/replica/registration"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 )
 

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/broker/pop"
-	"github.com/goddard-mq/goddard/internal/broker/topic"
+	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/routing/assign"
 	"github.com/goddard-mq/goddard/internal/routing/route"

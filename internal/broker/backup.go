@@ -7,7 +7,7 @@ package broker
 
 import (
 	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/broker/snapshot"
+	"github.com/goddard-mq/goddard/internal/broker/replica/backupsource"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -16,12 +16,12 @@ import (
 
 // backupHandler serves the requests listed above.
 type backupHandler struct {
-	source *snapshot.Source
+	source *backupsource.Source
 	gate   router.Gate
 }
 
 func (b *Broker) backupRoutes(d *Deps) []router.Route {
-	snapshots := snapshot.New(snapshot.Deps{
+	snapshots := backupsource.New(backupsource.Deps{
 		FS: d.FS, Root: b.cfg.Load().Store.Root, Store: b.store, State: b.state, Topics: b.topics, Metadata: d.Metadata, Tier: b.tier,
 		ReadSegment: b.tier.Compactor.ReadSegment,
 		Leads:       func() bool { return b.role.Leads() && !b.role.Settling() && b.role.Isolation() == nil },

@@ -12,9 +12,9 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/broker/canary"
-	"github.com/goddard-mq/goddard/internal/broker/converge"
-	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/consume/canary"
+	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -142,9 +142,9 @@ func (l *laneChanges) await(ctx context.Context, names []string) error {
 // that the controllers have decided is not checked again.
 func (l *laneChanges) around(change scoped, check func() error, names ...string) scoped {
 	next := change
-	next.decide = func(ctx context.Context, groups []string, all bool) (converge.Decision, error) {
+	next.decide = func(ctx context.Context, groups []string, all bool) (metasync.Decision, error) {
 		if err := check(); err != nil {
-			return converge.Decision{}, err
+			return metasync.Decision{}, err
 		}
 		return change.decide(ctx, groups, all)
 	}

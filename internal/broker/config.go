@@ -6,13 +6,13 @@ package broker
 import (
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/compact"
-	"github.com/goddard-mq/goddard/internal/broker/pop"
-	"github.com/goddard-mq/goddard/internal/broker/registration"
-	"github.com/goddard-mq/goddard/internal/broker/role"
-	"github.com/goddard-mq/goddard/internal/broker/scrub"
-	"github.com/goddard-mq/goddard/internal/broker/tier"
-	"github.com/goddard-mq/goddard/internal/broker/upgrade"
+	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
+	"github.com/goddard-mq/goddard/internal/broker/replica/registration"
+	"github.com/goddard-mq/goddard/internal/broker/replica/role"
+	"github.com/goddard-mq/goddard/internal/broker/replica/upgrade"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/compact"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
 	"github.com/goddard-mq/goddard/internal/store"
 )
 

@@ -6,7 +6,7 @@ package broker
 import (
 	"context"
 
-	"github.com/goddard-mq/goddard/internal/broker/cutover"
+	"github.com/goddard-mq/goddard/internal/broker/replica/cutover"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/broker/role"
+	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"

@@ -8,7 +8,7 @@ package broker
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/goddard-mq/goddard/internal/broker/dedup"
+	"github.com/goddard-mq/goddard/internal/broker/produce/dedup"
 	"github.com/goddard-mq/goddard/internal/store"
 )
 

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/converge"
-	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -95,7 +95,7 @@ func (h *definitionHandler) apply(x *remoting.Exchange) (*remoting.Command, erro
 	}
 	return h.sharing.serve(x, scoped{
 		timeout: applyTimeout,
-		decide: func(ctx context.Context, _ []string, _ bool) (converge.Decision, error) {
+		decide: func(ctx context.Context, _ []string, _ bool) (metasync.Decision, error) {
 			return h.sharing.master.Define(ctx, h.edits(&d), func() []metadata.Op { return h.sharing.settings.Ops(values, false) })
 		},
 		await: func(ctx context.Context, p metadata.Position) error {
@@ -160,7 +160,7 @@ func (h *definitionHandler) check(x *remoting.Exchange, d *protocol.Definitions,
 	invalid := h.settings.try(values)
 	for _, kv := range values {
 		err := h.settings.check(x, kv)
-		if err == nil && !converge.Shareable(kv.Key) {
+		if err == nil && !metasync.Shareable(kv.Key) {
 			err = errors.New("each broker has its own value, or it is a secret: set it in the configuration of the server")
 		}
 		add(metadata.Settings, kv.Key, cmp.Or(err, invalid[kv.Key]))
@@ -181,26 +181,26 @@ func (h *definitionHandler) previewTopic(before, c *protocol.TopicConfig) (*prot
 	return next, nil
 }
 
-func (h *definitionHandler) edits(d *protocol.Definitions) (edits []converge.Edit) {
+func (h *definitionHandler) edits(d *protocol.Definitions) (edits []metasync.Edit) {
 	for _, t := range d.Topics {
-		edits = append(edits, converge.Edit{Kind: metadata.Topics, Name: t.Config.TopicName, Groups: t.Brokers,
+		edits = append(edits, metasync.Edit{Kind: metadata.Topics, Name: t.Config.TopicName, Groups: t.Brokers,
 			Settings: editTopic(t.Config.TopicName, func(before *protocol.TopicConfig) (*protocol.TopicConfig, error) {
 				return h.previewTopic(before, t.Config)
 			})})
 	}
 	for _, g := range d.Groups {
-		edits = append(edits, converge.Edit{Kind: metadata.Groups, Name: g.Config.GroupName, Groups: g.Brokers, All: g.All,
+		edits = append(edits, metasync.Edit{Kind: metadata.Groups, Name: g.Config.GroupName, Groups: g.Brokers, All: g.All,
 			Settings: keepingPauses(g.Config)})
 	}
 	return edits
 }
 
-// editTopic returns converge.Edit.Settings for a change of a topic. before is nil if a broker group does not have the topic.
+// editTopic returns metasync.Edit.Settings for a change of a topic. before is nil if a broker group does not have the topic.
 func editTopic(name string, change func(before *protocol.TopicConfig) (*protocol.TopicConfig, error)) func([]byte) ([]byte, error) {
 	return edit(name, metadata.TopicConfig, change, func(c *protocol.TopicConfig) []byte { return metadata.TopicSettings(c) })
 }
 
-// editGroup returns converge.Edit.Settings for an update of a consumer group.
+// editGroup returns metasync.Edit.Settings for an update of a consumer group.
 func editGroup(c *group.Config) func([]byte) ([]byte, error) {
 	return edit(c.GroupName, metadata.GroupConfig, func(before *group.Config) (*group.Config, error) { return group.Preview(before, c) },
 		func(c *group.Config) []byte { return metadata.GroupSettings(c) })

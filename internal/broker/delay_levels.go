@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/delay"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/delay"
 	"github.com/goddard-mq/goddard/internal/config"
 )
 

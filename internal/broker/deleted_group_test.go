@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/broker/offset"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/broker/replication"
-	"github.com/goddard-mq/goddard/internal/broker/role"
+	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
+	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"

@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
-	"github.com/goddard-mq/goddard/internal/broker/replication"
+	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/store"

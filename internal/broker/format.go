@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/upgrade"
+	"github.com/goddard-mq/goddard/internal/broker/replica/upgrade"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/store"

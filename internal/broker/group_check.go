@@ -6,11 +6,11 @@ package broker
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/goddard-mq/goddard/internal/broker/canary"
-	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/broker/groupcheck"
-	"github.com/goddard-mq/goddard/internal/broker/grouprate"
-	"github.com/goddard-mq/goddard/internal/broker/pop"
+	"github.com/goddard-mq/goddard/internal/broker/consume/canary"
+	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
+	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/view/groupcheck"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"

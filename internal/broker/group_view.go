@@ -5,7 +5,7 @@ package broker
 
 import (
 	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/broker/groupview"
+	"github.com/goddard-mq/goddard/internal/broker/view/groupview"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
-	"github.com/goddard-mq/goddard/internal/broker/grouprate"
+	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 )
 

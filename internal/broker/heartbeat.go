@@ -16,9 +16,9 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/consume"
-	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/broker/role"
-	"github.com/goddard-mq/goddard/internal/broker/topic"
+	"github.com/goddard-mq/goddard/internal/broker/replica/role"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"

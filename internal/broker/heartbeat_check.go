@@ -10,8 +10,8 @@ package broker
 import (
 	"cmp"
 
-	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/broker/nametable"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )

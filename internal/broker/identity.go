@@ -6,7 +6,7 @@ package broker
 import (
 	"fmt"
 
-	"github.com/goddard-mq/goddard/internal/broker/role"
+	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 

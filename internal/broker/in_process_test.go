@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume"
-	"github.com/goddard-mq/goddard/internal/broker/group"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )

@@ -3,15 +3,15 @@
 
 package broker
 
-// Connects the broker with package inherit.
+// Connects the broker with package datasettings.
 
 import (
 	"context"
 	"slices"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/inherit"
-	"github.com/goddard-mq/goddard/internal/broker/role"
+	"github.com/goddard-mq/goddard/internal/broker/replica/datasettings"
+	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
@@ -19,7 +19,7 @@ import (
 // inheritSettings applies the settings that are saved with the data, before anything uses them.
 func (b *Broker) inheritSettings(_ context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
-	deps := inherit.Deps[Config]{
+	deps := datasettings.Deps[Config]{
 		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Config: b.cfg, Defaults: new(DefaultConfig()),
 		Chosen: slices.Concat(d.Pinned, d.InFile), Reopened: d.reopened != nil, Decides: cfg.Identity.Role != Slave,
 		Apply: b.applySettings, Mirrors: b.mirrors, Leads: func() bool { return b.state.Leads() },
@@ -27,7 +27,7 @@ func (b *Broker) inheritSettings(_ context.Context, d *Deps) error {
 			b.state.OptionalRecorder(kind)(nil)
 			b.store.Commit()
 		},
-		Members: func() (calls []inherit.Call, err error) {
+		Members: func() (calls []datasettings.Call, err error) {
 			members, err := b.otherMembers()
 			for _, m := range members {
 				calls = append(calls, func(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error) {
@@ -46,7 +46,7 @@ func (b *Broker) inheritSettings(_ context.Context, d *Deps) error {
 			deps.Chosen = append(deps.Chosen, change.Key)
 		}
 	}
-	b.inherited = inherit.Open(deps)
+	b.inherited = datasettings.Open(deps)
 	return nil
 }
 

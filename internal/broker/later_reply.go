@@ -8,8 +8,8 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/consume"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/redelivery"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
-	"github.com/goddard-mq/goddard/internal/broker/redelivery"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 )
 

@@ -6,10 +6,10 @@ package broker
 // Groups of light message queues: GET_ALL_SUBSCRIPTIONGROUP_CONFIG (201) with the field goddardLight.
 
 import (
-	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/broker/groupview"
-	"github.com/goddard-mq/goddard/internal/broker/lightlag"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/view/groupview"
+	"github.com/goddard-mq/goddard/internal/broker/view/groupview/lightlag"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"

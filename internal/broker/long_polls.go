@@ -9,7 +9,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/pop"
+	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/header"

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/longpoll"
+	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/broker/stats"
+	"github.com/goddard-mq/goddard/internal/broker/table/stats"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"

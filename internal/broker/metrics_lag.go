@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/goddard-mq/goddard/internal/broker/backlog"
+	"github.com/goddard-mq/goddard/internal/broker/view/groupview/backlog"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/goddard-mq/goddard/internal/broker/stats"
+	"github.com/goddard-mq/goddard/internal/broker/table/stats"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 

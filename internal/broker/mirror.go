@@ -7,8 +7,8 @@ import (
 	"context"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/broker/mirror"
-	"github.com/goddard-mq/goddard/internal/broker/mirror/javasource"
+	"github.com/goddard-mq/goddard/internal/broker/replica/mirror"
+	"github.com/goddard-mq/goddard/internal/broker/replica/mirror/javasource"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/broker/move"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/relocate"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
@@ -56,12 +56,12 @@ func TestMoveIsInterruptedByACrash(t *testing.T) {
 			must(os.CopyFS(crashed.Store.Root, os.DirFS(r.cfg.Store.Root)))
 			r = startWith(t, r.cfg, c.set)
 			// The delayed message must be the first copy: only as a timed message does it follow the clock of the test.
-			r.until("the scheduler of delayed messages runs", func() bool { return r.delay.Move(t.Context(), &move.Job{}) == nil })
+			r.until("the scheduler of delayed messages runs", func() bool { return r.delay.Move(t.Context(), &relocate.Job{}) == nil })
 			end := r.store.LogEnd()
 			r.until("the messages are moved", func() bool { return !r.free(end) && r.state.Needs() >= end })
 			left := copies
 			must(r.store.EachRecord(end, func(m *message.Record) bool {
-				if _, moved := move.OriginOf(m); moved {
+				if _, moved := relocate.OriginOf(m); moved {
 					left, end = left-1, m.PhysicalOffset+int64(m.Size)
 				}
 				return left > 0

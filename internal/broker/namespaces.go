@@ -13,7 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/broker/registration"
+	"github.com/goddard-mq/goddard/internal/broker/replica/registration"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/sleep"

@@ -4,7 +4,7 @@
 package broker
 
 import (
-	"github.com/goddard-mq/goddard/internal/broker/topic"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 

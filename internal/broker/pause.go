@@ -13,8 +13,8 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/broker/converge"
-	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -61,7 +61,7 @@ func (h pauseHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		func(c *group.Config) []byte { return metadata.GroupSettings(c) })
 	change := h.sharing.define(metadata.Groups, req.Group, settings, func() error { return h.groups.Pause(&req) })
 	decide := change.decide
-	change.decide = func(ctx context.Context, groups []string, all bool) (converge.Decision, error) {
+	change.decide = func(ctx context.Context, groups []string, all bool) (metasync.Decision, error) {
 		// Report this broker's latest changes to the controllers first. They can record the pause only for a consumer
 		// group that they know, and this broker may have auto-created the group a moment ago.
 		h.sharing.master.Report(ctx)

@@ -7,8 +7,8 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/goddard-mq/goddard/internal/broker/pop"
-	"github.com/goddard-mq/goddard/internal/broker/poptrace"
+	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
+	"github.com/goddard-mq/goddard/internal/broker/consume/pop/poptrace"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"

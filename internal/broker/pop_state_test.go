@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/pop"
+	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/store"

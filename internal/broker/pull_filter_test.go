@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume"
-	"github.com/goddard-mq/goddard/internal/broker/longpoll"
+	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 

@@ -8,7 +8,7 @@ package broker
 import (
 	"context"
 
-	"github.com/goddard-mq/goddard/internal/broker/purge"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/purge"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/role"
+	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"

@@ -16,10 +16,10 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/background"
-	"github.com/goddard-mq/goddard/internal/broker/fairshare"
-	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll/fairshare"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
-	"github.com/goddard-mq/goddard/internal/broker/role"
+	"github.com/goddard-mq/goddard/internal/broker/replica/role"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/sleep"

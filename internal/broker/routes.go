@@ -8,7 +8,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth/useradmin"
 	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/broker/search"
+	"github.com/goddard-mq/goddard/internal/broker/view/search"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 

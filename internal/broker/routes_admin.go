@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/broker/timedsize"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/timer/timedsize"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )

@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/broker/converge"
-	"github.com/goddard-mq/goddard/internal/broker/inherit"
-	"github.com/goddard-mq/goddard/internal/broker/role"
+	"github.com/goddard-mq/goddard/internal/broker/replica/datasettings"
+	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
+	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -47,7 +47,7 @@ type settingsHandler struct {
 	// registered blocks until the name servers have all changes, or until ctx ends.
 	registered func(ctx context.Context)
 	sharing    *sharing
-	inherited  *inherit.Settings[Config]
+	inherited  *datasettings.Settings[Config]
 
 	mu      vsync.Mutex // held during an update; guards the rest
 	unsaved config.Unsaved
@@ -114,9 +114,9 @@ func (h *settingsHandler) update(x *remoting.Exchange) (*remoting.Command, error
 		values = append(slices.DeleteFunc(values, func(kv config.KV) bool { return kv.Key == p.Key }), setting)
 	}
 	return h.sharing.serve(x, scoped{
-		decide: func(ctx context.Context, groups []string, all bool) (converge.Decision, error) {
+		decide: func(ctx context.Context, groups []string, all bool) (metasync.Decision, error) {
 			if len(h.try(values)) > 0 || !all && !slices.Equal(groups, []string{h.cfg.Load().Identity.Name}) {
-				return converge.Decision{}, converge.ErrLocal // the remark names the invalid values
+				return metasync.Decision{}, metasync.ErrLocal // the remark names the invalid values
 			}
 			return h.sharing.settings.Define(ctx, values, !all)
 		},

@@ -3,7 +3,7 @@
 
 package broker
 
-// Connects the broker with the metadata of its cluster, see package converge, and serves the fields of protocol.Scope.
+// Connects the broker with the metadata of its cluster, see package metasync, and serves the fields of protocol.Scope.
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/converge"
+	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
@@ -27,15 +27,15 @@ import (
 type sharing struct {
 	group    string // of this broker
 	store    *metadata.Store
-	master   *converge.Master
-	settings *converge.Settings
+	master   *metasync.Master
+	settings *metasync.Settings
 	running  func() context.Context // ends when the broker stops
 }
 
 // followSettings applies the shared settings that have changed while the broker did not run, before anything uses them.
 func (b *Broker) followSettings(_ context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
-	b.sharing = &sharing{group: cfg.Identity.Name, store: d.Metadata, running: b.background.Context, settings: converge.NewSettings(converge.SettingsDeps{
+	b.sharing = &sharing{group: cfg.Identity.Name, store: d.Metadata, running: b.background.Context, settings: metasync.NewSettings(metasync.SettingsDeps{
 		Logger: b.log, Store: d.Metadata, Cluster: cfg.Identity.Cluster, Group: cfg.Identity.Name, Controlled: cfg.Replication.Controller,
 		FS: d.FS, ChangesPath: cfg.Identity.ChangesPath, Pinned: d.Pinned, Refused: func(key string) bool { return checkSetting(b.cfg, key) != nil },
 	})}
@@ -73,10 +73,10 @@ func setEach(changes []config.KV, set func(config.KV) error) (refused []string) 
 func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
 	const file = "agreed.json"
-	agreed := converge.OpenAgreements(d.FS, filepath.Join(cfg.Store.Root, "config", file), b.log, b.state.AllowJournal)
-	b.sharing.master = converge.NewMaster(converge.Deps{
+	agreed := metasync.OpenAgreements(d.FS, filepath.Join(cfg.Store.Root, "config", file), b.log, b.state.AllowJournal)
+	b.sharing.master = metasync.NewMaster(metasync.Deps{
 		Logger: b.log, Store: d.Metadata, Cluster: cfg.Identity.Cluster, Group: cfg.Identity.Name, Controlled: cfg.Replication.Controller,
-		Topics: b.topics, Groups: b.groups, Agreements: agreed, Log: convergeLog{b.store, b.state}, Record: b.state.OptionalRecorder(converge.Kind), Import: b.sharing.settings.Import,
+		Topics: b.topics, Groups: b.groups, Agreements: agreed, Log: metasyncLog{b.store, b.state}, Record: b.state.OptionalRecorder(metasync.Kind), Import: b.sharing.settings.Import,
 		Save: func() error {
 			if !b.state.Replayed() {
 				return errors.Join(b.topics.Flush(), b.groups.Flush(), agreed.Flush())
@@ -98,19 +98,19 @@ func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 				to.Files[file] = content
 			}
 		},
-		Kind: converge.Kind, Apply: agreed.Apply, Page: agreed.Page, Restore: agreed.Restore, Flush: agreed.Flush, Lead: b.sharing.master.Lead, Run: b.sharing.master.Run,
+		Kind: metasync.Kind, Apply: agreed.Apply, Page: agreed.Page, Restore: agreed.Restore, Flush: agreed.Flush, Lead: b.sharing.master.Lead, Run: b.sharing.master.Run,
 	}, b.inherited.Table())
 	return nil
 }
 
-// convergeLog implements converge.Log.
-type convergeLog struct {
+// metasyncLog implements metasync.Log.
+type metasyncLog struct {
 	*store.Store
 	state *state.State
 }
 
 // HideBefore also reaches the messages that tables keep outside the log.
-func (l convergeLog) HideBefore(topic string, physicalOffset int64) {
+func (l metasyncLog) HideBefore(topic string, physicalOffset int64) {
 	l.Store.HideBefore(topic, physicalOffset)
 	l.state.RemoveBefore(topic, physicalOffset)
 }
@@ -131,7 +131,7 @@ const (
 // scoped is a change that may be decided for several brokers.
 type scoped struct {
 	// decide has the change decided for broker groups.
-	decide func(ctx context.Context, groups []string, all bool) (converge.Decision, error)
+	decide func(ctx context.Context, groups []string, all bool) (metasync.Decision, error)
 	// await blocks until this broker has a decision. nil: the broker waits until its metadata has the decision, and then executes the change.
 	await func(ctx context.Context, p metadata.Position) error
 	// execute makes the change at this broker only.
@@ -167,7 +167,7 @@ func (s *sharing) serve(x *remoting.Exchange, change scoped) (*remoting.Command,
 			return okAnswer, nil
 		case errors.As(err, new(failedChange)):
 			return nil, errors.Unwrap(err)
-		case errors.Is(err, converge.ErrRemoved), errors.Is(err, converge.ErrOverruled):
+		case errors.Is(err, metasync.ErrRemoved), errors.Is(err, metasync.ErrOverruled):
 			return nil, protocol.Errorf(protocol.SystemError, "%v", err)
 		case err != nil && !errors.Is(err, metadata.ErrOtherSource):
 			return nil, errApplying
@@ -186,7 +186,7 @@ func (s *sharing) decide(scope *protocol.Scope, change scoped) (*remoting.Comman
 	switch unavailable := errors.Is(err, metadata.ErrUnavailable); {
 	case err == nil:
 		return &remoting.Command{Header: header.Of(&protocol.Decision{Decided: d.String(), Groups: strings.Join(d.Groups, ",")})}, nil
-	case (unavailable || errors.Is(err, converge.ErrLocal)) && !slices.Contains(groups, s.group): // it is meant for groups without a master
+	case (unavailable || errors.Is(err, metasync.ErrLocal)) && !slices.Contains(groups, s.group): // it is meant for groups without a master
 		return nil, protocol.Errorf(protocol.ServiceNotAvailable, "%v", err)
 	case unavailable && !scope.Required && scope.Request != 0:
 		return &remoting.Command{Header: header.Of(&protocol.Decision{Unavailable: true, Skipped: true})}, nil
@@ -198,20 +198,20 @@ func (s *sharing) decide(scope *protocol.Scope, change scoped) (*remoting.Comman
 		return &remoting.Command{Remark: resp.Remark, Body: resp.Body, Header: header.Of(&protocol.Decision{Unavailable: true})}, nil
 	case unavailable, errors.Is(err, metadata.ErrInvalid):
 		return nil, protocol.Errorf(protocol.SystemError, "%v", err)
-	case errors.Is(err, converge.ErrLocal):
+	case errors.Is(err, metasync.ErrLocal):
 		return change.execute()
 	}
 	return nil, err
 }
 
-// define returns the change of a topic or group. settings is converge.Edit.Settings.
+// define returns the change of a topic or group. settings is metasync.Edit.Settings.
 func (s *sharing) define(kind metadata.Kind, name string, settings func(old []byte) ([]byte, error), execute func() error) scoped {
 	return scoped{
-		decide: func(ctx context.Context, groups []string, all bool) (converge.Decision, error) {
-			return s.master.Define(ctx, []converge.Edit{{Kind: kind, Name: name, Groups: groups, All: all, Settings: settings}}, nil)
+		decide: func(ctx context.Context, groups []string, all bool) (metasync.Decision, error) {
+			return s.master.Define(ctx, []metasync.Edit{{Kind: kind, Name: name, Groups: groups, All: all, Settings: settings}}, nil)
 		},
 		await: func(ctx context.Context, p metadata.Position) error { // tools ask only the broker groups that the decision concerns
-			return s.master.AwaitEdits(ctx, p, []converge.Edit{{Kind: kind, Name: name, All: true}})
+			return s.master.AwaitEdits(ctx, p, []metasync.Edit{{Kind: kind, Name: name, All: true}})
 		},
 		execute: func() (*remoting.Command, error) { return s.reported(execute()) },
 	}
@@ -220,9 +220,9 @@ func (s *sharing) define(kind metadata.Kind, name string, settings func(old []by
 // deletion returns the deletion of a topic or group. Only a deletion on all brokers is decided.
 func (s *sharing) deletion(kind metadata.Kind, name string, offsets bool, execute func() error) scoped {
 	return scoped{
-		decide: func(ctx context.Context, _ []string, all bool) (converge.Decision, error) {
+		decide: func(ctx context.Context, _ []string, all bool) (metasync.Decision, error) {
 			if !all {
-				return converge.Decision{}, converge.ErrLocal
+				return metasync.Decision{}, metasync.ErrLocal
 			}
 			return s.master.Delete(ctx, kind, name, offsets)
 		},

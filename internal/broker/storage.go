@@ -12,17 +12,17 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/goddard-mq/goddard/internal/broker/delay"
-	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/broker/move"
-	"github.com/goddard-mq/goddard/internal/broker/offset"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/delay"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/relocate"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
-	"github.com/goddard-mq/goddard/internal/broker/retry"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
-	"github.com/goddard-mq/goddard/internal/broker/stats"
-	"github.com/goddard-mq/goddard/internal/broker/topic"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
+	"github.com/goddard-mq/goddard/internal/broker/table/retry"
+	"github.com/goddard-mq/goddard/internal/broker/table/stats"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
@@ -86,9 +86,9 @@ func (b *Broker) openTables(_ context.Context, d *Deps) error {
 		Commits:  b.offsets.TakeAdvances,
 	})
 	b.state = state.New(state.Deps{
-		MoveSettings: func() move.Settings {
+		MoveSettings: func() relocate.Settings {
 			c := b.cfg.Load()
-			return move.Settings{
+			return relocate.Settings{
 				PropertyLimit:  c.Store.PropertyLimit(),
 				TimersEnabled:  c.Timer.Enable,
 				TimerPrecision: c.Timer.Precision,

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/broker/subgroup"
+	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"

@@ -9,7 +9,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/takeover"
+	"github.com/goddard-mq/goddard/internal/broker/replica/takeover"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"

@@ -10,10 +10,10 @@ import (
 	"os"
 	"path"
 
-	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
-	"github.com/goddard-mq/goddard/internal/broker/tier"
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/store"

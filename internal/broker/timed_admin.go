@@ -10,9 +10,9 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/goddard-mq/goddard/internal/broker/deferred/timer"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
-	"github.com/goddard-mq/goddard/internal/broker/timer"
-	"github.com/goddard-mq/goddard/internal/broker/topic"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/broker/compact"
-	"github.com/goddard-mq/goddard/internal/broker/timedsize"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/timer/timedsize"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/compact"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"

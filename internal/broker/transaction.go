@@ -7,8 +7,8 @@ package broker
 // Goddard only): transactions that are neither committed nor rolled back. RESUME_CHECK_HALF_MESSAGE (323): producers are asked again.
 
 import (
+	"github.com/goddard-mq/goddard/internal/broker/deferred/transaction"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
-	"github.com/goddard-mq/goddard/internal/broker/transaction"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/vsync"

@@ -6,7 +6,7 @@
 // The controllers of a cluster use raft to agree on a State. The State changes only by events, which are entries of the
 // raft log such as "a master was elected". State.Apply applies an event, and is a pure function. The type Liveness
 // decides when a master has failed and which broker succeeds it. Its methods use neither a clock nor the network. The
-// brokers talk to the controllers through package broker/replication.
+// brokers talk to the controllers through package broker/replica/replication.
 //
 // # Terms
 //

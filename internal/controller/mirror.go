@@ -15,7 +15,7 @@ import (
 
 // A mirror is a cluster that copies another cluster, its source. The groups of a mirror have the same names as in the
 // source. Their brokers register with the controllers only after the promotion, which is the decision that the mirror
-// takes over. The broker of one chosen server registers first. See package broker/mirror.
+// takes over. The broker of one chosen server registers first. See package broker/replica/mirror.
 
 // Mirror is the part of the State that only a cluster has that was created as a mirror. A change replaces the whole
 // value, so a reader may keep it without a lock.

@@ -4,7 +4,7 @@
 package controller
 
 // The end of an upgrade: CONTROLLER_GET_UPGRADE (902502) and CONTROLLER_FINISH_UPGRADE (902503), Goddard only. Brokers
-// send them, see package broker/upgrade.
+// send them, see package broker/replica/upgrade.
 
 import (
 	"fmt"

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker"
-	"github.com/goddard-mq/goddard/internal/broker/scrub"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/disk/archive"

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/replication"
+	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
 	"github.com/goddard-mq/goddard/internal/nameserver"
 	"github.com/goddard-mq/goddard/internal/node/mirrorsite"
 	"github.com/goddard-mq/goddard/internal/node/oldsite"

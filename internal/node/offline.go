@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/delay"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/delay"
 )
 
 // DelayOf returns a function for the delay of each level of the broker, for reading its store while it does not run.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/backup"
 	"github.com/goddard-mq/goddard/internal/broker"
-	"github.com/goddard-mq/goddard/internal/broker/replication"
+	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"

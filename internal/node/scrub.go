@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/backup"
-	"github.com/goddard-mq/goddard/internal/broker/scrub"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/sleep"

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/broker"
-	"github.com/goddard-mq/goddard/internal/broker/replication"
+	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 

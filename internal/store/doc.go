@@ -127,13 +127,13 @@
 //	checkpointer.mu > Log.writing > indexer.adding > Log.syncing > Log.mu
 //	Log.writing > Log.syncing > Log.reserving > Log.mu
 //	Copier.mu > checkpointer.mu
-//	Log.writing > releaser.releasing > indexer.adding, dispatched.mu, checksums.Table.saving
+//	Log.writing > releaser.releasing > indexer.adding, dispatched.mu, recordsum.Table.saving
 //	Log.writing, Log.syncing > group.notifying
 //	indexer.syncing > indexer.adding > keyindex.Index.mu
 //	checkpointer.mu, Log.writing > dispatched.mu > queueTable.mu > consumequeue.Queue.mu > bufferPool.mu
 //	checkpointer.mu > unitRepairer.busy > consumequeue.Set.writing > consumequeue.Queue.mu
 //	segment.Handles.mu > segment.Files.mu
 //	Repairer.restoring > segment.Handles.mu
-//	checkpointer.mu, Log.writing, Repairer.restoring > checksums.frame.mu > checksums.Table.mu > segment.Handles.mu
-//	checkpointer.mu, Log.writing > checksums.Table.saving > checksums.frame.mu
+//	checkpointer.mu, Log.writing, Repairer.restoring > recordsum.frame.mu > recordsum.Table.mu > segment.Handles.mu
+//	checkpointer.mu, Log.writing > recordsum.Table.saving > recordsum.frame.mu
 package store

@@ -9,12 +9,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/segment"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
-	"github.com/goddard-mq/goddard/internal/store/checksums"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
+	"github.com/goddard-mq/goddard/internal/store/recordsum"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// The store keeps the field checksum of each record (see commitlog.FieldChecksum) in a checksums.Table. The checksum is
+// The store keeps the field checksum of each record (see commitlog.FieldChecksum) in a recordsum.Table. The checksum is
 // added when the record is written, and with sync flush also synced. So a checksum also shows recovery that the write of
 // its record was complete.
 //
@@ -28,7 +28,7 @@ import (
 
 // logChecksums is the table of field checksums. A failure to write the table is logged, and does not stop the store.
 type logChecksums struct {
-	*checksums.Table
+	*recordsum.Table
 	logger *slog.Logger
 	fault  faultlog.Fault
 
@@ -45,7 +45,7 @@ type logChecksums struct {
 func (c *logChecksums) open(cfg *Config, h *segment.Handles, log *commitlog.Log, f *checkpointFile, last lastRun) error {
 	dir := cfg.checksumDir()
 	if f.mark.KeepsChecksums && (last != otherCrashed || hasLastRecord(log, &f.java)) {
-		table, err := checksums.Open(h, dir, cfg.LogFileBytes)
+		table, err := recordsum.Open(h, dir, cfg.LogFileBytes)
 		c.Table = table
 		switch {
 		case err == nil && last == otherCrashed:
@@ -55,11 +55,11 @@ func (c *logChecksums) open(cfg *Config, h *segment.Handles, log *commitlog.Log,
 		}
 		c.logger.Warn("the checksums of the commit log cannot be used, and are removed", "dir", dir, "err", err)
 	}
-	if err := checksums.Remove(h.FS(), dir); err != nil {
+	if err := recordsum.Remove(h.FS(), dir); err != nil {
 		return err
 	}
 	var err error
-	c.Table, err = checksums.Open(h, dir, cfg.LogFileBytes)
+	c.Table, err = recordsum.Open(h, dir, cfg.LogFileBytes)
 	return err
 }
 
@@ -71,7 +71,7 @@ func ReadChecksums(fsys vfs.FS, root string, logFileBytes int64, m *Mark) commit
 	if err != nil || last == otherCrashed || !m.KeepsChecksums || logFileBytes <= 0 {
 		return nil
 	}
-	return checksums.NewReader(fsys, cfg.checksumDir(), logFileBytes)
+	return recordsum.NewReader(fsys, cfg.checksumDir(), logFileBytes)
 }
 
 // hasLastRecord reports whether the log still has the newest record that the checkpoint covers. A Java broker may have

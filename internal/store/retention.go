@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/sleep"
-	"github.com/goddard-mq/goddard/internal/store/checksums"
 	"github.com/goddard-mq/goddard/internal/store/commitlog"
+	"github.com/goddard-mq/goddard/internal/store/recordsum"
 	"github.com/goddard-mq/goddard/internal/store/retention"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
@@ -131,7 +131,7 @@ func (l *retentionQueues) RemoveExpired(ctx context.Context) error {
 }
 
 func (l *retentionQueues) Bytes() int64 {
-	bytes := checksums.Size(l.log.Max() - l.log.Min())
+	bytes := recordsum.Size(l.log.Max() - l.log.Min())
 	for _, set := range l.sets {
 		bytes += set.Units() * int64(set.Layout().UnitSize())
 	}

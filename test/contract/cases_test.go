@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/broker/converge"
+	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -224,7 +224,7 @@ var cases = []tableCase{{
 }, {
 	table:  "agreements with the controllers",
 	change: func(s *subject) { s.setTopic(2, "") },
-	kept:   shows("true", func(s *subject) string { return s.mentions(s.name, protocol.GetState, fields{"table": converge.Kind}) }),
+	kept:   shows("true", func(s *subject) string { return s.mentions(s.name, protocol.GetState, fields{"table": metasync.Kind}) }),
 	except: map[trait]string{single: "it has no controllers", deletes: "the new topic has an agreement, too: see TestLateDeletion"},
 }, {
 	table:  "finished upgrades",

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker"
-	"github.com/goddard-mq/goddard/internal/broker/mirror"
+	"github.com/goddard-mq/goddard/internal/broker/replica/mirror"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"

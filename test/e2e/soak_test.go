@@ -140,7 +140,7 @@ func newSoak(t *testing.T) *soak {
 	return s
 }
 
-// fillChecksumCache writes 96 MiB to the log. The cache of package checksums grows by 4 MiB during the first 88 MiB of
+// fillChecksumCache writes 96 MiB to the log. The cache of package recordsum grows by 4 MiB during the first 88 MiB of
 // the log. In a long round, that growth would look like a leak.
 func (s *soak) fillChecksumCache() {
 	s.Helper()

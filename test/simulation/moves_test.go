@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goddard-mq/goddard/internal/broker/replication"
+	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/testcluster/testrun"
 )

@@ -6,7 +6,7 @@ package simulation
 import (
 	"slices"
 
-	"github.com/goddard-mq/goddard/internal/broker/replication"
+	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
 	"github.com/goddard-mq/goddard/internal/controller"
 )
 

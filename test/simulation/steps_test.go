@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/replication"
+	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )

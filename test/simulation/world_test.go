@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/replication"
+	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
 	"github.com/goddard-mq/goddard/internal/controller"
 )
 

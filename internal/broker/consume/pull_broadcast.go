@@ -9,7 +9,7 @@ package consume
 import (
 	"slices"
 
-	"github.com/goddard-mq/goddard/internal/broker/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 

@@ -7,8 +7,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/broker/retry"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/retry"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/filter"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"

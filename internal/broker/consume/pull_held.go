@@ -7,8 +7,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/longpoll"
-	"github.com/goddard-mq/goddard/internal/broker/offset"
+	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll"
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"

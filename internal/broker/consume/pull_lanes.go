@@ -6,7 +6,7 @@ package consume
 // Pulls of consumer groups that have consumer lanes, or are lanes. See package split.
 
 import (
-	"github.com/goddard-mq/goddard/internal/broker/canary/split"
+	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/longpoll"
+	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )

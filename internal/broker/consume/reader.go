@@ -6,13 +6,13 @@ package consume
 import (
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/canary/split"
-	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/broker/grouprate"
-	"github.com/goddard-mq/goddard/internal/broker/longpoll"
-	"github.com/goddard-mq/goddard/internal/broker/offset"
-	"github.com/goddard-mq/goddard/internal/broker/stats"
-	"github.com/goddard-mq/goddard/internal/broker/topic"
+	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
+	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
+	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
+	"github.com/goddard-mq/goddard/internal/broker/table/stats"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )

@@ -11,7 +11,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/dedup"
+	"github.com/goddard-mq/goddard/internal/broker/produce/dedup"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"

@@ -7,7 +7,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/stats"
+	"github.com/goddard-mq/goddard/internal/broker/table/stats"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )

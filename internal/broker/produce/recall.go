@@ -8,7 +8,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/goddard-mq/goddard/internal/broker/timer"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/timer"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )

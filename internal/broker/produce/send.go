@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/topic"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )

@@ -10,7 +10,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/timer"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/timer"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )

@@ -6,7 +6,7 @@ package produce
 import (
 	"strconv"
 
-	"github.com/goddard-mq/goddard/internal/broker/topic"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/redelivery"
-	"github.com/goddard-mq/goddard/internal/broker/stats"
-	"github.com/goddard-mq/goddard/internal/broker/transaction"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/redelivery"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/transaction"
+	"github.com/goddard-mq/goddard/internal/broker/table/stats"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -35,7 +35,7 @@ func (h *Sender) End(req *protocol.EndTransactionRequest, from Origin, reply red
 		}
 	}
 	// The broker sometimes moves a half message to the end of the log, so that an old log file can be deleted (see
-	// package move). If that is happening now, wait and try again. Returning an error would not work: most producers
+	// package relocate). If that is happening now, wait and try again. Returning an error would not work: most producers
 	// never read the response to a commit or rollback, so they would not send the request again.
 	for waited := time.Duration(0); ; waited += movePoll {
 		at := h.d.Transactions.Locate(req.CommitLogOffset)

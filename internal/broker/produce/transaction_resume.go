@@ -4,7 +4,7 @@
 package produce
 
 import (
-	"github.com/goddard-mq/goddard/internal/broker/move"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/relocate"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -29,7 +29,7 @@ func (h *Sender) ResumeChecks(physicalOffset int64) error {
 		return err
 	}
 	name, _ := message.FindProperty(r.Properties, message.PropRealTopic)
-	first, _ := move.OriginOf(&r)
+	first, _ := relocate.OriginOf(&r)
 	if t := h.d.Topics.GetBytes(name); t == nil || t.Since > first.PhysicalOffset {
 		return topicMissing(string(name))
 	}

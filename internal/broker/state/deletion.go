@@ -25,9 +25,9 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
-	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/state/deletions"
-	"github.com/goddard-mq/goddard/internal/broker/versioned"
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
+	"github.com/goddard-mq/goddard/internal/broker/table/versioned"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )

@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
-	"github.com/goddard-mq/goddard/internal/broker/offset"
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/vsync"

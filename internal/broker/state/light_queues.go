@@ -9,7 +9,7 @@ package state
 import (
 	"slices"
 
-	"github.com/goddard-mq/goddard/internal/broker/topic"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 

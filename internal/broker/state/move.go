@@ -8,7 +8,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/goddard-mq/goddard/internal/broker/move"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/relocate"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 )
@@ -17,9 +17,9 @@ import (
 // deliver a message and its copy.
 const moveKind = "move"
 
-// moveTable returns the task that moves waiting messages out of old log files: see package move.
+// moveTable returns the task that moves waiting messages out of old log files: see package relocate.
 func (s *State) moveTable() Table {
-	s.mover = move.New(move.Deps{
+	s.mover = relocate.New(relocate.Deps{
 		Logger: s.log, FileBytes: s.d.LogFileBytes, Settings: s.d.MoveSettings, Appended: s.d.Moved,
 		Waiting: s.waitingBytes, Prepare: s.prepareMove, Move: s.moveWaiting,
 	})
@@ -64,13 +64,13 @@ func (s *State) prepareMove() error {
 		return err
 	}
 	if err := errors.Join(s.RecordAndWait(moveKind, nil)(), s.RecordAndWait(statelog.Delay, s.DelayProgress())()); err != nil {
-		return fmt.Errorf("%w: %w", move.ErrBusy, err) // usually the slaves are late
+		return fmt.Errorf("%w: %w", relocate.ErrBusy, err) // usually the slaves are late
 	}
 	return nil
 }
 
 // moveWaiting does a job in all tables. It goes on after an error, so that the file is free as soon as the failed messages are delivered.
-func (s *State) moveWaiting(ctx context.Context, j *move.Job) (failed error) {
+func (s *State) moveWaiting(ctx context.Context, j *relocate.Job) (failed error) {
 	for _, t := range s.tables() {
 		if t.Move == nil {
 			continue

@@ -6,8 +6,8 @@ package state
 import (
 	"slices"
 
-	"github.com/goddard-mq/goddard/internal/broker/offset"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 )
 
 // Probe lets the tests of package broker, which run whole brokers, cause situations that otherwise depend on timing. Servers do not use it.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
-	"github.com/goddard-mq/goddard/internal/broker/redelivery"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/redelivery"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/timer"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
-	"github.com/goddard-mq/goddard/internal/broker/timer"
 	"github.com/goddard-mq/goddard/internal/store/timerfile"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/vsync"

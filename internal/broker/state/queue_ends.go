@@ -15,7 +15,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/goddard-mq/goddard/internal/broker/versioned"
+	"github.com/goddard-mq/goddard/internal/broker/table/versioned"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/vsync"

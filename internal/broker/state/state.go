@@ -12,16 +12,16 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker/delay"
-	"github.com/goddard-mq/goddard/internal/broker/group"
-	"github.com/goddard-mq/goddard/internal/broker/move"
-	"github.com/goddard-mq/goddard/internal/broker/offset"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/delay"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/relocate"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/timer"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/transaction"
 	"github.com/goddard-mq/goddard/internal/broker/state/deletions"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
-	"github.com/goddard-mq/goddard/internal/broker/timer"
-	"github.com/goddard-mq/goddard/internal/broker/topic"
-	"github.com/goddard-mq/goddard/internal/broker/transaction"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -42,8 +42,8 @@ type Deps struct {
 	LogFileBytes int64
 	Format       *dataformat.Gate
 	Inventory    *inventory.Inventory
-	// MoveSettings and Moved are Settings and Appended of move.Deps.
-	MoveSettings func() move.Settings
+	// MoveSettings and Moved are Settings and Appended of relocate.Deps.
+	MoveSettings func() relocate.Settings
 	Moved        func(first int64, count int)
 
 	Topics       *topic.Table
@@ -77,7 +77,7 @@ type State struct {
 
 	lost        atomic.Pointer[[]inventory.Fault] // see lostFiles
 	newTypes    newTypes
-	mover       *move.Mover
+	mover       *relocate.Mover
 	progress    progress
 	copier      copier
 	kept        *keptOffsets

@@ -10,7 +10,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/goddard-mq/goddard/internal/broker/move"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/relocate"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/store"
 )
@@ -100,7 +100,7 @@ type Table struct {
 	// Waiting returns the size of the records before a physical offset that a master needs, and Move writes them again at the end of the
 	// log, so that Needs passes them. Both may block.
 	Waiting func(end int64) (bytes int64, err error)
-	Move    func(ctx context.Context, j *move.Job) error
+	Move    func(ctx context.Context, j *relocate.Job) error
 	// FreesSpace reports whether a kind of state record must be written although the disk is full, because the table keeps log files until then.
 	FreesSpace func(kind string) bool
 	// Expired is called after retention has removed messages, and Cleaned at the end of such a round. They may block.

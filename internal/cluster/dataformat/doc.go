@@ -9,7 +9,7 @@
 //   - A format is a number that increases with each new kind of record. This binary understands all formats from the
 //     constant Base up to the constant Current.
 //   - The finished format is the highest format that the broker may write. It rises when an upgrade is finished, which
-//     rules out a rollback to the previous version. See package broker/upgrade.
+//     rules out a rollback to the previous version. See package broker/replica/upgrade.
 //   - The stored format is the format that a program must understand to read the data directory. The broker raises it
 //     just before it writes or copies the first record of a new kind, and never lowers it.
 //   - A member is another broker of the replica group. A member that reports no format, such as a RocketMQ broker, is

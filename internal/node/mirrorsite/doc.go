@@ -5,7 +5,7 @@
 // source, until an operator promotes the mirror to serve clients itself.
 //
 // A mirror has the same broker group names as its source. For example, the mirror's broker-a copies the source's
-// broker-a. Package broker/mirror does that copying. This package does the work that involves the controller and
+// broker-a. Package broker/replica/mirror does that copying. This package does the work that involves the controller and
 // several brokers:
 //
 //   - source.go finds the broker groups of the source, and copies its users and settings.

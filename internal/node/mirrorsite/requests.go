@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/broker/mirror"
+	"github.com/goddard-mq/goddard/internal/broker/replica/mirror"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/text/redact"

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/broker"
-	"github.com/goddard-mq/goddard/internal/broker/mirror"
+	"github.com/goddard-mq/goddard/internal/broker/replica/mirror"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/environ"

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker"
-	"github.com/goddard-mq/goddard/internal/broker/mirror"
+	"github.com/goddard-mq/goddard/internal/broker/replica/mirror"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"

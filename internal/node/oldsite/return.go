@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/broker/cutover"
-	"github.com/goddard-mq/goddard/internal/broker/mirror"
+	"github.com/goddard-mq/goddard/internal/broker/replica/cutover"
+	"github.com/goddard-mq/goddard/internal/broker/replica/mirror"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/archive"

@@ -2,7 +2,7 @@
 // Copyright The Goddard Authors
 
 // Package compactfile reads and writes the files of compacted topics. Brokers, backups and 'goddard verify' use it.
-// docs/internals/formats/compacted.md describes the format, and package broker/compact describes how a broker uses the
+// docs/internals/formats/compacted.md describes the format, and package broker/upkeep/compact describes how a broker uses the
 // files.
 //
 // The package uses these terms:

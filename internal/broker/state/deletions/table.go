@@ -12,7 +12,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/goddard-mq/goddard/internal/broker/versioned"
+	"github.com/goddard-mq/goddard/internal/broker/table/versioned"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/broker/state/deletions"
-	"github.com/goddard-mq/goddard/internal/broker/versioned"
+	"github.com/goddard-mq/goddard/internal/broker/table/versioned"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )

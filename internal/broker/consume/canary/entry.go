@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package canary
+
+import (
+	"slices"
+
+	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
+	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+)
+
+// entry is a lane in the table of subgroups. The entries of a view must not be modified: see entry.clone.
+type entry struct {
+	// row is the subgroup. Its Start is the rank of the lane's new periods, and its Data is the encoded laneData.
+	row subgroup.Subgroup
+	laneData
+}
+
+// laneData is the content of subgroup.Subgroup.Data for a lane.
+type laneData struct {
+	Lane split.Lane `json:"history"`
+	// Deleted is true if the lane's group was deleted.
+	Deleted bool `json:"deleted,omitempty"`
+	// Orderly is true if a side of the family has ever consumed in order. Such members may be away when it matters.
+	Orderly bool `json:"orderly,omitempty"`
+	// NoRetries is true if the base had members that read no retry topic when it last had members.
+	NoRetries bool `json:"noRetries,omitempty"`
+}
+
+func (e *entry) name() string { return e.Lane.Name }
+func (e *entry) base() string { return e.row.Base }
+
+// clone returns a copy that may be modified.
+func (e *entry) clone() *entry {
+	next := *e
+	next.Lane.Periods = slices.Clone(e.Lane.Periods)
+	return &next
+}
+
+// encode returns the subgroup that stores the entry.
+func (e *entry) encode() subgroup.Subgroup {
+	row := e.row
+	row.Data = string(javajson.Marshal(&e.laneData, javajson.Standard))
+	return row
+}
+
+// rule returns the rule of an active lane.
+func (e *entry) rule() split.Rule { return e.Lane.Periods[len(e.Lane.Periods)-1].Rule }
+
+// end returns the physical offset at which the last period of an inactive lane has ended.
+func (e *entry) end() int64 {
+	if len(e.Lane.Periods) == 0 {
+		return 0
+	}
+	return e.Lane.Periods[len(e.Lane.Periods)-1].To
+}
+
+// returning reports whether the lane is inactive, and may have unread messages in the topics of the family.
+func (e *entry) returning() bool { return !e.Lane.Active() && e.Lane.Floor < e.end() }
+
+// endPeriod ends the open period, if there is one, at a physical offset.
+func (e *entry) endPeriod(at int64) {
+	if e.Lane.Active() {
+		last := &e.Lane.Periods[len(e.Lane.Periods)-1]
+		last.Open = false
+		last.To = at
+	}
+}
+
+// addHold makes the family wait at a physical offset, after it has passed the lane's present Hold.
+func (e *entry) addHold(at int64) {
+	if e.Lane.Hold == 0 {
+		e.Lane.Hold = at
+	} else {
+		e.Lane.NextHold = at
+	}
+}
+
+// isRollback reports whether a rule leaves an active lane without new messages. e may be nil. A rollback is never
+// refused, because each other remedy for a broken lane could be overtaken by the lane's next message.
+func (e *entry) isRollback(rule split.Rule) bool {
+	return e != nil && e.Lane.Active() && rule.TakesNothing()
+}
+
+// confine moves all positions above the end of the log to that end, and reports whether there were any.
+func (e *entry) confine(end int64) (changed bool) {
+	positions := []*int64{&e.Lane.Floor, &e.Lane.Hold, &e.Lane.NextHold}
+	for i := range e.Lane.Periods {
+		p := &e.Lane.Periods[i]
+		positions = append(positions, &p.From, &p.To, &p.Rank)
+	}
+	for _, position := range positions {
+		if *position > end {
+			*position = end
+			changed = true
+		}
+	}
+	return changed
+}
+
+// view is the decoded form of the lanes in one version of the table of subgroups. It is never modified.
+type view struct {
+	version  subgroup.Version
+	families split.Families
+	entries  []*entry          // sorted by the name of the subgroup
+	lanes    map[string]*entry // the entries that are not retired, by name
+	retired  map[string]bool   // the names of the retired lanes
+}
+
+// view returns the current lanes. It does not block.
+func (s *Service) view() *view {
+	version := s.d.Subgroups.Version()
+	if v := s.decoded.Load(); v != nil && v.version == version {
+		return v
+	}
+	v := &view{version: version, lanes: map[string]*entry{}, retired: map[string]bool{}}
+	byBase := map[string][]*split.Lane{}
+	for _, row := range s.d.Subgroups.All() { // at least as new as version
+		if row.Kind != subgroup.Lane {
+			continue
+		}
+		e := &entry{row: *row}
+		if err := javajson.Unmarshal([]byte(row.Data), &e.laneData); err != nil {
+			s.d.Logger.Error("the stored rules of a consumer lane are ignored", "lane", row.Name, "err", err)
+			continue
+		}
+		v.entries = append(v.entries, e)
+		byBase[e.base()] = append(byBase[e.base()], &e.Lane)
+		if e.Lane.Retired {
+			v.retired[e.name()] = true
+		} else {
+			v.lanes[e.name()] = e
+		}
+	}
+	v.families = split.Families{ByBase: map[string]*split.Family{}, ByLane: map[string]*split.Family{}}
+	for base, lanes := range byBase {
+		f := split.NewFamily(base, lanes, s.d.Compile)
+		v.families.ByBase[base] = f
+		for name := range f.Lanes {
+			v.families.ByLane[name] = f
+		}
+	}
+	s.decoded.Store(v)
+	return v
+}
+
+// lanesOf returns the lanes of a base that are not retired, sorted by name.
+func (v *view) lanesOf(base string) (list []*entry) {
+	for _, e := range v.entries {
+		if e.base() == base && !e.Lane.Retired {
+			list = append(list, e)
+		}
+	}
+	return list
+}

@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package canary
+
+// A cut-over can move a key from one side to another. In an orderly family, the new side must not get the next message
+// of that key before the old side has finished the earlier ones. So all sides stop at the cut-over (split.Lane.Hold),
+// and each queue continues as soon as all sides have finished its earlier messages.
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
+	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
+	"github.com/goddard-mq/goddard/internal/store"
+)
+
+// readsInOrder reports whether a lane or another side of its family is declared as orderly, or has members that lock
+// queues or pop in order.
+func (s *Service) readsInOrder(base, lane string) bool {
+	for _, side := range append(s.sidesOf(base), lane) {
+		g := s.d.Groups.Get(side)
+		e := s.view().lanes[side]
+		known := (g != nil && g.ConsumeMessageOrderly) || (e != nil && e.Orderly)
+		popsInOrder := func(topic string) bool { return s.d.Pop().Ordered(side, topic) }
+		if known || s.d.Locks.Ordered(side, nil, time.Now()) || slices.ContainsFunc(s.topicsOf(side), popsInOrder) {
+			return true
+		}
+	}
+	return false
+}
+
+// releaseHold lets the queues of a family continue in which all sides have reached the Hold. When that is true for all
+// queues, it removes the Hold. It reports whether a queue still waits, which may be at the next Hold.
+func (r *reconciler) releaseHold(base string) (holds bool, err error) {
+	hold := r.Families().ByBase[base].Hold
+	if hold == 0 {
+		return false, nil
+	}
+	if r.d.Store.Released() < hold {
+		return true, nil
+	}
+	passed := split.Passed{Hold: hold, Queues: map[store.QueueName]bool{}}
+	if old := r.sides.Passed(base); old.Hold == hold {
+		maps.Copy(passed.Queues, old.Queues)
+	}
+	before := len(passed.Queues)
+	readers := r.readersByTopic(base)
+	for _, q := range r.queuesOf(slices.Sorted(maps.Keys(readers))) {
+		if passed.Queues[q] {
+			continue
+		}
+		unread, err := r.anyUnread(readers[q.Topic], q, hold)
+		if err != nil {
+			return false, err
+		}
+		if unread {
+			holds = true
+		} else {
+			passed.Queues[q] = true
+		}
+	}
+	if len(passed.Queues) > before {
+		r.sides.SetPassed(base, passed)
+	}
+	if holds {
+		return true, nil
+	}
+	err = r.removeHold(base, hold)
+	return r.Families().ByBase[base].Hold != 0, err
+}
+
+// readersByTopic returns the sides that have to finish their messages in each topic of a family. The base is left out
+// of the topics that it does not consume.
+func (s *Service) readersByTopic(base string) map[string][]string {
+	readers := map[string][]string{}
+	for _, e := range s.view().lanesOf(base) {
+		for _, topic := range s.topicsToFinish(e) {
+			readers[topic] = append(readers[topic], e.name())
+		}
+	}
+	for _, topic := range s.topicsOf(base) {
+		if s.d.Groups.Exists(base) && !s.ignores(base, topic) {
+			readers[topic] = append(readers[topic], base)
+		}
+	}
+	return readers
+}
+
+func (s *Service) anyUnread(sides []string, q store.QueueName, before int64) (bool, error) {
+	for _, side := range sides {
+		if unread, err := s.hasUnread(side, q, before); unread || err != nil {
+			return unread, err
+		}
+	}
+	return false, nil
+}
+
+func (r *reconciler) removeHold(base string, hold int64) error {
+	var rows []subgroup.Subgroup
+	for _, e := range r.view().lanesOf(base) {
+		if e.Lane.Hold == hold {
+			next := e.clone()
+			next.Lane.Hold = e.Lane.NextHold
+			next.Lane.NextHold = 0
+			rows = append(rows, next.encode())
+		}
+	}
+	if err := r.d.Subgroups.Put(rows...); err != nil {
+		return err
+	}
+	r.sides.SetPassed(base, split.Passed{})
+	r.scans.forget(base)
+	return nil
+}

@@ -1,0 +1,264 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package canary
+
+// What the sides of a family have read.
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// topicsOf returns the topics that lanes divide, and in which a group has an offset or a subscription. It is sorted.
+func (s *Service) topicsOf(group string) []string {
+	topics := s.d.Offsets.TopicsOf(group)
+	if members := s.d.Members.Consumers(group); members != nil {
+		topics = slices.AppendSeq(topics, maps.Keys(members.Subscriptions))
+	}
+	topics = slices.DeleteFunc(topics, func(name string) bool { return !split.Divides(name) || !s.d.Topics.Exists(name) })
+	slices.Sort(topics)
+	return slices.Compact(topics)
+}
+
+// sidesOf returns the names of a base and of its lanes.
+func (s *Service) sidesOf(base string) []string {
+	names := []string{base}
+	for _, e := range s.view().lanesOf(base) {
+		names = append(names, e.name())
+	}
+	return names
+}
+
+// familyTopics returns the result of topicsOf for all sides of a family.
+func (s *Service) familyTopics(base string) (topics []string) {
+	for _, side := range s.sidesOf(base) {
+		topics = append(topics, s.topicsOf(side)...)
+	}
+	slices.Sort(topics)
+	return slices.Compact(topics)
+}
+
+// topicsToReturn returns the topics whose unread messages a lane can return, because its base reads them. It is sorted.
+func (s *Service) topicsToReturn(e *entry) []string {
+	ofBase := s.topicsOf(e.base())
+	return slices.DeleteFunc(s.familyTopics(e.base()), func(topic string) bool {
+		known := slices.Contains(ofBase, topic) || s.d.Pop().Pops(e.base(), topic)
+		return !known || s.baseHasLeft(e, topic)
+	})
+}
+
+// topicsToFinish returns the topics in which the unread messages of a lane can delay a change. These are the topics of
+// the family, except those that the base has left and that no lane reads.
+func (s *Service) topicsToFinish(e *entry) []string {
+	lanes := s.sidesOf(e.base())[1:]
+	return slices.DeleteFunc(s.familyTopics(e.base()), func(topic string) bool {
+		isReader := func(lane string) bool {
+			members := s.d.Members.Consumers(lane)
+			return (members != nil && members.Subscriptions[topic] != nil) || s.d.Pop().Pops(lane, topic)
+		}
+		return s.baseHasLeft(e, topic) && !slices.ContainsFunc(lanes, isReader)
+	})
+}
+
+// baseHasLeft reports whether the base of a lane has only old offsets in a topic: its members do not subscribe to the
+// topic, and it has passed over no message of the lane there. It may read the disk.
+func (s *Service) baseHasLeft(e *entry, topic string) bool {
+	if !s.ignores(e.base(), topic) {
+		return false
+	}
+	offsets := s.d.Offsets.Offsets(topic, e.base())
+	for queueID, next := range offsets {
+		start, err := s.StartOffset(&e.Lane, topic, queueID)
+		if err != nil || next > start {
+			return false
+		}
+	}
+	return len(offsets) > 0
+}
+
+// retryTopicsOf returns the retry topics of a group's pull consumers and of its POP consumers.
+func (s *Service) retryTopicsOf(group string) []string {
+	topics := []string{protocol.RetryTopic(group)}
+	for _, name := range s.d.Offsets.TopicsOf(group) {
+		if _, fits := protocol.RetryOwnerFor(name, group); fits && name != topics[0] {
+			topics = append(topics, name)
+		}
+	}
+	return topics
+}
+
+// queuesOf returns the queues of some topics.
+func (s *Service) queuesOf(topics []string) (queues []store.QueueName) {
+	for _, name := range topics {
+		t := s.d.Topics.Get(name)
+		if t == nil {
+			continue
+		}
+		for id := range min(t.Queues(), protocol.MaxQueues) {
+			queues = append(queues, store.QueueName{Topic: name, QueueID: id})
+		}
+	}
+	return queues
+}
+
+// reads reports whether a lane has a member that may read a topic.
+func (s *Service) reads(lane, topic string) bool {
+	return s.hasMember(lane) && !s.ignores(lane, topic)
+}
+
+// ignores reports whether a group has members with known subscriptions, and none of them subscribes to a topic.
+func (s *Service) ignores(group, topic string) bool {
+	members := s.d.Members.Consumers(group)
+	return members != nil && len(members.Subscriptions) > 0 && members.Subscriptions[topic] == nil
+}
+
+// nextOffset returns the first offset in a queue that a side may not have finished. lane is nil for the base.
+func (s *Service) nextOffset(side string, lane *split.Lane, q store.QueueName) (int64, error) {
+	first, _ := s.d.Store.QueueRange(q.Topic, q.QueueID)
+	next, committed := s.d.Offsets.Query(q.Topic, side, q.QueueID)
+	if !committed && lane != nil {
+		return s.StartOffset(lane, q.Topic, q.QueueID)
+	}
+	return max(next, first), nil
+}
+
+// unreadTopic returns the first of some topics for which hasUnread is true in a queue, or "".
+func (s *Service) unreadTopic(side string, topics []string, before int64) (string, error) {
+	for _, q := range s.queuesOf(topics) {
+		unread, err := s.hasUnread(side, q, before)
+		if err != nil || unread {
+			return q.Topic, err
+		}
+	}
+	return "", nil
+}
+
+// maxScanReads limits the reads of one call of hasUnread. Each read passes over some hundred messages.
+const maxScanReads = 64
+
+// hasUnread reports whether a side has an unfinished message below a physical offset in a queue. It also returns true
+// if it has not found out within maxScanReads. The next call then continues the search.
+func (s *Service) hasUnread(side string, q store.QueueName, before int64) (bool, error) {
+	f, lane := s.sides.Of(side)
+	t := s.d.Topics.Get(q.Topic)
+	if f == nil || t == nil {
+		return false, nil
+	}
+	from, err := s.nextOffset(side, lane, q)
+	if err != nil {
+		return false, err
+	}
+	key := scanKey{side: side, queue: q}
+	searched := s.scans.continueAt(key, t.Since, from)
+	defer func() { s.scans.put(key, searched) }()
+	request := store.ReadRequest{
+		Topic:      q.Topic,
+		QueueID:    q.QueueID,
+		MaxCount:   1,
+		Filter:     &firstOf{RecordFilter: f.Filter(lane, q.Topic, nil), before: before},
+		Inspection: true,
+	}
+	for range maxScanReads {
+		request.Offset = searched.to
+		records, res := s.d.Store.Read(nil, &request)
+		if res.Status == store.Unreadable {
+			return false, fmt.Errorf("read queue %d of topic %s: %w", q.QueueID, q.Topic, res.Err)
+		}
+		if res.Status == store.Found {
+			var r message.Record
+			if _, err := message.DecodeRecord(records, &r, false); err != nil {
+				return false, err
+			}
+			first, _ := store.OffsetsOf(&r)
+			searched.to = max(first, searched.to)
+			return split.Position(&r) < before, nil
+		}
+		if res.Next <= searched.to {
+			return false, nil
+		}
+		searched.to = res.Next
+	}
+	return true, nil
+}
+
+// firstOf selects the messages of a side, and all messages from a physical offset on, at which a search ends.
+type firstOf struct {
+	store.RecordFilter
+	before int64
+}
+
+func (f *firstOf) MatchRecord(r *message.Record) bool {
+	return split.Position(r) >= f.before || f.RecordFilter.MatchRecord(r)
+}
+
+// scans remembers the parts of queues in which hasUnread has found no message of a side. The offset of a lane without
+// members does not move, and each search would otherwise pass over the same messages of the base.
+type scans struct {
+	mu    vsync.Mutex
+	known map[scanKey]scanned
+}
+
+type scanKey struct {
+	side  string
+	queue store.QueueName
+}
+
+// scanned is a range [from, to) of queue offsets that has no message of a side.
+type scanned struct {
+	topicSince int64 // topic.Config.Since, which tells a re-created topic from the deleted one
+	from, to   int64
+}
+
+// continueAt returns the known range that begins at an offset. It may be empty.
+func (s *scans) continueAt(key scanKey, topicSince, from int64) scanned {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	next := scanned{topicSince: topicSince, from: from, to: from}
+	if old, ok := s.known[key]; ok && old.topicSince == topicSince && old.from <= from {
+		next.to = max(old.to, from)
+	}
+	return next
+}
+
+func (s *scans) put(key scanKey, r scanned) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.known == nil {
+		s.known = map[scanKey]scanned{}
+	}
+	s.known[key] = r
+}
+
+// forget removes the ranges of a side.
+func (s *scans) forget(side string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.known, func(key scanKey, _ scanned) bool { return key.side == side })
+}
+
+// checkProgress returns an obstacle if messages of an active lane wait although the lane has members.
+func (s *Service) checkProgress(e *entry) error {
+	ignored := slices.DeleteFunc(s.topicsOf(e.base()), func(topic string) bool {
+		return !s.ignores(e.name(), topic) || s.ignores(e.base(), topic)
+	})
+	topic, err := s.unreadTopic(e.name(), ignored, s.d.Store.Released())
+	switch {
+	case err != nil:
+		return err
+	case topic != "":
+		return obstaclef("the lane takes messages of topic %s from group %s, but its members do not subscribe to "+
+			"that topic: subscribe to it, or delete the lane", topic, e.base())
+	case e.Lane.Hold != 0:
+		return obstaclef("group %s is orderly, so some queues wait until the group and its lanes have finished the "+
+			"messages from before the last change: let them catch up, or skip these messages", e.base())
+	}
+	return nil
+}

@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package pop
+
+import (
+	"log/slog"
+	"net/netip"
+	"sync/atomic"
+
+	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
+	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
+	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
+	"github.com/goddard-mq/goddard/internal/broker/table/retry"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Kind is the kind of the state records that this package writes to the message log. See package statelog.
+const Kind = "pop"
+
+// Deps holds the dependencies of a Service. The Service calls the functions each time it needs their values, so the
+// values may change.
+type Deps struct {
+	Logger    *slog.Logger
+	FS        vfs.FS
+	Root      string // the data directory
+	Topics    *topic.Table
+	Groups    *group.Table
+	Members   *group.Members
+	Offsets   *offset.Table
+	Retries   *retry.Owners
+	Store     *store.Store
+	Rates     *grouprate.Limiter
+	Sides     *split.Sides // nil if there are no consumer lanes
+	Broadcast *broadcast.Service
+	Log       Log
+	Config    func() *Config
+	Broker    func() Broker
+	Now       func() int64 // returns the current time in Unix milliseconds
+	// Refusal returns the reason why the broker cannot change the POP state now, or nil if it can.
+	Refusal func() *protocol.Error
+	// StoresHolders reports whether the cluster's data format allows storing which client holds a lease. It may
+	// block.
+	StoresHolders func() bool
+	// Filter returns the filter of a subscription, or nil if all messages match.
+	Filter func(group, topic, kind, expression string) (store.Filter, error)
+	// Delivered counts the messages that a group has popped. It must not block.
+	Delivered func(group, topic string, messages, bytes int)
+	// Copied counts a message that was copied to a retry or dead-letter topic. It must not block.
+	Copied func(group, topic string, m *store.Message)
+	// Trace receives the trace events of topics that have the attribute trace=true. It must not block.
+	Trace func(Event)
+}
+
+// Broker describes the broker in which a Service runs.
+type Broker struct {
+	Cluster, Name, IP string
+	Host              netip.AddrPort // the address that is written into stored messages
+	Readable          bool
+	PropertyLimit     int // the maximum size of a message's properties, in bytes
+}
+
+// Log is the part of a master's message log that the Service needs to write state records.
+type Log interface {
+	// Start is called before the first record is written. It may block. If it returns an error, it is called again
+	// later.
+	Start() error
+	// Record appends a state record without blocking. The returned function blocks until the record is committed.
+	// If the record may not have been committed, that function returns the reason.
+	Record(changes []byte) (wait func() error)
+	// SaveOffsets blocks until the offset table is saved.
+	SaveOffsets() error
+	// WhenOffsetsCommitted calls use with nil when all changes of consumer offsets so far are in committed records.
+	// If they may not have been committed, it calls use with the reason.
+	WhenOffsetsCommitted(use func(error))
+	// AllowJournal returns nil if the state file may have a journal. See statefile.TableOptions.
+	AllowJournal() error
+}
+
+// Peer is the sender of a request.
+type Peer interface {
+	String() string // returns the address of the peer, for error messages
+	// Gone reports whether the peer has stopped waiting for a response. It does not block.
+	Gone() bool
+}
+
+// localPeer is a Peer for a caller in this process. The caller is gone when the channel is closed.
+type localPeer <-chan struct{}
+
+func (localPeer) String() string { return "local" }
+
+func (p localPeer) Gone() bool {
+	select {
+	case <-p:
+		return true
+	default:
+		return false
+	}
+}
+
+// Service serves POP consumers. All methods may be called concurrently. Errors that are meant for clients have the
+// type *protocol.Error.
+type Service struct {
+	startingMembers atomic.Int32 // requests that wait for the start of a member, see maxStarting
+
+	d         Deps
+	polls     polls
+	available atomic.Pointer[func(group, topic string)]
+
+	// started is true once Log.Start has succeeded.
+	started atomic.Bool
+	// moved is true if a queue has restarted at an offset from the offset table, which saveMoved must then save.
+	moved atomic.Bool
+	// moveAt is the time, in Unix milliseconds, at which the expiry task next looks for retry topics that several
+	// owners share.
+	moveAt atomic.Int64
+	// rescan wakes the expiry task when a lease ends before sleepsUntil.
+	rescan chan struct{}
+	// revived signals that a message has arrived in the revive topic, which holds a Java broker's POP checkpoints.
+	revived chan struct{}
+	// crowded signals that the table has more than maxIdle idle lite topics.
+	crowded chan struct{}
+
+	ready    readySets
+	snapshot snapshot
+	popping  popping
+
+	mu         vsync.Mutex
+	table      *table
+	journal    journal
+	leading    bool  // whether the broker is the master
+	leadsSince int64 // when the broker became the master, in Unix milliseconds
+	// pulledBefore holds the subscriptions whose offsets were set by pull consumers rather than by pops. See
+	// findPulledLocked.
+	pulledBefore map[name]bool
+	// sleepsUntil is the time, in Unix milliseconds, at which the expiry task next looks at the table.
+	sleepsUntil int64
+}
+
+// Open returns a Service with the state from its last snapshot. The caller must then pass the state records that
+// follow the snapshot to Apply.
+func Open(d Deps) (*Service, error) {
+	s := &Service{
+		d:       d,
+		rescan:  make(chan struct{}, 1),
+		revived: make(chan struct{}, 1),
+		crowded: make(chan struct{}, 1),
+		table:   newTable(),
+	}
+	s.polls.init(s.try)
+	return s, s.load()
+}
+
+// Started reports whether Log.Start has succeeded. From then on, requests that change the state do not block. Only
+// the first requests after the start of the broker may block.
+func (s *Service) Started() bool { return s.started.Load() }
+
+// admit returns an error if the POP state cannot be changed now. It may block if Started reports false.
+func (s *Service) admit() error {
+	if err := s.d.Refusal(); err != nil {
+		return err
+	}
+	if s.started.Load() {
+		return nil
+	}
+	if err := s.d.Log.Start(); err != nil {
+		return protocol.Errorf(protocol.ServiceNotAvailable, "POP consumption is not available yet: %v", err)
+	}
+	s.mu.Lock()
+	s.started.Store(true)
+	s.unlock()
+	return nil
+}
+
+// OnAvailable sets a function that is called when an ordered queue may have become unlocked. The function must not
+// block.
+func (s *Service) OnAvailable(f func(group, topic string)) { s.available.Store(&f) }
+
+// unlocked wakes the requests that wait for messages of the group and topic n, after a queue may have become
+// available.
+func (s *Service) unlocked(n name) {
+	s.polls.wake(n.topic, n.group)
+	if f := s.available.Load(); f != nil {
+		(*f)(n.group, n.topic)
+	}
+}
+
+// Arrived wakes the requests that wait for the topic. The broker calls it after one or more messages have become
+// readable in a queue. It does not block.
+func (s *Service) Arrived(topic string, queueID int32) {
+	s.ready.arrived(topic, queueID)
+	s.polls.wake(topic, "")
+	if isReviveTopic(topic) {
+		background.Notify(s.revived)
+	}
+}
+
+// Wake makes the requests that wait for a topic check for messages again. The broker calls it after the settings of
+// the topic or the offsets of a group have changed.
+func (s *Service) Wake(topic string) { s.polls.wake(topic, "") }
+
+// EndPolls answers all requests that are waiting for messages, and keeps later requests from waiting. The broker
+// calls it when it begins to stop.
+func (s *Service) EndPolls() { s.polls.close() }
+
+// EndPollsOf answers the waiting requests of the peers for which selected returns true. selected must not block.
+func (s *Service) EndPollsOf(selected func(Peer) bool) {
+	s.polls.cancelIf(func(p *poll) bool { return selected(p.peer) })
+}

@@ -1,0 +1,445 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package pop
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/redelivery"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/budget"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+const (
+	maxResponse = 1 << 20               // bytes of messages after which a pop reads no further queue
+	maxScan     = 20 * time.Millisecond // time after which a pop stops passing over messages in a queue that its filter does not match
+
+	maxContention = 250 * time.Millisecond // see lockReading
+)
+
+// taking is an attempt to take messages for a pop.
+type taking struct {
+	*Service
+	*request
+	demand
+	broker     Broker
+	result     protocol.PopResult
+	unfinished bool // see outcome
+	noMemory   bool // a message did not fit into request.memory
+	allowed    int  // messages in the response: request.limit, or fewer
+	byKey      bool // see request.ordersByKey
+	*buffers
+
+	settings *group.Config
+	waits    bool // a queue waits for a cut-over of consumer lanes
+}
+
+// buffers is the memory that an attempt reads into.
+type buffers struct {
+	body, records []byte
+	offsets       []int64
+}
+
+var bufferPool = sync.Pool{New: func() any { return new(buffers) }}
+
+func (b *buffers) release() {
+	if b.body = b.body[:0]; cap(b.body)+cap(b.records) <= 2*maxResponse {
+		bufferPool.Put(b)
+	}
+}
+
+// take tries to take messages. The pop is answered when their leases are committed, so that its handles are valid at every later master.
+func (s *Service) take(p *poll, c settings) outcome {
+	if err := s.admitPop(); err != nil {
+		p.end(err)
+		return answered
+	}
+	now := s.d.Now()
+	t := &taking{Service: s, request: p.request, broker: s.d.Broker(), buffers: bufferPool.Get().(*buffers),
+		demand: demand{ordered: p.ordered, attempt: p.attempt, retries: c.group.RetryMaxTimes, popTime: now, visibleAt: now + p.invisible}}
+	defer t.buffers.release()
+	t.result.PopTime, t.result.InvisibleTime = now, p.invisible
+	t.result.ReviveQueue = p.reviveQueue()
+	t.settings = c.group
+	t.allowed = p.limit
+	limited := s.d.Rates.Limits(p.base())
+	if limited {
+		t.allowed = s.allowance(p, c, p.limit)
+	}
+	var repeated *queue
+	if t.byKey = p.ordersByKey(c); t.byKey {
+		t.demand.attempt, repeated = "", s.repeatedIn(p.request) // the id stands for one key, not for all leases of the queue
+	}
+	failed := t.takeFromAll(c, repeated)
+	if limited {
+		s.d.Rates.Delivered(p.base(), len(t.result.Messages))
+	}
+	s.saveMoved()
+	if t.waits {
+		p.pause = split.Pause
+	}
+	switch {
+	case len(t.result.Messages) > 0:
+	case t.noMemory && p.exceedsMaxBytes(p.memory.Missing()):
+		p.end(nil)
+		return answered
+	case t.noMemory:
+		p.memory.Notify(func() { s.polls.wake(p.topic, p.group) })
+		return starved
+	case failed != nil:
+		p.end(failed)
+		return answered
+	case t.unfinished:
+		p.memory.Release()
+		return unfinished
+	default:
+		p.memory.Release()
+		return nothing
+	}
+	if len(t.body) > maxResponse { // too large for the pool
+		t.result.Body, t.body, t.records = t.body, nil, nil
+	} else {
+		t.result.Body = bytes.Clone(t.body)
+	}
+	s.mu.Lock()
+	s.commitAndUnlock(waiterFunc(func(err error) {
+		if err != nil {
+			s.giveBack(p.name, t.result.Messages)
+			p.end(err)
+			return
+		}
+		s.d.Delivered(p.base(), p.topic, len(t.result.Messages), len(t.result.Body))
+		s.traceDelivered(p.request, t.result.Messages)
+		p.done(&t.result, nil)
+	}))
+	return answered
+}
+
+// admitPop returns an error if leases would probably not be committed.
+func (s *Service) admitPop() error {
+	if err := s.admit(); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.journal.failed != nil {
+		return s.journal.failed
+	}
+	return s.changeableLocked()
+}
+
+// giveBack ends the leases of messages that no consumer has received.
+func (s *Service) giveBack(n name, messages []protocol.PoppedMessage) {
+	s.mu.Lock()
+	defer s.unlock()
+	for _, m := range messages {
+		h := &m.Handle
+		s.table.renew(s.table.get(key{name{n.group, h.StoredTopic(n.base(), n.topic)}, h.QueueID}), h.Offset, h.PopTime, renewal{uncounted: true}, s.d.Now())
+	}
+}
+
+// maxCounted is the number of further queues whose messages a full response counts in Rest.
+const maxCounted = 32
+
+// takeFromAll takes messages from the sources of the pop, or if only is not nil from that queue. It returns the last error.
+func (t *taking) takeFromAll(c settings, only *queue) (failed error) {
+	opening, counted := make([]*readySet, 0, 3), 0
+	for from := range t.sources(t.request, c) {
+		switch {
+		case only != nil && only.key != from.key:
+			continue
+		case only != nil || from.ready == nil:
+		case !from.ready.opened.Load():
+			if !slices.Contains(opening, from.ready) {
+				opening = append(opening, from.ready)
+			}
+		case t.room() <= 0:
+			counted++
+		}
+		if counted > maxCounted {
+			break
+		}
+		if err := t.takeFrom(from); errors.Is(err, budget.ErrNoMemory) {
+			t.noMemory = true
+		} else if err != nil {
+			failed = err // other queues may be readable
+		}
+	}
+	for _, set := range opening {
+		set.opened.Store(true)
+	}
+	return failed
+}
+
+// takeFrom takes messages from a queue, and adds those that remain to the result's Rest.
+func (t *taking) takeFrom(from source) (err error) {
+	q, cursor, leased := t.open(from.key)
+	defer q.users.Add(-1)
+	_, end := t.d.Store.QueueRange(from.topic, from.id)
+	if cursor >= end && !leased {
+		t.drained(from, cursor)
+	} else if t.room() > 0 {
+		if err = t.lockReading(q, cursor); err == nil {
+			cursor, err = t.read(q, from)
+			q.contendedSince.Store(nil)
+			q.reading.Unlock()
+		}
+	}
+	t.result.Rest += max(end-cursor, 0)
+	return err
+}
+
+// lockReading locks q.reading. The pop that holds this lock may be reading from tiered storage, which can be slow. Each
+// waiting pop occupies a goroutine that could serve other requests. So in that case lockReading gives up, and returns
+// an error, once pops have waited for maxContention.
+func (t *taking) lockReading(q *queue, cursor int64) error {
+	for !q.reading.TryLock() {
+		if local, _ := t.d.Store.Local().Range(q.topic, q.id); cursor >= local {
+			q.reading.Lock()
+			break
+		}
+		if since := q.contendedSince.Load(); since == nil {
+			q.contendedSince.CompareAndSwap(nil, new(time.Now()))
+		} else if time.Since(*since) > maxContention {
+			return unreadable(q.key, cursor, protocol.ErrTierFetching)
+		}
+		time.Sleep(time.Millisecond)
+	}
+	return nil
+}
+
+// open returns the state of the group in a queue, its cursor, and whether it may have messages to deliver again. The caller
+// decrements q.users.
+func (t *taking) open(k key) (q *queue, cursor int64, leased bool) {
+	t.mu.Lock()
+	if q = t.currentLocked(k); q == nil {
+		t.unlock()
+		initial := t.initial(k, t.initMode)
+		t.mu.Lock()
+		q = t.openLocked(k, initial)
+	}
+	defer t.unlock()
+	q.observe(t.request)
+	q.usedAt = t.popTime
+	q.users.Add(1)
+	return q, q.cursor, q.leases.count > 0 && (q.ordered || t.demand.ordered)
+}
+
+// room returns how many more messages the response can have.
+func (t *taking) room() int {
+	if len(t.body) >= maxResponse || t.noMemory {
+		return 0
+	}
+	return t.allowed - len(t.result.Messages)
+}
+
+// spareLocked returns how many more messages of a queue may be in flight.
+func (s *Service) spareLocked(q *queue) int {
+	cfg := s.d.Config()
+	spare := min(cfg.MaxInFlight-s.table.inFlight, cfg.MaxInFlightPerTopic-q.of.inFlight)
+	if cfg.LimitQueue {
+		spare = min(spare, cfg.MaxInFlightPerQueue-q.leases.count)
+	}
+	return spare
+}
+
+// read reads messages and leases them. It returns the cursor. q.reading is held, so no other pop moves the cursor.
+func (t *taking) read(q *queue, from source) (cursor int64, err error) {
+	if t.d.Sides.Waits(t.settings) { // not even the messages of an ordered queue are delivered again
+		t.waits = true
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		return q.cursor, nil
+	}
+	if t.byKey {
+		return t.readByKey(q, from)
+	}
+	var again []lease
+	var fresh bool
+	t.mu.Lock()
+	if t.unfinished = t.unfinished || q.dropped; !q.dropped {
+		again, fresh = t.table.plan(q, &t.demand, t.room(), t.d.Now())
+	}
+	cursor, count := q.cursor, min(t.room(), t.spareLocked(q))
+	t.unlock()
+	switch {
+	case len(again) > 0:
+		return cursor, t.readAgain(q, from, again)
+	case !fresh || count <= 0:
+		return cursor, nil
+	case t.demand.ordered && t.demand.retries <= 0:
+		count = 1 // the first attempt is the last, which a message has only as the first of its queue: see table.plan
+	}
+	next, err := t.readFresh(from, cursor, count)
+	if next == cursor {
+		return cursor, err
+	}
+	t.offsets = t.offsets[:0]
+	messages := len(t.result.Messages)
+	size := len(t.body)
+	for rest := t.records; len(rest) > 0 && err == nil; {
+		rest, err = t.add(from, rest, cursor)
+	}
+	t.mu.Lock()
+	defer t.unlock()
+	if err != nil || t.currentLocked(q.key) != q { // a reset, or the topic was deleted
+		t.result.Messages, t.body, t.unfinished = t.result.Messages[:messages], t.body[:size], true
+		return cursor, err
+	}
+	t.table.take(q, &t.demand, t.offsets, next)
+	t.publishLocked(q)
+	t.pulledLocked(q, t.popTime)
+	return next, nil
+}
+
+// readFresh reads up to count messages from the cursor on into t.records. It returns the offset behind those that it has read or passed over.
+func (t *taking) readFresh(from source, cursor int64, count int) (next int64, err error) {
+	r := store.ReadRequest{Topic: from.topic, QueueID: from.id, Offset: cursor, MaxCount: count, Filter: t.filterFor(from), FilterTime: maxScan, Memory: t.memory}
+	for began := time.Now(); ; {
+		var res store.ReadResult
+		var waits bool
+		t.records, res, waits = t.d.Sides.Read(t.d.Store, t.records[:0], t.settings, &r)
+		t.waits = t.waits || waits
+		t.skipPurgedRetries(from, 0)
+		switch {
+		case res.Status == store.Unreadable:
+			return r.Offset, unreadable(from.key, r.Offset, res.Err)
+		case res.Next <= r.Offset: // also at a new master whose last messages are not readable yet
+			return r.Offset, nil
+		case res.Status == store.Found || res.Next >= res.Max:
+			return res.Next, nil
+		case time.Since(began) >= maxScan:
+			t.unfinished = true
+			return res.Next, nil
+		}
+		r.Offset = res.Next
+	}
+}
+
+func unreadable(k key, offset int64, err error) error {
+	return fmt.Errorf("read topic %s, queue %d, offset %d: %w", k.topic, k.id, offset, err)
+}
+
+// readOne appends the record at an offset to dst, or nothing if the store does not have the message any more.
+func (s *Service) readOne(dst []byte, k key, offset int64) ([]byte, error) {
+	return s.readReserved(dst, k, offset, nil)
+}
+
+// readReserved is readOne, and adds the record to memory first.
+func (s *Service) readReserved(dst []byte, k key, offset int64, memory *budget.Reservation) ([]byte, error) {
+	read, res := s.d.Store.Read(dst, &store.ReadRequest{Topic: k.topic, QueueID: k.id, Offset: offset, MaxCount: 1, Inspection: true, Memory: memory})
+	switch {
+	case res.Status == store.Unreadable:
+		return dst, unreadable(k, offset, res.Err)
+	case offset >= res.Max && offset < s.d.Store.NextOffset(k.topic, k.id):
+		return dst, protocol.Errorf(protocol.ServiceNotAvailable, "the messages of the last master are not confirmed yet")
+	case res.Status != store.Found || !s.isAt(read[len(dst):], k, offset): // a read passes over missing messages
+		return read[:len(dst)], nil
+	}
+	return read, nil
+}
+
+func (s *Service) isAt(record []byte, k key, offset int64) bool {
+	var r message.Record
+	_, err := message.DecodeRecord(record, &r, false)
+	return err == nil && offsetOf(&r, k.topic) == offset
+}
+
+// readAgain delivers the messages of an ordered queue again.
+func (t *taking) readAgain(q *queue, from source, planned []lease) (err error) {
+	var again, gone []lease
+	t.records = t.records[:0]
+	for _, l := range planned {
+		size := len(t.records)
+		if size+len(t.body) >= maxResponse {
+			break
+		}
+		t.records, err = t.readReserved(t.records, from.key, l.offset, t.memory)
+		if len(again) > 0 && errors.Is(err, budget.ErrNoMemory) {
+			break
+		}
+		if err != nil {
+			return err
+		}
+		t.skipPurgedRetries(from, size)
+		if len(t.records) == size {
+			gone = append(gone, l)
+		} else {
+			again = append(again, l)
+		}
+	}
+	t.mu.Lock()
+	taken := t.currentLocked(q.key) == q
+	if taken {
+		for _, l := range gone {
+			t.table.finish(q, l)
+		}
+		taken = len(again) > 0 && t.table.retake(q, &t.demand, again, t.d.Now())
+		t.publishLocked(q)
+	}
+	t.unlock()
+	if !taken {
+		t.unfinished = true
+		return nil
+	}
+	rest := t.records
+	for _, l := range again {
+		if rest, err = t.add(from, rest, again[0].offset); err != nil {
+			return err
+		}
+		t.result.Messages[len(t.result.Messages)-1].Redeliveries = l.redeliveries
+	}
+	return nil
+}
+
+// add adds the first of some records to the result, and returns the others. start is where the pop began to read.
+func (t *taking) add(from source, records []byte, start int64) (rest []byte, err error) {
+	var r message.Record
+	size, err := message.DecodeRecord(records, &r, false)
+	if err != nil {
+		return nil, unreadable(from.key, start, err)
+	}
+	h := protocol.ReceiptHandle{StartOffset: start, PopTime: t.popTime, InvisibleTime: t.invisible, ReviveQueue: t.result.ReviveQueue,
+		Retry: from.mark, Broker: t.broker.Name, QueueID: from.id, Offset: offsetOf(&r, from.topic), PhysicalOffset: -1}
+	if h.Offset < start {
+		return nil, unreadable(from.key, start, fmt.Errorf("the message at physical offset %d does not name its offset in the queue", r.PhysicalOffset))
+	}
+	if from.mark == protocol.NotRetried || !asOriginal(&r, t.topic, h) {
+		t.body = append(t.body, records[:size]...)
+	} else {
+		t.body = message.AppendRecord(t.body, &r)
+	}
+	h.PhysicalOffset = r.PhysicalOffset
+	t.offsets = append(t.offsets, h.Offset)
+	t.result.Messages = append(slices.Grow(t.result.Messages, t.room()), protocol.PoppedMessage{Handle: h})
+	return records[size:], nil
+}
+
+// asOriginal gives a message from a retry topic its original topic, and its handle as a property. It returns false if there is no room
+// for the property. Then clients build the handle from the response, as for other messages.
+func asOriginal(r *message.Record, topic string, h protocol.ReceiptHandle) bool {
+	m := store.Message{Properties: message.AppendProperty(message.NormalizeProperties(nil, r.Properties, message.PropPopCK), message.PropPopCK, h.String())}
+	if redelivery.Fit(&m, message.MaxProperties) != nil {
+		return false
+	}
+	r.Topic, r.Properties, r.Magic = []byte(topic), m.Properties, 0
+	return true
+}
+
+// offsetOf returns the offset of a message in the topic from which it was read, or -1. In an LMQ that is not the offset in the record.
+func offsetOf(r *message.Record, topic string) int64 {
+	if string(r.Topic) == topic || !protocol.IsLMQ(topic) {
+		return r.QueueOffset
+	}
+	return message.OffsetInLMQ(r.Properties, topic)
+}

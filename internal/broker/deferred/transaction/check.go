@@ -1,0 +1,253 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package transaction
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// maxUnanswered is the number of checks that a connection gets before it answers one. Java clients drop checks if more than 2000 wait.
+const maxUnanswered = 1000
+
+// due is a transaction that is old enough to be checked.
+type due struct {
+	queueOffset, physicalOffset, storeTime int64
+	checks                                 int32
+	lastCheck                              int64
+	about                                  *about
+}
+
+// CheckNow asks producers for the outcome of old transactions, and gives up those that were checked often enough. It returns when all
+// are checked, or when the next round is due: then producers are slow, and the others come first in the next round.
+func (m *Manager) CheckNow(ctx context.Context) {
+	s := m.cfg.Settings()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		sleep.Interval(ctx, m.interval)
+		cancel()
+	}()
+	groups, old := m.due(ctx, &s)
+	m.giveUp(ctx, old)
+	r := round{manager: m, unanswered: map[group.Peer]*unanswered{}}
+	for {
+		groups = slices.DeleteFunc(groups, r.checkGroup)
+		if len(groups) == 0 {
+			return
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-m.pending.answered:
+		}
+	}
+}
+
+// groupDue holds the transactions of a producer group that are due.
+type groupDue struct {
+	name string
+	list []due
+}
+
+// due returns the transactions to check by producer group, those that have waited longest first, and those to give up.
+func (m *Manager) due(ctx context.Context, s *Settings) (groups []*groupDue, old []due) {
+	now, aged := m.store.TimeOfDay().UnixMilli(), m.store.Now().UnixMilli()
+	var all []due
+	m.pending.each(func(h *half) {
+		if age := now - h.storeTime; h.ending == 0 && (age < 0 || age >= s.Timeout.Milliseconds()) { // below 0: the clock was set back
+			all = append(all, due{h.queueOffset, h.physicalOffset, h.storeTime, h.checks, h.lastCheck, h.about})
+		}
+	})
+	slices.SortStableFunc(all, func(a, b due) int { return cmp.Compare(a.lastCheck, b.lastCheck) })
+	byName := map[string]*groupDue{}
+	var r record
+	for _, d := range all {
+		if ctx.Err() != nil {
+			break
+		}
+		if d.checks >= s.Max && d.checks-m.javaChecks(&r, d.physicalOffset) >= s.Max || d.storeTime >= 0 && aged-d.storeTime > s.Reserved.Milliseconds() {
+			old = append(old, d)
+			continue
+		}
+		if d.about == nil {
+			half, err := m.read(&r, d.physicalOffset)
+			if errors.Is(err, store.ErrNoMessage) {
+				old = append(old, d)
+			}
+			if err != nil {
+				continue // else tried again in the next round
+			}
+			if d.about = m.describe(d.queueOffset, &half); d.about == nil {
+				continue // ended meanwhile
+			}
+			d.storeTime = half.First.StoreTimestamp
+		}
+		if age := now - d.storeTime; age >= 0 && age < d.about.immunity.Milliseconds() {
+			continue
+		}
+		g := byName[d.about.group]
+		if g == nil {
+			g = &groupDue{name: d.about.group}
+			byName[g.name], groups = g, append(groups, g)
+		}
+		g.list = append(g.list, d)
+	}
+	return groups, old
+}
+
+func (m *Manager) describe(queueOffset int64, half *Half) *about {
+	p := &m.pending
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	h := p.halves[queueOffset]
+	if h == nil {
+		return nil
+	}
+	p.describeLocked(h, half)
+	return h.about
+}
+
+// javaChecks returns how many checks of a half message a Java broker has counted. They do not count for the limit, because they include
+// those that reached no producer, as all do while producers move to this broker.
+func (m *Manager) javaChecks(r *record, physicalOffset int64) int32 {
+	half, err := m.read(r, physicalOffset)
+	if err != nil {
+		return 0
+	}
+	checks, _ := strconv.ParseInt(string(half.checks), 10, 32)
+	return int32(max(checks, 0))
+}
+
+// round is one round of checks.
+type round struct {
+	manager    *Manager
+	unanswered map[group.Peer]*unanswered
+	record     record
+	body       []byte
+	properties []byte
+}
+
+// checkGroup sends the checks of a group until all members have maxUnanswered. It returns true if nothing is left to do in this round:
+// all checks are sent, or no member is connected.
+func (r *round) checkGroup(g *groupDue) (done bool) {
+	for len(g.list) > 0 {
+		conns := r.manager.cfg.Producers(g.name)
+		if len(conns) == 0 {
+			return true
+		}
+		d := &g.list[0]
+		if may := r.manager.cfg.MayCheck; may != nil {
+			refused := func(c group.Peer) bool { return !may(c, d.about.topic) }
+			if slices.ContainsFunc(conns, refused) {
+				conns = slices.DeleteFunc(slices.Clone(conns), refused)
+			}
+			if len(conns) == 0 {
+				g.list = g.list[1:]
+				continue
+			}
+		}
+		// Another member each time: one may hang.
+		conn := r.choose(conns, int(d.queueOffset%int64(len(conns)))+int(d.checks))
+		if conn == nil {
+			return false
+		}
+		r.ask(d, conn)
+		g.list = g.list[1:]
+	}
+	return true
+}
+
+// choose returns the first connection, starting with number first, that can get another check, or nil.
+func (r *round) choose(conns []group.Peer, first int) group.Peer {
+	p := &r.manager.pending
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i := range conns {
+		conn := conns[(first+i)%len(conns)]
+		if u := r.unanswered[conn]; (u == nil || u.count < maxUnanswered) && !conn.Backlogged() {
+			return conn
+		}
+	}
+	return nil
+}
+
+// ask sends a check to a producer. The check counts if it could be sent.
+func (r *round) ask(d *due, conn group.Peer) {
+	m := r.manager
+	half, err := m.read(&r.record, d.physicalOffset)
+	if err != nil {
+		return
+	}
+	u := r.unanswered[conn]
+	if u == nil {
+		u = new(unanswered)
+		r.unanswered[conn] = u
+	}
+	checks, lastCheck, ok := m.pending.asked(d.queueOffset, u, m.store.TimeOfDay())
+	if !ok {
+		return // ended meanwhile
+	}
+	if err := conn.CheckTransaction(r.request(&half, checks)); err != nil {
+		m.pending.notAsked(d.queueOffset, lastCheck)
+	}
+}
+
+// request returns the check of a half message, which is the body, with the topic and queue to which it was sent.
+func (r *round) request(half *Half, checks int32) (*protocol.CheckTransactionHeader, []byte) {
+	m := half.Record
+	p := appendWithout(r.properties[:0], m.Properties, message.PropCheckTimes, message.PropWait, message.PropCRC32)
+	p = appendIfFits(p, message.MaxProperties, message.PropCheckTimes, strconv.Itoa(int(checks)))
+	p = appendIfFits(p, message.MaxProperties, message.PropWait, "false")
+	if half.immunity != nil {
+		p = appendIfFits(p, message.MaxProperties, message.PropPreparedQueueOff, strconv.FormatInt(m.QueueOffset, 10))
+	}
+	r.properties = p
+	copied := *m
+	copied.Topic, copied.QueueID, copied.Properties = half.Topic, half.QueueID, p
+	r.body = message.AppendRecord(r.body[:0], &copied)
+	id := string(half.ID)
+	return &protocol.CheckTransactionHeader{
+		Topic: string(half.Topic), TranStateTableOffset: half.First.QueueOffset, CommitLogOffset: half.First.PhysicalOffset, MsgID: id, TransactionID: id,
+		OffsetMsgID: string(message.AppendOffsetID(nil, m.StoreHost, m.PhysicalOffset)), BrokerName: r.manager.cfg.Broker,
+	}, r.body
+}
+
+// asked counts a check, to which u has to answer. It returns the number of checks including this one, and the time of the one before.
+func (p *pending) asked(queueOffset int64, u *unanswered, now time.Time) (checks int32, lastCheck int64, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	h := p.halves[queueOffset]
+	if h == nil || h.ending != 0 {
+		return 0, 0, false
+	}
+	if h.asked != nil {
+		h.asked.count-- // the answer is not expected any more
+	}
+	lastCheck = h.lastCheck
+	h.checks, h.lastCheck, h.asked = h.checks+1, now.UnixMilli(), u
+	u.count++
+	p.changes++
+	return h.checks, lastCheck, true
+}
+
+// notAsked undoes asked.
+func (p *pending) notAsked(queueOffset, lastCheck int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if h := p.halves[queueOffset]; h != nil && h.asked != nil {
+		h.asked.count--
+		h.checks, h.lastCheck, h.asked = h.checks-1, lastCheck, nil
+	}
+}

@@ -1,0 +1,204 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package datasettings
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// kind is that of the state record that announces a change. It has no content, so that an old record cannot bring back old values.
+const kind = "settings"
+
+// Fields of GET_BROKER_CONFIG, Goddard only. A request with originsField gets the other two, which have keys separated by spaces.
+const (
+	originsField = "withOrigins"
+	ownField     = "ownSettings"
+	removedField = "removedSettings"
+)
+
+const (
+	requestTimeout = 5 * time.Second
+	retryPause     = 2 * time.Second
+	// removalPause is the time between two searches for removed settings, at a master that has inherited some.
+	removalPause = 15 * time.Second
+)
+
+// Call sends a request to another broker, like state.Master.Call.
+type Call = func(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error)
+
+// Table returns the entry for the list of the broker's stateful parts.
+func (s *Settings[T]) Table() state.Table {
+	return state.Table{
+		Name: "settings of the data", Kind: kind, Files: []string{fileName}, Derived: true,
+		Apply: func([]byte, int64) error { background.Notify(s.changed); return nil },
+		CaughtUp: func(ctx context.Context, m state.Master) error {
+			s.master.Store(&m)
+			return s.Fetch(ctx, m.Call)
+		},
+		Follow: s.follow, Run: s.lead, Compare: s.compare, Lacks: s.lacks, LackKind: protocol.LackSettings,
+		Backup: func(to *state.Backup) {
+			if values := s.current().Values; len(values) > 0 { // a restored broker has no own ones yet
+				to.Files[fileName] = encode(content{Values: values})
+			}
+		},
+	}
+}
+
+// AddOrigins adds the fields to a response to GET_BROKER_CONFIG that its request asks for.
+func (s *Settings[T]) AddOrigins(req, resp *remoting.Command) {
+	if _, asked := req.Fields.Get(originsField); asked {
+		c := s.current()
+		resp.Fields.Add(ownField, strings.Join(c.Own, " "))
+		resp.Fields.Add(removedField, strings.Join(c.Removed, " "))
+	}
+}
+
+// Fetch asks a master for its settings, and adopts them. It sends GET_BROKER_CONFIG, which Java brokers and earlier
+// releases answer too. If the master refuses to show its settings, Fetch returns nil, so that the log can still be
+// copied.
+//
+// A replica calls Fetch:
+//   - before it starts to copy the log,
+//   - after each copy of the master's tables (topics, offsets and so on),
+//   - when a record in the log announces a changed setting.
+func (s *Settings[T]) Fetch(ctx context.Context, master Call) error {
+	err := s.fetch(ctx, master)
+	if protocol.HasCode(err, protocol.RequestCodeNotSupported) || protocol.HasCode(err, protocol.NoPermission) || protocol.HasCode(err, protocol.SystemError) {
+		return nil // compare reports it
+	}
+	return err
+}
+
+func (s *Settings[T]) fetch(ctx context.Context, master Call) error {
+	var properties []config.Property
+	resp, err := master(ctx, requestTimeout, &remoting.Command{Code: protocol.GetBrokerConfig})
+	if err == nil {
+		properties, err = config.ParseProperties(resp.Body)
+	}
+	if err != nil {
+		return fmt.Errorf("get the settings of the master: %w", err)
+	}
+	values := map[string]string{}
+	for _, p := range properties {
+		values[p.Key] = p.Value
+	}
+	return s.Adopt(values)
+}
+
+// compare brings the result of lacks up to date.
+func (s *Settings[T]) compare(ctx context.Context, m state.Master) error { return s.fetch(ctx, m.Call) }
+
+// lacks returns an error that names the settings in which this broker differs from its last master. A more generous
+// limit than the master's, such as a longer retention time, does not count as a difference. lacks does not block.
+//
+// The error is reported before an operator makes a replica or a mirror the master. "goddard cluster elect" still elects
+// the replica. "goddard broker promote" and "goddard mirror promote" need the flag "--accept-loss settings".
+func (s *Settings[T]) lacks() error {
+	if left := s.left.Load(); left != nil && len(*left) > 0 && !s.d.Leads() {
+		return differenceError(*left)
+	}
+	return nil
+}
+
+func differenceError(differences []config.Difference) error {
+	texts := make([]string, len(differences))
+	for i, d := range differences {
+		texts[i] = d.String()
+	}
+	return errors.New(strings.Join(texts, "; ") + ": give both the same value, or remove the setting from the copy")
+}
+
+// follow fetches the settings whenever the master has announced a change.
+func (s *Settings[T]) follow(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-s.changed:
+		}
+		if m := s.master.Load(); m != nil && (*m).Copying() && s.Fetch(ctx, (*m).Call) != nil { // a new connection fetches them anyway
+			background.Wait(ctx, retryPause, nil)
+			background.Notify(s.changed)
+		}
+	}
+}
+
+// lead announces changes, and returns removed settings to their defaults.
+func (s *Settings[T]) lead(ctx context.Context) error {
+	for {
+		var search <-chan time.Time
+		if len(inheritedKeys(s.current())) > 0 {
+			search = time.After(removalPause)
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-s.changed:
+			s.d.Announce(kind)
+		case <-search:
+			s.resetRemoved(ctx)
+		}
+	}
+}
+
+// inheritedKeys returns the keys of the inherited values that may return to their defaults.
+func inheritedKeys(c content) (keys []string) {
+	for key := range c.Values {
+		if !slices.Contains(c.Own, key) && config.ScopeOf(key) != config.Index {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// resetRemoved restores the default of each setting that an operator has removed from all brokers of the group. It
+// changes nothing if a broker does not answer.
+//
+// In a group with controllers, a removed setting keeps its value until resetRemoved finds it. For example:
+//  1. A broker has run with a flag for messageDelayLevel. An operator restarts it without that flag.
+//  2. The broker finds the old value in its file config/dataSettings.json. It keeps the value as an inherited setting,
+//     and marks the setting as removed.
+//  3. The master regularly calls resetRemoved, which asks all brokers for their own and their removed settings.
+//  4. No broker has messageDelayLevel as an own setting, so the master restores the default.
+//
+// A master without controllers uses the default as soon as it restarts without the flag (see Deps.Decides).
+func (s *Settings[T]) resetRemoved(ctx context.Context) {
+	members, err := s.d.Members()
+	if err != nil {
+		return
+	}
+	group := s.current()
+	for _, call := range members {
+		req := &remoting.Command{Code: protocol.GetBrokerConfig}
+		req.Fields.Add(originsField, "true")
+		resp, err := call(ctx, requestTimeout, req)
+		if err != nil {
+			return
+		}
+		own, known := resp.Fields.Get(ownField)
+		if !known { // a Java broker or an earlier release
+			return
+		}
+		group.Own = append(group.Own, strings.Fields(string(own))...)
+		group.Removed = append(group.Removed, strings.Fields(resp.Fields.Text(removedField))...)
+	}
+	s.update(func() {
+		for _, key := range inheritedKeys(group) {
+			if slices.Contains(group.Removed, key) && !s.own[key] {
+				s.setLocked(key, s.defaults[key], "removed at all brokers of the group")
+			}
+		}
+	})
+}

@@ -1,0 +1,303 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package registration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// register sends an update to a name server, in several requests if it is large.
+func (r *Registrar) register(ctx context.Context, n *nameServer, conn *remoting.Conn, u update) error {
+	if n.oneAddress != conn {
+		n.oneAddress = nil // the name server may have been upgraded
+	}
+	addr, cfg, broker := n.addr, r.Config(), n.describe(r.Broker())
+	if u.full && (!cfg.ForceRegister || conn == n.sentOn && r.tooEarly(n, u)) {
+		version := r.version(&broker)
+		if u.periodic && n.covered != nil && n.covered.Equal(version) {
+			version = n.sent
+		}
+		if current, err := r.isCurrent(ctx, addr, cfg, &broker, version); err != nil || current {
+			return err
+		}
+	}
+	began := time.Now()
+	resp, err := r.sendParts(ctx, n, cfg, &broker, u)
+	// After a timeout, the request still arrives if the connection stays open.
+	if u.full && (err == nil && resp.Code == protocol.Success || errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, remoting.ErrNotSent)) {
+		n.sentOn, n.sentAt, n.repeatAt = conn, began, time.Now().Add(repeatFactor*time.Since(began))
+	}
+	if err != nil {
+		return err
+	}
+	if !u.full && (resp.Code != protocol.Success || n.covered == nil && len(r.deletedIn(&broker, u)) > 0) {
+		// A name server on which the broker is not registered rejects a single topic. Older versions remove routes only in a full registration.
+		u.full = true
+		if resp, err = r.sendParts(ctx, n, cfg, &broker, u); err != nil {
+			return err
+		}
+	}
+	switch resp.Code {
+	case protocol.Success:
+	case protocol.RequestCodeNotSupported:
+		return fmt.Errorf("%s is a broker, not a name server: correct namesrvAddr", addr)
+	default:
+		return &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+	}
+	var answer protocol.RegisterBrokerResponse
+	if err := header.Decode(resp.Fields, &answer); err != nil {
+		return fmt.Errorf("decode the response to REGISTER_BROKER: %w", err)
+	}
+	if broker.mapped() != "" && !answer.Mapped {
+		n.oneAddress, u.full = conn, true
+		return r.register(ctx, n, conn, u)
+	}
+	if r.Registered != nil {
+		r.Registered(answer.MasterAddr, answer.HAServerAddr)
+	}
+	if u.full {
+		r.setOrdered(resp.Body)
+	}
+	return nil
+}
+
+// describe returns the broker as it is registered with this name server.
+func (n *nameServer) describe(b Broker) Broker {
+	if n.oneAddress != nil && b.mapped() != "" {
+		b.Addr = b.ClientAddr
+	}
+	return b
+}
+
+// tooEarly reports whether the topics are not sent again yet if the name server has them, see repeatFactor and repeatPerTopic.
+func (r *Registrar) tooEarly(n *nameServer, u update) bool {
+	return time.Now().Before(n.repeatAt) || u.periodic && time.Since(n.sentAt) < min(time.Duration(r.Topics.Len())*repeatPerTopic, maxRepeat)
+}
+
+// sendParts sends the topics of an update. It returns the response to the last request, or to the first one that failed.
+func (r *Registrar) sendParts(ctx context.Context, n *nameServer, cfg *Config, broker *Broker, u update) (resp *remoting.Command, err error) {
+	version, topics := r.topicsOf(broker, u)
+	version.StateVersion = max(version.StateVersion, broker.StateVersion)
+	parts := splitTopics(topics, cfg)
+	if len(parts) > 1 && !cfg.Split {
+		r.splitWarning.Do(func() {
+			r.Logger.Warn("the topics do not fit into one registration and are registered in parts: name servers must have deleteTopicWithBrokerRegistration=false",
+				"topics", len(topics), "parts", len(parts))
+		})
+	}
+	covered := u.full || n.covered != nil
+	n.covered = nil
+	for i, part := range parts {
+		w := protocol.TopicConfigWrapper{DataVersion: version, TopicConfigTable: part}
+		if i < len(parts)-1 || !u.full {
+			// Name servers ignore a registration with the same data version as the one before. Only the last part of a full
+			// registration has the real version, so that an incomplete one counts as outdated. An update of some topics is
+			// incomplete, too: another topic may have changed since its names were collected, and would then be ignored.
+			w.DataVersion.Counter = -time.Now().UnixNano()
+		}
+		// A master that was cut off may have registered topics that its group never got, and a name server may have missed a deletion.
+		complete := u.full && len(parts) == 1 && broker.elected()
+		body := &protocol.RegisterBrokerBody{FilterServerList: []string{}, Topics: w}
+		var after *int64
+		if !u.full {
+			after, body.Deleted = new(n.sent.Counter), r.deletedIn(broker, u)
+		}
+		if len(body.Deleted) > maxDeleted {
+			body.Deleted, covered = nil, false
+		}
+		n.sent = w.DataVersion
+		resp, err = r.call(ctx, n.addr, cfg, registerRequest(cfg, broker, body, complete, after))
+		if err != nil || resp.Code != protocol.Success {
+			return resp, err
+		}
+		var answer protocol.RegisterBrokerResponse
+		covered = covered && (u.full || header.Decode(resp.Fields, &answer) == nil && answer.Continued)
+	}
+	if covered {
+		n.covered = &version
+	}
+	return resp, nil
+}
+
+// maxDeleted is the number of deleted topics whose names fit into a request beside maxRequestBytes. More cause a full registration.
+const maxDeleted = 10_000
+
+// elected reports whether controllers have made the broker the master. Only then its registrations remove routes.
+func (b *Broker) elected() bool { return b.ID == protocol.MasterID && b.StateVersion > 0 }
+
+// deletedIn returns the topics of an update whose routes the name server has to remove.
+func (r *Registrar) deletedIn(broker *Broker, u update) []string {
+	if !broker.elected() {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(u.names), func(name string) bool { return r.Topics.Get(name) != nil })
+}
+
+func (r *Registrar) call(ctx context.Context, addr string, cfg *Config, req *remoting.Command) (*remoting.Command, error) {
+	ctx, cancel := context.WithTimeout(ctx, cfg.Timeout)
+	defer cancel()
+	return r.Client.Call(ctx, addr, req)
+}
+
+// maxRequestBytes is the maximum size of the topics in one request. Name servers accept frames of 16 MiB.
+const maxRequestBytes = 12 << 20
+
+// splitTopics divides topics into the contents of one or more requests.
+func splitTopics(topics []*protocol.TopicConfig, cfg *Config) []map[string]*protocol.TopicConfig {
+	part, size := map[string]*protocol.TopicConfig{}, 0
+	parts := []map[string]*protocol.TopicConfig{part}
+	for _, t := range topics {
+		n := maxEncodedBytes(t)
+		if len(part) > 1 && (size+n > maxRequestBytes || cfg.Split && len(part) >= int(cfg.SplitSize)) {
+			part, size = map[string]*protocol.TopicConfig{}, 0
+			parts = append(parts, part)
+		}
+		part[t.TopicName] = t
+		size += n
+	}
+	return parts
+}
+
+// maxEncodedBytes returns an upper limit for the size of a topic in JSON.
+func maxEncodedBytes(t *protocol.TopicConfig) int {
+	const fixed, escaped = 250, 6 // keys and numbers; an escaped character
+	n := fixed + 2*len(t.TopicName)
+	for k, v := range t.Attributes {
+		n += escaped * (len(k) + len(v) + 1)
+	}
+	return n
+}
+
+// isCurrent reports whether the name server has a data version of the topics. The request also counts as a
+// heartbeat of the broker.
+func (r *Registrar) isCurrent(ctx context.Context, addr string, cfg *Config, broker *Broker, version protocol.DataVersion) (bool, error) {
+	resp, err := r.call(ctx, addr, cfg, &remoting.Command{
+		Code: protocol.QueryDataVersion,
+		Header: header.Of(protocol.QueryDataVersionRequest{
+			BrokerName: broker.Name, BrokerAddr: broker.Addr, ClusterName: broker.Cluster, BrokerID: broker.ID,
+		}),
+		Body: javajson.Marshal(version, javajson.Bare),
+	})
+	if err != nil {
+		return false, err
+	}
+	if resp.Code != protocol.Success {
+		return false, nil // the name server does not support the request
+	}
+	var answer protocol.QueryDataVersionResponse
+	if err := header.Decode(resp.Fields, &answer); err != nil {
+		return false, fmt.Errorf("decode the response to QUERY_DATA_VERSION: %w", err)
+	}
+	return !answer.Changed, nil
+}
+
+func registerRequest(cfg *Config, broker *Broker, content *protocol.RegisterBrokerBody, complete bool, after *int64) *remoting.Command {
+	body := javajson.Marshal(content, javajson.Bare)
+	req := protocol.RegisterBrokerRequest{
+		BrokerName: broker.Name, BrokerAddr: broker.Addr, ClusterName: broker.Cluster, BrokerID: broker.ID,
+		HAServerAddr: broker.HAAddr, EnableActingMaster: &cfg.ActingMaster, BodyCRC32: int32(message.BodyCRC(body)), Complete: complete, After: after,
+		MappedAddr: broker.mapped(), Namespaces: broker.Namespaces,
+	}
+	if cfg.ActingMaster {
+		ms := cfg.NotActive.Milliseconds()
+		req.HeartbeatTimeoutMillis = &ms
+	}
+	return &remoting.Command{Code: protocol.RegisterBroker, Header: header.Of(req), Body: body}
+}
+
+// topicsOf returns the topics of an update with the broker's permission applied. It reads the version first: topics that
+// change in the meantime are registered again with the next version.
+func (r *Registrar) topicsOf(broker *Broker, u update) (version protocol.DataVersion, topics []*protocol.TopicConfig) {
+	var found []*topic.Config
+	if u.full {
+		version, found = r.Topics.All()
+	} else {
+		version = r.Topics.Version()
+		for _, name := range u.names {
+			if t := r.Topics.Get(name); t != nil { // nil: deleted
+				found = append(found, t)
+			}
+		}
+	}
+	for _, t := range found {
+		c := &t.TopicConfig
+		if broker.Perm&protocol.PermReadWrite != protocol.PermReadWrite {
+			limited := *c
+			limited.Perm &= broker.Perm
+			c = &limited
+		}
+		if flags := t.Dedup.RouteFlags(c.TopicSysFlag); flags != c.TopicSysFlag {
+			flagged := *c
+			flagged.TopicSysFlag = flags
+			c = &flagged
+		}
+		topics = append(topics, c)
+	}
+	return version, topics
+}
+
+// version returns the data version that the broker registers.
+func (r *Registrar) version(broker *Broker) protocol.DataVersion {
+	v := r.Topics.Version()
+	v.StateVersion = max(v.StateVersion, broker.StateVersion)
+	return v
+}
+
+// setOrdered marks the topics that the name server's configuration (namespace ORDER_TOPIC_CONFIG) lists as ordered.
+func (r *Registrar) setOrdered(body []byte) {
+	if len(body) == 0 {
+		return
+	}
+	var order protocol.KVTable
+	if err := javajson.Unmarshal(body, &order); err != nil {
+		r.Logger.Warn("cannot decode the ordered-topic configuration of a name server, ignoring it", "err", err)
+		return
+	}
+	names := make([]string, 0, len(order.Table))
+	for name := range order.Table {
+		names = append(names, name)
+	}
+	if err := r.Topics.SetOrder(names); err != nil {
+		r.Logger.Error("cannot save which topics are ordered: the setting is lost at the next start", "err", err)
+	}
+}
+
+// unregister removes the broker from all name servers that are reachable. It blocks for unregisterTimeout at most.
+func (r *Registrar) unregister() {
+	ctx, cancel := context.WithTimeout(context.Background(), unregisterTimeout)
+	defer cancel()
+	broker := r.Broker()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var calls sync.WaitGroup
+	for addr, n := range r.servers {
+		if n.failed {
+			continue
+		}
+		calls.Go(func() {
+			_, err := r.Client.Call(ctx, addr, &remoting.Command{
+				Code: protocol.UnregisterBroker,
+				Header: header.Of(protocol.UnregisterBrokerRequest{
+					BrokerName: broker.Name, BrokerAddr: n.describe(broker).Addr, ClusterName: broker.Cluster, BrokerID: broker.ID,
+				}),
+			})
+			if err != nil {
+				r.Logger.Debug("cannot unregister from name server", "addr", addr, "err", err)
+			}
+		})
+	}
+	calls.Wait()
+}

@@ -1,0 +1,367 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package role
+
+// Requests of a broker to the controllers of its cluster: CONTROLLER_REGISTER_BROKER (1003), BROKER_HEARTBEAT (904),
+// CONTROLLER_ALTER_SYNC_STATE_SET (1001), CONTROLLER_ELECT_MASTER (1002).
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+const (
+	heartbeatInterval = 250 * time.Millisecond
+	controllerTimeout = time.Second
+	slowCommitTimeout = 4 * time.Second // instead, if the majority of the controllers may include one with a slow disk
+	controllerRetry   = 250 * time.Millisecond
+)
+
+// errNoLeader is returned if no controller can serve a request now.
+var errNoLeader = errors.New("no controller answers, or they have no leader")
+
+// errUnknownGroup is returned if no broker of the group has registered with the controllers.
+var errUnknownGroup = errors.New("they do not know group")
+
+// callControllers sends a request to all controllers and returns the first response. Each of them passes it on to the leader, which
+// accepts it once. So a controller that does not respond delays nothing.
+func (f *failover) callControllers(ctx context.Context, req *remoting.Command) (*remoting.Command, error) {
+	timeout := controllerTimeout
+	if _, avoided := f.vitals.currentAdvice(); len(avoided) > 0 {
+		timeout = slowCommitTimeout
+	}
+	return f.callControllersWithin(ctx, timeout, req)
+}
+
+func (f *failover) callControllersWithin(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error) {
+	addrs := f.d.Config().Controllers
+	f.addCluster(req)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	type answer struct {
+		resp *remoting.Command
+		err  error
+	}
+	answers := make(chan answer, len(addrs))
+	for _, addr := range addrs {
+		go func() {
+			resp, err := f.d.Client.Call(ctx, addr, req)
+			answers <- answer{resp, err}
+		}()
+	}
+	err := errNoLeader
+	for range addrs {
+		a := <-answers
+		if a.err == nil && a.resp.Code != protocol.ControllerNotLeader {
+			return a.resp, nil
+		}
+		if a.err == nil {
+			a.err = errors.New(a.resp.Remark)
+		}
+		err = fmt.Errorf("%w: %w", errNoLeader, a.err)
+	}
+	return nil, err
+}
+
+// addCluster adds the id of the cluster to a request for controllers.
+func (f *failover) addCluster(req *remoting.Command) {
+	if id := f.d.Config().ControllerCluster; id != "" {
+		req.Fields.Add(protocol.ControllerClusterField, id)
+	}
+}
+
+// decisionOf returns the decision in a response or notification of a controller.
+func decisionOf(resp *remoting.Command) (d replication.Decision, masterAddr string, err error) {
+	var info protocol.MasterInfo
+	if err := header.Decode(resp.Fields, &info); err != nil {
+		return d, "", err
+	}
+	set, err := setOf(resp)
+	if err != nil {
+		return d, "", err
+	}
+	d = replication.Decision{Epoch: info.MasterEpoch, SetEpoch: info.SyncStateSetEpoch, InSync: set.Members}
+	if info.MasterID != nil {
+		d.Master = *info.MasterID
+	}
+	return d, info.MasterAddr, nil
+}
+
+// setOf returns the in-sync set in a response or notification of a controller.
+func setOf(resp *remoting.Command) (set protocol.SyncStateSet, err error) {
+	if len(resp.Body) > 0 {
+		err = javajson.Unmarshal(resp.Body, &set)
+	}
+	return set, err
+}
+
+// register announces this start of the broker, until the controller admits it. It stores the id and the epoch that it gets.
+func (f *failover) register(ctx context.Context) error {
+	id := f.identity
+	f.previous = id.Instances
+	if err := id.Save(func(s *replication.Saved) { s.Instances = appendInstance(s.Instances, f.instance) }); err != nil {
+		return err
+	}
+	self := f.d.Broker()
+	for began := time.Now(); ctx.Err() == nil; {
+		_, end := f.store.LogRange()
+		timeout := min(max(time.Since(began)/2, controllerTimeout), slowCommitTimeout)
+		resp, err := f.callControllersWithin(ctx, timeout, &remoting.Command{Code: protocol.ControllerRegisterBroker, Header: header.Of(&protocol.RegisterReplicaRequest{
+			Formats:     f.formats(),
+			ClusterName: self.Cluster, BrokerName: self.Name, BrokerID: id.ID, BrokerAddr: f.addr(), InvokeTime: time.Now().UnixMilli(),
+			Instance: f.instance, PreviousInstances: f.previous, Suspect: f.suspect,
+			Epoch: id.Epoch, LogEnd: end,
+			Server: f.d.Server, Groups: int32(f.d.Groups), Lease: f.partialAcks,
+		})})
+		if err == nil {
+			admitted, refused := f.registered(resp)
+			if refused != nil || admitted {
+				return refused
+			}
+		} else if ctx.Err() == nil && time.Since(began) >= f.d.Timings.Report {
+			f.unreachable.Failed(f.log, slog.LevelWarn, "cannot register with the controllers, retrying: most of them must run. If they are lost for good, see 'goddard cluster recover --help'", "controllers", f.d.Config().Controllers, "err", err)
+		}
+		background.Wait(ctx, controllerRetry, nil)
+	}
+	return nil
+}
+
+// registered applies the response to a registration. admitted is false if the broker has to wait.
+func (f *failover) registered(resp *remoting.Command) (admitted bool, err error) {
+	var r protocol.RegisterReplicaResponse
+	if err := header.Decode(resp.Fields, &r); err != nil {
+		return false, fmt.Errorf("decode the response to CONTROLLER_REGISTER_BROKER: %w", err)
+	}
+	if resp.Code == protocol.ControllerBrokerIDInvalid && r.Instance != "" {
+		f.suspect, f.previous = "its data is from an old backup or a copy", appendInstance(f.previous, r.Instance)
+		f.log.Warn("this broker has started with older data than before", "reason", resp.Remark)
+		return false, nil
+	}
+	if resp.Code != protocol.Success {
+		f.mu.Lock()
+		f.refusal = resp.Remark
+		f.mu.Unlock()
+		f.unreachable.Failed(f.log, slog.LevelWarn, "the controller refuses this broker, retrying", "code", protocol.ResponseName(resp.Code), "reason", resp.Remark)
+		return false, nil
+	}
+	if r.Suspect {
+		f.unreachable.Failed(f.log, slog.LevelWarn, "this broker may have lost messages that it has confirmed, and waits until the other brokers of the group continue without it",
+			"reason", f.suspect)
+		return false, nil
+	}
+	f.unreachable.Resolved(f.log, "registered with the controllers")
+	d, addr, err := decisionOf(resp)
+	if err != nil {
+		return false, err
+	}
+	id := f.identity
+	if err := id.SetID(r.BrokerID); err != nil {
+		return false, err
+	}
+	if err := id.Save(func(s *replication.Saved) {
+		s.Instances = f.instance
+		s.Boot, s.Memory = f.d.Boot.ID(), f.asyncFlush
+		s.Epoch, s.Suspect = max(s.Epoch, r.Since), ""
+	}); err != nil {
+		return false, err
+	}
+	f.registration = r.Registration
+	f.join(d, addr)
+	return true, nil
+}
+
+// maxInstances limits the list of starts: controllers refuse one that is too long.
+const maxInstances = 500
+
+// appendInstance adds the text of a start to a list. If it is full, the second one is removed: the controllers know the first one, which they
+// have admitted, or one of the last.
+func appendInstance(list, instance string) string {
+	all := append(strings.FieldsFunc(list, func(r rune) bool { return r == ',' }), instance)
+	if len(all) > maxInstances {
+		all = slices.Delete(all, 1, len(all)-maxInstances+1)
+	}
+	return strings.Join(all, ",")
+}
+
+// heartbeats sends heartbeats to all controllers until ctx ends. Their responses contain the newest decision, in case a notification was
+// lost.
+func (f *failover) heartbeats(ctx context.Context) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	var mu sync.Mutex
+	answered := map[string]time.Time{} // by address
+	pending := map[string]bool{}
+	again := map[string]bool{} // the response to the pending heartbeat may be older than the newest decision
+	tick := time.NewTicker(heartbeatInterval)
+	defer tick.Stop()
+	for asked := false; ; {
+		for _, addr := range f.d.Config().Controllers {
+			mu.Lock()
+			if answered[addr].IsZero() {
+				answered[addr] = time.Now()
+			}
+			since, busy := time.Since(answered[addr]), pending[addr]
+			pending[addr] = true
+			again[addr] = busy && (asked || again[addr])
+			mu.Unlock()
+			if busy {
+				continue
+			}
+			running.Go(func() {
+				for repeat := true; repeat; {
+					ok := f.heartbeat(ctx, addr, since)
+					mu.Lock()
+					if ok {
+						answered[addr] = time.Now()
+					}
+					since = time.Since(answered[addr])
+					repeat = again[addr] && ctx.Err() == nil
+					again[addr], pending[addr] = false, repeat
+					mu.Unlock()
+				}
+			})
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+			asked = false
+		case <-f.ask:
+			asked = true
+		}
+	}
+}
+
+// heartbeat sends a heartbeat to a controller. It returns whether it was answered.
+func (f *failover) heartbeat(ctx context.Context, addr string, sinceResponse time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, controllerTimeout)
+	defer cancel()
+	self := f.d.Broker()
+	_, end := f.store.LogRange()
+	id, epoch, confirmed := f.identity.ID, f.epoch(), f.store.Readable()
+	report, sent, stops := f.healthReport(), f.now(), f.stopPlanned.Load()
+	if stops {
+		defer f.stopsSent.Add(1)
+	}
+	req := &remoting.Command{Code: protocol.BrokerHeartbeat, Header: header.Of(&protocol.BrokerHeartbeatRequest{
+		Formats:     f.formats(),
+		ClusterName: self.Cluster, BrokerName: self.Name, BrokerAddr: f.addr(), BrokerID: &id, Epoch: &epoch, MaxOffset: &end,
+		ConfirmOffset: &confirmed, HealthReport: report, ElectionPriority: &f.d.Config().Priority,
+		Registration: f.registration, Stops: stops, IsMaster: f.Leads(), Full: report.Unwritable || f.noRoom.Load(), SinceResponse: sinceResponse.Milliseconds(),
+	})}
+	f.addCluster(req)
+	resp, err := f.d.Client.Call(ctx, addr, req)
+	took := f.now() - sent
+	f.vitals.noteRoundTrip(addr, took, err != nil && took < controllerTimeout/2)
+	switch {
+	case err != nil:
+		return false
+	case resp.Code == protocol.ControllerBrokerIDInvalid:
+		f.fail(fmt.Errorf("another process has started with the identity of this broker (id %d of %s), probably from a copy of its data directory: %s", id, self.Name, resp.Remark))
+		return true
+	case resp.Code == protocol.ControllerBrokerNeedToBeRegistered && f.Leads():
+		f.unreachable.Failed(f.log, slog.LevelWarn, "the controllers have lost their data: this broker continues as master, but no other one can replace it", "addr", addr)
+		return true
+	case resp.Code == protocol.ControllerBrokerNeedToBeRegistered:
+		f.fail(&ReopenError{Reason: "the controller does not know this broker any longer"})
+		return true
+	case resp.Code != protocol.Success:
+		if resp.Remark == protocol.OtherCluster {
+			f.foreign.Failed(f.log, slog.LevelWarn, "the controller of a server belongs to another cluster: it was probably started with a wrong data directory", "addr", addr)
+		}
+		return true
+	}
+	d, masterAddr, err := decisionOf(resp)
+	if err != nil {
+		f.unreachable.Failed(f.log, slog.LevelWarn, "cannot decode the response of a controller", "addr", addr, "err", err)
+		return true
+	}
+	f.learn(d, masterAddr)
+	if set, err := setOf(resp); err == nil {
+		f.learnRegistrations(set.Registrations)
+	}
+	var h protocol.ReplicaHeartbeatResponse
+	if header.Decode(resp.Fields, &h) != nil {
+		return true
+	}
+	if f.vitals.setAdvice(h.HealthAdvice); h.HandOver {
+		background.Notify(f.handOver)
+	}
+	if h.Lease {
+		f.renew(d.Epoch, sent)
+	}
+	return true
+}
+
+// requestSet sends a change of the in-sync set to the controllers. It is sent again, unchanged, until there is an answer.
+func (f *failover) requestSet(ctx context.Context, r *replication.Request) {
+	self := f.d.Broker()
+	resp, err := f.callControllers(ctx, &remoting.Command{
+		Code: protocol.ControllerAlterSyncStateSet,
+		Header: header.Of(&protocol.AlterSyncStateSetRequest{
+			BrokerName: self.Name, MasterID: f.identity.ID, MasterEpoch: r.Epoch, InvokeTime: time.Now().UnixMilli(),
+		}),
+		Body: javajson.Marshal(&protocol.SyncStateSet{Members: r.InSync, Epoch: r.SetEpoch, Registrations: r.Registrations}, javajson.Bare),
+	})
+	if err != nil {
+		return
+	}
+	if resp.Code != protocol.Success && !slices.Contains([]int32{protocol.ControllerFencedSyncStateSetEpoch, protocol.ControllerInvalidReplicas, protocol.ControllerAlterSyncStateSetFailed}, resp.Code) {
+		return // no longer the master: the next heartbeat tells the new one
+	}
+	var set protocol.SyncStateSet
+	if err := javajson.Unmarshal(resp.Body, &set); err != nil || set.Epoch == 0 {
+		return
+	}
+	if len(r.InSync) == 1 && len(set.Members) > 1 {
+		// All followers are slow, so the master has asked to remove them from the in-sync set. The controllers have
+		// kept at least one of them in the set, so that each message is still stored on two brokers.
+		f.slowFollowers.Failed(f.log, slog.LevelInfo,
+			"no follower keeps up, but they run: messages wait, so that they have a second copy",
+			"members", set.Members)
+	} else {
+		f.log.Info("the in-sync set has changed", "members", set.Members, "requested", r.InSync)
+	}
+	f.learn(replication.Decision{Epoch: r.Epoch, Master: f.identity.ID, SetEpoch: set.Epoch, InSync: set.Members}, f.addr())
+	f.mu.Lock()
+	f.replica.Answered()
+	f.mu.Unlock()
+	f.update()
+}
+
+// RoleChanged serves NOTIFY_BROKER_ROLE_CHANGED (1008). Any client can send it, so the broker asks the controllers what they have decided.
+func (r *Role) RoleChanged(x *remoting.Exchange) (*remoting.Command, error) {
+	f, ok := r.mode.(*failover)
+	if !ok {
+		return nil, protocol.Errorf(protocol.RequestCodeNotSupported, " request type %d not supported", x.Request.Code)
+	}
+	d, _, err := decisionOf(&x.Request)
+	if err != nil {
+		return nil, err
+	}
+	f.mu.Lock()
+	isNew := f.replica != nil
+	if isNew {
+		known := f.replica.Decision()
+		isNew = d.NewerThan(&known)
+	}
+	f.mu.Unlock()
+	if isNew {
+		background.Notify(f.ask)
+	}
+	return x.Response(), nil
+}

@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package groupcheck
+
+import (
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Tables reads the state of consumer groups from the broker's tables and its store.
+type Tables struct {
+	Broker  string      // name, for queue locks
+	Master  func() bool // reports whether the groups consume from this broker; a slave does not know what they pull
+	Topics  *topic.Table
+	Groups  *group.Table
+	Members *group.Members
+	Locks   *group.Locks
+	Offsets *offset.Table
+	Store   *store.Store
+	Pops    func(group, topic string) bool // reports whether a group pops a topic; nil: none does
+	// Unordered reports whether a group pops a topic without asking for order; nil: none does.
+	Unordered   func(group, topic string) bool
+	RateLimited func(group string) bool // see Group.RateLimited; nil: no group is
+	// OtherSides is Group.OtherSides. It may be nil.
+	OtherSides func(group, topic string, queue int32, from, end int64) int64
+}
+
+// Source returns a Source that reads from t. It reuses memory: it must not be called concurrently.
+func (t *Tables) Source() Source {
+	r := &reader{Tables: t}
+	r.group.LockOwner, r.group.Undelivered = r.lockOwner, r.undelivered
+	return r.each
+}
+
+// reader is a Source. Its fields are reused, so that a check does not allocate for each group.
+type reader struct {
+	*Tables
+	group    Group
+	queues   []Queue
+	progress []offset.Progress
+}
+
+func (r *reader) each(f func(*Group)) {
+	r.Members.EachConsumers(func(c *group.Consumers) {
+		if protocol.IsPredefinedGroup(c.Group) || protocol.IsSystemGroup(c.Group) {
+			return
+		}
+		r.read(c)
+		f(&r.group)
+	})
+}
+
+// read fills r.group.
+func (r *reader) read(c *group.Consumers) {
+	g := &r.group
+	consumes := g.Consumes[:0]
+	*g = Group{
+		Name: c.Group, Members: g.Members[:0], Topics: g.Topics[:0], PullMode: c.Type == protocol.ConsumeActively,
+		LockOwner: g.LockOwner, Undelivered: g.Undelivered, Popped: g.Popped[:0], RateLimited: r.RateLimited != nil && r.RateLimited(c.Group),
+		NoOwners: c.Type == protocol.ConsumePop || c.Model == protocol.Broadcasting, Broadcasts: c.Model == protocol.Broadcasting,
+	}
+	g.OtherSides = r.OtherSides
+	settings := r.Groups.Get(c.Group)
+	g.Broadcasts = g.Broadcasts || settings.DeliversToAll()
+	g.NoOwners = g.NoOwners || g.Broadcasts
+	for _, m := range c.Members {
+		if c.Paused(settings, m.ID) {
+			g.Paused = append(g.Paused, m.ID)
+			continue
+		}
+		g.Members = append(g.Members, Member{Client: m.ID, Conn: m.Conn.ID()})
+	}
+	g.Consumes = r.appendConsumed(consumes, c, settings)
+	if len(c.Members) > 1 {
+		g.setMismatch(r.Members.SubscriptionMismatch(c.Group))
+	}
+	for name := range c.Subscriptions {
+		if t := r.Topics.Get(name); t != nil && t.MessageType == topic.FIFO && r.Unordered != nil && r.Unordered(c.Group, name) {
+			g.OutOfOrder = append(g.OutOfOrder, name)
+		}
+	}
+	if len(g.Members) == 0 || settings.DeliversToAll() { // nobody may consume, or each member has its own progress
+		return
+	}
+	// Broadcasting clients store their progress themselves.
+	g.CheckProgress = r.Master() && settings != nil && settings.ConsumeEnable && c.Model == protocol.Clustering && settings.LiteParent() == ""
+	if !g.CheckProgress {
+		return
+	}
+	r.queues = r.queues[:0]
+	for name := range c.Subscriptions {
+		t := r.Topics.Get(name)
+		if t == nil || !protocol.CanRead(t.Perm) || !r.Groups.Readable([]byte(c.Group), []byte(name)) {
+			continue
+		}
+		if r.Pops != nil && r.Pops(c.Group, name) {
+			g.Popped = append(g.Popped, name)
+		}
+		g.Topics = append(g.Topics, Topic{Name: name, Queues: r.readQueues(c.Group, t)})
+	}
+}
+
+// appendConsumed appends the value of Group.Consumes to an empty list. A slave appends nothing, so the observation of
+// a lag begins anew after a failover.
+func (r *reader) appendConsumed(topics []string, c *group.Consumers, settings *group.Config) []string {
+	if !r.Master() || settings == nil || !settings.ConsumeEnable || c.Model == protocol.Broadcasting {
+		return topics
+	}
+	if parent := settings.LiteParent(); parent != "" {
+		return append(topics, parent)
+	}
+	for name := range c.Subscriptions {
+		if !protocol.IsRetryTopic(name) && r.Topics.Exists(name) {
+			topics = append(topics, name)
+		}
+	}
+	slices.Sort(topics)
+	return topics
+}
+
+func (r *reader) undelivered(group, topic string, queue int32) bool {
+	delivered, _ := r.Offsets.Pulled(topic, group, queue)
+	_, end := r.Store.QueueRange(topic, queue)
+	return delivered < end
+}
+
+func (r *reader) lockOwner(group, topic string, queue int32) string {
+	q := protocol.MessageQueue{BrokerName: r.Broker, QueueID: queue, Topic: topic}
+	return r.Locks.Holder(group, q, time.Now())
+}
+
+// readQueues returns the queues of a topic. A topic of a Java broker may have more than protocol.MaxQueues; the others are
+// not checked.
+func (r *reader) readQueues(group string, t *topic.Config) []Queue {
+	r.progress = r.Offsets.Progress(r.progress[:0], t.TopicName, group, min(t.ReadQueueNums, protocol.MaxQueues))
+	from := len(r.queues)
+	for q, p := range r.progress {
+		first, end := r.Store.QueueRange(t.TopicName, int32(q))
+		r.queues = append(r.queues, Queue{
+			First: first, End: end, Committed: p.Committed, HasCommitted: p.Known, PulledAt: p.PulledAt, PulledBy: p.PulledBy,
+		})
+	}
+	return r.queues[from:len(r.queues):len(r.queues)]
+}
+
+// setMismatch sets the differences between members, sorted by client id.
+func (g *Group) setMismatch(d group.SubscriptionMismatch) {
+	for topic, subscriptions := range d.Topics {
+		m := Mismatch{Topic: topic}
+		for expression, clients := range subscriptions {
+			clients = slices.DeleteFunc(clients, func(id string) bool { return slices.Contains(g.Paused, id) })
+			if len(clients) > 0 {
+				m.Subscriptions = append(m.Subscriptions, Subscription{Expression: expression, Clients: clients})
+			}
+		}
+		if len(m.Subscriptions) < 2 { // only paused members differ, and they take no messages
+			continue
+		}
+		slices.SortFunc(m.Subscriptions, func(a, b Subscription) int { return slices.Compare(a.Clients, b.Clients) })
+		g.Mismatches = append(g.Mismatches, m)
+	}
+	for client, addrs := range d.Shared {
+		g.SharedIDs = append(g.SharedIDs, SharedID{Client: client, Addrs: addrs})
+	}
+}
