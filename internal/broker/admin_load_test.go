@@ -63,12 +63,12 @@ func TestStatsEndWithTheirClient(t *testing.T) {
 					return handle(x)
 				}
 			}
-			lane := router.NewLane(router.LaneConfig{Name: "stats"})
+			pool := router.NewPool(router.PoolConfig{Name: "stats"})
 			server := remoting.NewServer(router.New(router.Config{}, []router.Route{
-				{Code: protocol.GetTopicStatsInfo, Access: router.Get.On(router.Topic), Handle: serve(h.topic), Lane: lane},
-				{Code: protocol.GetConsumeStats, Access: router.Get.On(router.Topic), Handle: serve(h.consume), Lane: lane},
-				{Code: protocol.QueryConsumeTimeSpan, Access: router.Get.On(router.Topic), Handle: serve(h.timeSpan), Lane: lane},
-				{Code: protocol.GetBrokerConsumeStats, Access: router.Get.On(router.Topic), Handle: serve(h.broker), Lane: lane},
+				{Code: protocol.GetTopicStatsInfo, Access: router.Get.On(router.Topic), Handle: serve(h.topic), Pool: pool},
+				{Code: protocol.GetConsumeStats, Access: router.Get.On(router.Topic), Handle: serve(h.consume), Pool: pool},
+				{Code: protocol.QueryConsumeTimeSpan, Access: router.Get.On(router.Topic), Handle: serve(h.timeSpan), Pool: pool},
+				{Code: protocol.GetBrokerConsumeStats, Access: router.Get.On(router.Topic), Handle: serve(h.broker), Pool: pool},
 			}), remoting.DefaultConfig())
 			l := testport.Listen(t)
 			served := make(chan error, 1)
@@ -96,7 +96,7 @@ func (silent) ServeCommand(*remoting.Exchange) {}
 // Questions to members that do not answer keep no worker from its work.
 func TestSilentMembersDoNotHoldUpAdministration(t *testing.T) {
 	t.Parallel()
-	r := start(t, func(c *Config) { c.Lanes.AdminWorkers, c.Lanes.AdminWait = 1, 15*time.Second })
+	r := start(t, func(c *Config) { c.Pools.AdminWorkers, c.Pools.AdminWait = 1, 15*time.Second })
 	g, topic := r.group(), r.topic()
 	member := r.dial(silent{})
 	r.join(member, "client", g, protocol.Clustering)
@@ -122,7 +122,7 @@ func TestSilentMembersDoNotHoldUpAdministration(t *testing.T) {
 func TestSilentNameServerDoesNotHoldUpAdministration(t *testing.T) {
 	t.Parallel()
 	n := startNames(t, nil)
-	r := start(t, at(n.addr), func(c *Config) { c.Lanes.AdminWorkers, c.Lanes.AdminWait = 1, 15*time.Second })
+	r := start(t, at(n.addr), func(c *Config) { c.Pools.AdminWorkers, c.Pools.AdminWait = 1, 15*time.Second })
 	n.knows(r, protocol.TopicDefault)
 	n.mu.Lock()
 	n.delay = 2 * time.Second

@@ -22,7 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// assignHandler serves the requests above. It runs on a lane, because it may have to wait for a name server.
+// assignHandler serves the requests above. It runs on a pool, because it may have to wait for a name server.
 type assignHandler struct {
 	cfg     *config.Live[Config]
 	topics  *topic.Table

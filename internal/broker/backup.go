@@ -38,8 +38,8 @@ func (b *Broker) backupRoutes(d *Deps) []router.Route {
 	})
 	h, access := backupHandler{snapshots, b.Gate()}, router.Internal.On(router.Cluster)
 	return []router.Route{
-		{Code: protocol.BeginBackup, Name: "begin backup", Access: access, Handle: h.begin, Lane: b.lanes.backup},
-		{Code: protocol.ReadBackup, Name: "read backup", Access: access, Handle: h.read, Lane: b.lanes.backup},
+		{Code: protocol.BeginBackup, Name: "begin backup", Access: access, Handle: h.begin, Pool: b.pools.backup},
+		{Code: protocol.ReadBackup, Name: "read backup", Access: access, Handle: h.read, Pool: b.pools.backup},
 	}
 }
 

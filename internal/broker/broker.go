@@ -227,7 +227,7 @@ type Broker struct {
 	sharing     *sharing
 	inherited   *datasettings.Settings[Config]
 
-	lanes *lanes
+	pools *pools
 	ports *ports
 
 	background *background.Group
@@ -340,8 +340,8 @@ func (b *Broker) createClientTables(context.Context, *Deps) error {
 	b.locks = group.NewLocks(func() time.Duration { return b.cfg.Load().Groups.LockLife })
 	b.longPolls = newLongPolls(b)
 	b.pendingPulls = longpoll.New(longpoll.Config{
-		Capacity:    func() int { return b.cfg.Load().Lanes.PullCapacity },
-		Workers:     b.cfg.Load().Lanes.PullWorkers,
+		Capacity:    func() int { return b.cfg.Load().Pools.PullCapacity },
+		Workers:     b.cfg.Load().Pools.PullWorkers,
 		SlowWorkers: max(runtime.GOMAXPROCS(0)/2, 1), // slow pulls evaluate filters, so they are CPU-bound
 	})
 	return nil
@@ -518,7 +518,7 @@ func (b *Broker) storeTotals() stats.Totals {
 
 // createServers creates the request handlers, the tables that map request codes to them, and a server for each port.
 func (b *Broker) createServers(_ context.Context, d *Deps) error {
-	b.lanes = newLanes(&b.cfg.Load().Lanes)
+	b.pools = newPools(&b.cfg.Load().Pools)
 	if err := b.metrics.registerGauges(b); err != nil {
 		return fmt.Errorf("register metrics: %w", err)
 	}
@@ -537,7 +537,7 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 		version:      protocol.NewDataVersion(d.Clock.Now()),
 	}
 	main, fast := b.routes(d)
-	main, fast = b.cutover.AddTo(main, b.lanes.admin), b.cutover.AddTo(fast, b.lanes.admin)
+	main, fast = b.cutover.AddTo(main, b.pools.admin), b.cutover.AddTo(fast, b.pools.admin)
 	main, fast = b.withMirror(d, slices.Concat(main, d.Routes)), b.withMirror(d, slices.Concat(fast, d.Routes))
 	rc := router.Config{
 		Logger:    b.log,

@@ -171,7 +171,7 @@ func (h *clientCallHandler) status(x *remoting.Exchange) (*remoting.Command, err
 }
 
 // statusCollector collects the responses of members and sends the result when all have responded or timed out. No goroutine waits
-// for them, so that slow members do not block the lane.
+// for them, so that slow members do not block the pool.
 type statusCollector struct {
 	reply remoting.ReplyTo
 

@@ -33,7 +33,7 @@ type Config struct {
 	Offsets      OffsetConfig
 	Clients      ClientConfig
 	Stop         StopConfig
-	Lanes        LaneConfig
+	Pools        PoolConfig
 	Metrics      MetricsConfig
 	Store        store.Config
 	Tier         tier.Config
@@ -194,8 +194,8 @@ type MetricsConfig struct {
 	Timeout   time.Duration `rmq:"metricGrpcExporterTimeOutInMills,ms,min=1,restart"`
 }
 
-// LaneConfig holds, for each lane, the number of concurrent requests, the capacity of the queue, and the maximum time in the queue.
-type LaneConfig struct {
+// PoolConfig holds, for each pool, the number of concurrent requests, the capacity of the queue, and the maximum time in the queue.
+type PoolConfig struct {
 	FastFailure         bool          `rmq:"brokerFastFailureEnable,restart"` // false: the time in the queue is not limited
 	SendWorkers         int           `rmq:"sendMessageThreadPoolNums,min=1,restart"`
 	SendCapacity        int           `rmq:"sendThreadPoolQueueCapacity,min=1"` // also the maximum number of sends that wait for the disk

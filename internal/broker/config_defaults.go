@@ -80,7 +80,7 @@ func DefaultConfig() Config {
 		Clients: ClientConfig{RegisterProducer: true, ChannelExpiry: 120 * time.Second},
 		Stop:    StopConfig{Wait: 30 * time.Second},
 		Upgrade: upgrade.DefaultConfig(),
-		Lanes:   defaultLanes(runtime.GOMAXPROCS(0)),
+		Pools:   defaultPools(runtime.GOMAXPROCS(0)),
 		Metrics: MetricsConfig{MaxSeries: 10_000, Exporter: "DISABLE", Interval: time.Minute, Timeout: 3 * time.Second},
 		Store:   store.DefaultConfig(),
 		Tier:    tier.DefaultConfig(), Compaction: compact.DefaultConfig(),
@@ -89,8 +89,8 @@ func DefaultConfig() Config {
 	}
 }
 
-func defaultLanes(cpus int) LaneConfig {
-	return LaneConfig{
+func defaultPools(cpus int) PoolConfig {
+	return PoolConfig{
 		FastFailure: true,
 		SendWorkers: min(cpus, 4), SendCapacity: 10_000, SendWait: 200 * time.Millisecond,
 		PullWorkers: 16 + 2*cpus, PullCapacity: 100_000, PullWait: 5 * time.Second,

@@ -121,7 +121,7 @@ func TestNoMessageForATopicThatCannotBeKept(t *testing.T) {
 }
 
 // A send to a topic that is not on disk yet waits for it. The goroutine that reads a connection must not.
-func TestSendsToTopicsThatAreNotDurableRunOnTheLane(t *testing.T) {
+func TestSendsToTopicsThatAreNotDurableRunOnThePool(t *testing.T) {
 	t.Parallel()
 	r := start(t)
 	durable, fresh := r.topic(), name("T")
@@ -136,7 +136,7 @@ func TestSendsToTopicsThatAreNotDurableRunOnTheLane(t *testing.T) {
 		req := &produce.Request{SendRequest: protocol.SendRequest{Topic: []byte(topic)}, Origin: produce.Origin{Inline: true}}
 		_, err := r.sender.Start(req, nil, nil) // without a body: it is not stored
 		if got := errors.Is(err, produce.ErrWouldBlock); got != want {
-			t.Errorf("durable: %v, runs on the lane: %v", !want, got)
+			t.Errorf("durable: %v, runs on the pool: %v", !want, got)
 		}
 	}
 }

@@ -25,7 +25,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// definitionHandler serves the requests listed above, on the admin lane.
+// definitionHandler serves the requests listed above, on the admin pool.
 type definitionHandler struct {
 	groups   *groupHandler
 	sharing  *sharing

@@ -155,7 +155,7 @@ func TestMasterResignsDuringRequest(t *testing.T) {
 		Code: protocol.SendMessageV2, Access: router.Pub.On(router.Topic).AtMaster(),
 		Handle: func(x *remoting.Exchange) (*remoting.Command, error) {
 			b.role.Leave()
-			return send.serveOnLane(x)
+			return send.serveOnPool(x)
 		},
 	}}), remoting.DefaultConfig())
 	l := testport.Listen(t)

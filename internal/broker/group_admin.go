@@ -25,7 +25,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// groupHandler serves the requests listed above on the admin lane, because changes wait for the disk.
+// groupHandler serves the requests listed above on the admin pool, because changes wait for the disk.
 type groupHandler struct {
 	cfg     *config.Live[Config]
 	groups  *group.Table

@@ -16,12 +16,12 @@ import (
 // viewHandler serves the requests above.
 type viewHandler struct{ view *groupview.View }
 
-func (h viewHandler) routes(l *lanes) []router.Route {
+func (h viewHandler) routes(l *pools) []router.Route {
 	access := router.Get.On(router.Topic | router.Group)
 	return []router.Route{
-		{Code: protocol.GetMessageState, Name: "message state", Access: access, Handle: h.message, Lane: l.query},
-		{Code: protocol.PreviewLiteMove, Name: "preview offsets of lite group", Access: access, Handle: h.previewMove, Lane: l.stats},
-		{Code: protocol.ListLiteTopics, Name: "list lite topics", Access: access, Handle: h.liteTopics, Lane: l.stats},
+		{Code: protocol.GetMessageState, Name: "message state", Access: access, Handle: h.message, Pool: l.query},
+		{Code: protocol.PreviewLiteMove, Name: "preview offsets of lite group", Access: access, Handle: h.previewMove, Pool: l.stats},
+		{Code: protocol.ListLiteTopics, Name: "list lite topics", Access: access, Handle: h.liteTopics, Pool: l.stats},
 	}
 }
 

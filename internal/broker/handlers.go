@@ -153,7 +153,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			stats:   b.stats,
 			delay:   b.delay,
 			levels:  b.levels.current,
-			lanes:   b.lanes,
+			pools:   b.pools,
 			started: cmp.Or(d.started, time.Now()),
 			version: d.Version,
 		},

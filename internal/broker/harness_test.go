@@ -86,7 +86,7 @@ func testConfig(t testing.TB, change ...func(*Config)) Config {
 	// Expired files go when a test asks for it, and not because of the hour.
 	cfg.Store.Retention.DeleteWhen = ""
 	// A busy machine or a slow disk must not make the broker refuse requests.
-	cfg.Lanes.SendWait, cfg.Lanes.PullWait, cfg.Lanes.AdminWait, cfg.Lanes.HeartbeatWait = testTimeout, testTimeout, testTimeout, testTimeout
+	cfg.Pools.SendWait, cfg.Pools.PullWait, cfg.Pools.AdminWait, cfg.Pools.HeartbeatWait = testTimeout, testTimeout, testTimeout, testTimeout
 	cfg.Send.BusyAfter, cfg.Store.Flushing.SyncTimeout = testTimeout, testTimeout
 	cfg.Replication.Timeout = testTimeout // a message that is sent again would be there twice
 	for _, c := range change {

@@ -27,7 +27,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// heartbeatHandler serves the requests above. It does not block, except on a lane: the response to a heartbeat with a new group is
+// heartbeatHandler serves the requests above. It does not block, except on a pool: the response to a heartbeat with a new group is
 // sent when the group and its retry topic are on disk.
 type heartbeatHandler struct {
 	cfg         *config.Live[Config]
@@ -46,7 +46,7 @@ func (h *heartbeatHandler) serveInline(x *remoting.Exchange) (*remoting.Command,
 	return h.serve(x, true)
 }
 
-func (h *heartbeatHandler) serveOnLane(x *remoting.Exchange) (*remoting.Command, error) {
+func (h *heartbeatHandler) serveOnPool(x *remoting.Exchange) (*remoting.Command, error) {
 	return h.serve(x, false)
 }
 

@@ -37,7 +37,7 @@ func newLightLag(view *groupview.View, tables *state.State, leads func() bool) *
 	return t
 }
 
-// listLight returns the LMQ groups that are in use. It may block, so groupHandler.all passes the request on to a lane.
+// listLight returns the LMQ groups that are in use. It may block, so groupHandler.all passes the request on to a pool.
 func (h *groupHandler) listLight(*remoting.Exchange) (*remoting.Command, error) {
 	names, omitted := h.view.LightGroups()
 	table := make(map[string]*group.Config, len(names))

@@ -55,17 +55,17 @@ func (b *Broker) newLiteHandler() *liteHandler {
 }
 
 func (b *Broker) liteRoutes() []router.Route {
-	s, h, l := b.lite, b.newLiteHandler(), b.lanes
+	s, h, l := b.lite, b.newLiteHandler(), b.pools
 	ofTopic, ofGroup := router.Get.On(router.Topic).AtMaster(), router.Get.On(router.Group).AtMaster()
 	return []router.Route{
-		{Code: protocol.PopLiteMessage, Name: "pop lite", Access: popAccess, Handle: h.pop, Lane: l.pull},
-		{Code: protocol.LiteSubscriptionCtl, Name: "lite subscription", Access: popAccess, Handle: h.subscribe, Lane: l.heartbeat},
-		{Code: protocol.GetBrokerLiteInfo, Name: "lite topics of broker", Access: router.List.On(router.Topic), Handle: liteInfo(s.BrokerInfo), Lane: l.stats},
-		{Code: protocol.GetParentTopicInfo, Name: "parent topic", Access: ofTopic, Handle: liteInfo(s.ParentInfo), Lane: l.stats},
-		{Code: protocol.GetLiteTopicInfo, Name: "lite topic", Access: ofTopic, Handle: liteInfo(h.topicInfo), Lane: l.rebalance},
-		{Code: protocol.GetLiteClientInfo, Name: "lite client", Access: ofGroup, Handle: b.withRightToParent(liteInfo(s.ClientInfo)), Lane: l.stats},
-		{Code: protocol.GetLiteGroupInfo, Name: "lite group", Access: ofGroup, Handle: b.withRightToParent(liteInfo(s.GroupInfo)), Lane: l.stats},
-		{Code: protocol.TriggerLiteDispatch, Name: "lite dispatch", Access: router.Update.On(router.Group).AtMaster(), Handle: h.dispatch, Lane: l.stats},
+		{Code: protocol.PopLiteMessage, Name: "pop lite", Access: popAccess, Handle: h.pop, Pool: l.pull},
+		{Code: protocol.LiteSubscriptionCtl, Name: "lite subscription", Access: popAccess, Handle: h.subscribe, Pool: l.heartbeat},
+		{Code: protocol.GetBrokerLiteInfo, Name: "lite topics of broker", Access: router.List.On(router.Topic), Handle: liteInfo(s.BrokerInfo), Pool: l.stats},
+		{Code: protocol.GetParentTopicInfo, Name: "parent topic", Access: ofTopic, Handle: liteInfo(s.ParentInfo), Pool: l.stats},
+		{Code: protocol.GetLiteTopicInfo, Name: "lite topic", Access: ofTopic, Handle: liteInfo(h.topicInfo), Pool: l.rebalance},
+		{Code: protocol.GetLiteClientInfo, Name: "lite client", Access: ofGroup, Handle: b.withRightToParent(liteInfo(s.ClientInfo)), Pool: l.stats},
+		{Code: protocol.GetLiteGroupInfo, Name: "lite group", Access: ofGroup, Handle: b.withRightToParent(liteInfo(s.GroupInfo)), Pool: l.stats},
+		{Code: protocol.TriggerLiteDispatch, Name: "lite dispatch", Access: router.Update.On(router.Group).AtMaster(), Handle: h.dispatch, Pool: l.stats},
 	}
 }
 

@@ -49,7 +49,7 @@ func newLongPolls(b *Broker) *longPolls {
 	}
 }
 
-// serveEnd serves END_LONG_POLLS. A long poll that is still on a lane is not ended, so callers repeat the request while
+// serveEnd serves END_LONG_POLLS. A long poll that is still on a pool is not ended, so callers repeat the request while
 // they miss responses.
 func (l *longPolls) serveEnd(x *remoting.Exchange) (*remoting.Command, error) {
 	var req protocol.EndLongPollsHeader

@@ -125,7 +125,7 @@ func TestCommitOfAHeldPullIsStoredAtOnce(t *testing.T) {
 
 func TestTooManyHeldPulls(t *testing.T) {
 	t.Parallel()
-	r := start(t, func(c *Config) { c.Lanes.PullCapacity = 3 })
+	r := start(t, func(c *Config) { c.Pools.PullCapacity = 3 })
 	topic, group := r.topic(), r.group()
 	for range 3 {
 		r.held(topic, group, 0, long, nil)

@@ -128,7 +128,7 @@ func (m *metrics) registerGauges(b *Broker) error {
 			ConstLabels: prometheus.Labels{"kind": kind},
 		}, func() float64 { return float64(b.checker.Count(kind)) }))
 	}
-	for name, l := range b.lanes.byProcessor() {
+	for name, l := range b.pools.byProcessor() {
 		all = append(all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name:        "rocketmq_processor_watermark",
 			Help:        "Requests that wait in the queue of a lane, the equivalent of a RocketMQ thread pool.",

@@ -43,7 +43,7 @@ func (b *Broker) withMirror(d *Deps, routes []router.Route) []router.Route {
 		Leads: func() bool { return b.role.Leads() && !b.role.Settling() && b.role.Isolation() == nil },
 	}
 	routes = append(routes, router.Route{
-		Code: protocol.ReadForMirror, Name: "read for mirror", Access: router.Internal.On(router.Cluster), Lane: b.lanes.mirror,
+		Code: protocol.ReadForMirror, Name: "read for mirror", Access: router.Internal.On(router.Cluster), Pool: b.pools.mirror,
 		Handle: func(x *remoting.Exchange) (*remoting.Command, error) {
 			ctx, cancel := whileConnected(x.Conn)
 			defer cancel()

@@ -102,7 +102,7 @@ func (h *offsetHandler) queryInline(x *remoting.Exchange) (*remoting.Command, er
 	return h.query(x, true)
 }
 
-func (h *offsetHandler) queryOnLane(x *remoting.Exchange) (*remoting.Command, error) {
+func (h *offsetHandler) queryOnPool(x *remoting.Exchange) (*remoting.Command, error) {
 	return h.query(x, false)
 }
 

@@ -29,7 +29,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// resetHandler serves 222, 314 and 308 on the admin lane.
+// resetHandler serves 222, 314 and 308 on the admin pool.
 type resetHandler struct {
 	view    *groupview.View
 	log     *slog.Logger

@@ -30,7 +30,7 @@ func (b *Broker) pauseRoute() router.Route {
 		Name:   "pause member",
 		Access: router.Update.On(router.Group).AtMaster(),
 		Handle: pauseHandler{b.newGroupHandler()}.serve,
-		Lane:   b.lanes.admin,
+		Pool:   b.pools.admin,
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// popHandler serves the requests above. Acks run inline; requests that may read the disk run on the pull lane.
+// popHandler serves the requests above. Acks run inline; requests that may read the disk run on the pull pool.
 type popHandler struct {
 	service *pop.Service
 	lite    *liteHandler
@@ -44,7 +44,7 @@ func (b *Broker) memberOn(conn uint64, group string) string {
 	return b.members.Consumers(group).OnConn(conn)
 }
 
-// inline returns a handler that leaves a request to its lane while the service may block.
+// inline returns a handler that leaves a request to its pool while the service may block.
 func (h popHandler) inline(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		if !h.service.Started() || x.Request.Code == protocol.ChangeMessageInvisibleTime && x.Request.Fields.Text("holder") != "" {

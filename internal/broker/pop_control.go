@@ -28,13 +28,13 @@ type popControlHandler struct {
 	log   *slog.Logger
 }
 
-func (h popControlHandler) routes(l *lanes) []router.Route {
+func (h popControlHandler) routes(l *pools) []router.Route {
 	both := router.Topic | router.Group
 	return []router.Route{
-		{Code: protocol.SkipMessages, Name: "skip messages", Access: router.Update.On(both).AtSettledMaster(), Handle: h.skip, Lane: l.query},
-		{Code: protocol.PreviewSkip, Name: "preview skip", Access: router.Get.On(both).AtMaster(), Handle: h.skip, Lane: l.query},
-		{Code: protocol.RenewHeldMessages, Name: "renew held messages", Access: router.Sub.On(router.Group).AtMaster(), Handle: h.renewHeld, Lane: l.pull},
-		{Code: protocol.GetConsumeMode, Name: "consume mode", Access: popAccess, Handle: h.mode, Lane: l.pull},
+		{Code: protocol.SkipMessages, Name: "skip messages", Access: router.Update.On(both).AtSettledMaster(), Handle: h.skip, Pool: l.query},
+		{Code: protocol.PreviewSkip, Name: "preview skip", Access: router.Get.On(both).AtMaster(), Handle: h.skip, Pool: l.query},
+		{Code: protocol.RenewHeldMessages, Name: "renew held messages", Access: router.Sub.On(router.Group).AtMaster(), Handle: h.renewHeld, Pool: l.pull},
+		{Code: protocol.GetConsumeMode, Name: "consume mode", Access: popAccess, Handle: h.mode, Pool: l.pull},
 	}
 }
 

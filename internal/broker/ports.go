@@ -73,12 +73,12 @@ func (p *ports) drain(ctx context.Context) {
 	drained.Wait()
 }
 
-// laneTimeout is how long Shutdown waits for requests that still run on lanes.
-const laneTimeout = 200 * time.Millisecond
+// poolTimeout is how long Shutdown waits for requests that still run on pools.
+const poolTimeout = 200 * time.Millisecond
 
 func (p *ports) close() {
-	p.main.Close(laneTimeout)
-	p.fast.Close(laneTimeout)
+	p.main.Close(poolTimeout)
+	p.fast.Close(poolTimeout)
 }
 
 // goAway asks clients to use other brokers.

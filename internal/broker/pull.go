@@ -7,7 +7,7 @@ package broker
 //
 // Where a pull runs depends on what it needs:
 //   - If it does not need the disk, it runs on the goroutine that read the request.
-//   - If it needs the disk, it runs on a pool of worker goroutines, the pull lane. The other requests of its
+//   - If it needs the disk, it runs on the pull pool. The other requests of its
 //     connection then do not wait for the disk.
 //   - If it finds no message, it waits in longpoll.PendingPulls, which answers it later.
 //   - If its SQL92 filter is slow, longpoll.PendingPulls runs it on separate goroutines, so that it does not delay
@@ -84,7 +84,7 @@ func (h *pullHandler) serveInline(x *remoting.Exchange) (*remoting.Command, erro
 }
 
 // serveOnLane serves a pull on a pool of worker goroutines (a "lane"), where the pull may wait for the disk.
-func (h *pullHandler) serveOnLane(x *remoting.Exchange) (*remoting.Command, error) {
+func (h *pullHandler) serveOnPool(x *remoting.Exchange) (*remoting.Command, error) {
 	return h.serve(x, false)
 }
 

@@ -28,7 +28,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// queryHandler serves these requests on the query lane.
+// queryHandler serves these requests on the query pool.
 type queryHandler struct {
 	locate func(physicalOffset int64) int64 // finds a half message that was moved
 	cfg    *config.Live[Config]
@@ -138,7 +138,7 @@ func whileConnected(c *remoting.Conn) (context.Context, context.CancelFunc) {
 	return ctx, cancel
 }
 
-// reserveRead adds the bytes that a handler on a lane is about to read to memory. The error wraps budget.ErrNoMemory.
+// reserveRead adds the bytes that a handler on a pool is about to read to memory. The error wraps budget.ErrNoMemory.
 func reserveRead(ctx context.Context, memory *budget.Reservation, bytes int) error {
 	ctx, cancel := context.WithTimeout(ctx, remoting.MemoryWait)
 	defer cancel()

@@ -19,7 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// queueHandler serves the requests listed above on the admin lane.
+// queueHandler serves the requests listed above on the admin pool.
 type queueHandler struct {
 	topics  *topic.Table
 	members *group.Members

@@ -82,7 +82,7 @@ func (r *relays) disconnect(conn *remoting.Conn, members *group.Members) {
 	}
 }
 
-// relay serves the request on a lane. A consumer that is refused does not keep the others from joining.
+// relay serves the request on a pool. A consumer that is refused does not keep the others from joining.
 func (h *heartbeatHandler) relay(x *remoting.Exchange) (*remoting.Command, error) {
 	var body protocol.RelayedConsumers
 	if err := decodeBody(x, &body); err != nil {

@@ -82,7 +82,7 @@ func (h *replyHandler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 		return sendResponse(result), nil
 	}
 	cfg := h.cfg.Load()
-	if !h.pushing.Take(x.Conn.ID(), cfg.Lanes.ReplyCapacity) {
+	if !h.pushing.Take(x.Conn.ID(), cfg.Pools.ReplyCapacity) {
 		return nil, errTooManyPushed
 	}
 	r := &reply{handler: h, to: x.ReplyTo(), sender: x.Conn.ID(), result: result}

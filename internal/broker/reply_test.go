@@ -143,7 +143,7 @@ func (s holdingAsker) ServeCommand(x *remoting.Exchange) { s <- x.ReplyTo() }
 // replies of others.
 func TestRepliesToAClientThatDoesNotAnswer(t *testing.T) {
 	t.Parallel()
-	r := start(t, func(c *Config) { c.Lanes.ReplyCapacity = 10 })
+	r := start(t, func(c *Config) { c.Pools.ReplyCapacity = 10 })
 	asking := make(holdingAsker, 10)
 	r.heartbeat(r.dial(asking), protocol.HeartbeatData{ClientID: "silent", ProducerDataSet: []protocol.ProducerData{{GroupName: "askers"}}})
 	r.asker("c1", protocol.Success)

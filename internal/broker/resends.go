@@ -19,7 +19,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// resendHandler serves the requests listed above, on the admin lane.
+// resendHandler serves the requests listed above, on the admin pool.
 type resendHandler struct {
 	broker  string
 	sharing *sharing

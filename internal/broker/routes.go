@@ -21,11 +21,11 @@ func (b *Broker) Gate() router.Gate { return b.gate }
 //
 // A route can have two handlers, Inline and Handle. Whether they may block depends on where they run:
 //   - Inline runs on the goroutine that reads the connection, and must not block.
-//   - Handle runs on the route's Lane, a pool of worker goroutines, and may block there. If the route has no Lane,
+//   - Handle runs on the route's Pool, and may block there. If the route has no Pool,
 //     Handle runs on the goroutine that reads the connection, and must not block either.
 func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 	h := b.newHandlers(d)
-	l := b.lanes
+	l := b.pools
 	pops := popHandler{b.Pop(), b.newLiteHandler(), b.members, b.Gate()}
 	sendV1 := router.Rights{Find: needSend(b.topics, "topic", "properties", "batch")}
 	sendV2 := router.Rights{Find: needSend(b.topics, "b", "i", "m")}
@@ -37,8 +37,8 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Access: router.Pub.On(router.Topic).AtMaster(),
 			Rights: sendV1,
 			Inline: h.send.serveInline,
-			Handle: h.send.serveOnLane,
-			Lane:   l.send,
+			Handle: h.send.serveOnPool,
+			Pool:   l.send,
 		},
 		{
 			Code:   protocol.SendMessageV2,
@@ -46,8 +46,8 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Access: router.Pub.On(router.Topic).AtMaster(),
 			Rights: sendV2,
 			Inline: h.send.serveInline,
-			Handle: h.send.serveOnLane,
-			Lane:   l.send,
+			Handle: h.send.serveOnPool,
+			Pool:   l.send,
 		},
 		{
 			Code:   protocol.SendBatchMessage,
@@ -55,8 +55,8 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Access: router.Pub.On(router.Topic).AtMaster(),
 			Rights: sendV2,
 			Inline: h.send.serveInline,
-			Handle: h.send.serveOnLane,
-			Lane:   l.send,
+			Handle: h.send.serveOnPool,
+			Pool:   l.send,
 		},
 		b.mergedRoute(d),
 		{
@@ -64,15 +64,15 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Name:   "send back",
 			Access: router.Sub.On(router.Group | router.Message).AtSettledMaster(),
 			Handle: h.back.serve,
-			Lane:   l.send,
+			Pool:   l.send,
 		},
 		{
 			Code:   protocol.EndTransaction,
 			Name:   "end transaction",
 			Access: router.Pub.On(router.Message).AtSettledMaster(),
 			Inline: h.transactions.endInline,
-			Handle: h.transactions.endOnLane,
-			Lane:   l.transaction,
+			Handle: h.transactions.endOnPool,
+			Pool:   l.transaction,
 		},
 		{
 			Code:   protocol.SendReplyMessage,
@@ -80,7 +80,7 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Access: router.Pub.On(router.Topic),
 			Rights: sendV1,
 			Handle: h.reply.serve,
-			Lane:   l.reply,
+			Pool:   l.reply,
 		},
 		{
 			Code:   protocol.SendReplyMessageV2,
@@ -88,35 +88,35 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Access: router.Pub.On(router.Topic),
 			Rights: sendV2,
 			Handle: h.reply.serve,
-			Lane:   l.reply,
+			Pool:   l.reply,
 		},
 		{
 			Code:   protocol.QueryMessage,
 			Name:   "query",
 			Access: router.Sub.On(router.Topic),
 			Handle: h.query.query,
-			Lane:   l.query,
+			Pool:   l.query,
 		},
 		{
 			Code:   protocol.QueryAllTopics,
 			Name:   "query all topics",
 			Access: router.Sub.On(router.Message),
 			Handle: h.query.queryAll,
-			Lane:   l.query,
+			Pool:   l.query,
 		},
 		{
 			Code:   protocol.ViewMessageByID,
 			Name:   "view",
 			Access: router.Sub.On(router.Message),
 			Handle: h.query.view,
-			Lane:   l.query,
+			Pool:   l.query,
 		},
 		{
 			Code:   protocol.RecallMessage,
 			Name:   "recall",
 			Access: router.Pub.On(router.Topic).AtSettledMaster(),
 			Handle: h.timers.recall,
-			Lane:   l.query,
+			Pool:   l.query,
 		},
 
 		{
@@ -125,16 +125,16 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Access: popAccess,
 			Inline: pops.inline(pops.ack),
 			Handle: pops.ack,
-			Lane:   l.pull,
+			Pool:   l.pull,
 		},
-		{Code: protocol.BatchAckMessage, Name: "batch ack", Access: popAccess, Handle: pops.batchAck, Lane: l.pull},
+		{Code: protocol.BatchAckMessage, Name: "batch ack", Access: popAccess, Handle: pops.batchAck, Pool: l.pull},
 		{
 			Code:   protocol.ChangeMessageInvisibleTime,
 			Name:   "change invisible time",
 			Access: popAccess,
 			Inline: pops.inline(pops.changeInvisible),
 			Handle: pops.changeInvisible,
-			Lane:   l.pull,
+			Pool:   l.pull,
 		},
 
 		{
@@ -142,15 +142,15 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Name:   "heartbeat",
 			Access: router.Sub.On(router.Topic | router.Group),
 			Inline: h.heartbeat.serveInline,
-			Handle: h.heartbeat.serveOnLane,
-			Lane:   l.heartbeat,
+			Handle: h.heartbeat.serveOnPool,
+			Pool:   l.heartbeat,
 		},
 		{
 			Code:   protocol.RelayConsumers,
 			Name:   "relay consumers",
 			Access: router.Sub.On(router.Topic | router.Group),
 			Handle: h.heartbeat.relay,
-			Lane:   l.heartbeat,
+			Pool:   l.heartbeat,
 		},
 		{
 			Code: protocol.EndLongPolls,
@@ -182,8 +182,8 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Name:   "query offset",
 			Access: router.Sub.On(router.Topic | router.Group).AtCurrentCopy(),
 			Inline: h.offsets.queryInline,
-			Handle: h.offsets.queryOnLane,
-			Lane:   l.query,
+			Handle: h.offsets.queryOnPool,
+			Pool:   l.query,
 		},
 		{
 			Code:   protocol.UpdateConsumerOffset,
@@ -220,24 +220,24 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Name:   "offset by time",
 			Access: router.Sub.On(router.Topic).AtCurrentCopy(),
 			Handle: h.offsets.search,
-			Lane:   l.offset,
+			Pool:   l.offset,
 		},
 		{
 			Code:   protocol.GetEarliestMsgStoreTime,
 			Name:   "earliest time",
 			Access: router.Sub.On(router.Topic),
 			Handle: h.offsets.earliest,
-			Lane:   l.offset,
+			Pool:   l.offset,
 		},
 		{
 			Code:   protocol.QueryAssignment,
 			Name:   "query assignment",
 			Access: router.Sub.On(router.Topic | router.Group),
 			Handle: h.assign.query,
-			Lane:   l.rebalance,
+			Pool:   l.rebalance,
 		},
 	}
-	both = slices.Concat(both, b.liteRoutes(), viewHandler{b.view}.routes(b.lanes), b.backupRoutes(d),
+	both = slices.Concat(both, b.liteRoutes(), viewHandler{b.view}.routes(b.pools), b.backupRoutes(d),
 		b.upgrade.Routes(l.rebalance), b.scrubber.Routes(l.admin), b.adminRoutes(h))
 	both = append(both, popControlHandler{b.view, b.modes, b.cfg, b.log}.routes(l)...)
 	both = append(both, b.pauseRoute(), search.Route(b.topics, b.store))
@@ -248,17 +248,17 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Name:   "pull",
 			Access: router.Sub.On(router.Topic | router.Group).AtCurrentCopy(),
 			Inline: h.pull.serveInline,
-			Handle: h.pull.serveOnLane,
-			Lane:   l.pull,
+			Handle: h.pull.serveOnPool,
+			Pool:   l.pull,
 		},
-		router.Route{Code: protocol.PopMessage, Name: "pop", Access: popAccess, Handle: pops.pop, Lane: l.pull},
-		router.Route{Code: protocol.PeekMessage, Name: "peek", Access: popAccess, Handle: pops.peek, Lane: l.pull},
+		router.Route{Code: protocol.PopMessage, Name: "pop", Access: popAccess, Handle: pops.pop, Pool: l.pull},
+		router.Route{Code: protocol.PeekMessage, Name: "peek", Access: popAccess, Handle: pops.peek, Pool: l.pull},
 		router.Route{
 			Code:   protocol.Notification,
 			Name:   "notification",
 			Access: popAccess,
 			Handle: pops.notification,
-			Lane:   l.pull,
+			Pool:   l.pull,
 		},
 		router.Route{Code: protocol.PollingInfo, Name: "polling info", Access: popAccess, Handle: pops.pollingInfo},
 		router.Route{
@@ -266,8 +266,8 @@ func (b *Broker) routes(d *Deps) (main, fast []router.Route) {
 			Name:   "lite pull",
 			Access: router.Sub.On(router.Topic | router.Group).AtCurrentCopy(),
 			Inline: h.pull.serveInline,
-			Handle: h.pull.serveOnLane,
-			Lane:   l.pull,
+			Handle: h.pull.serveOnPool,
+			Pool:   l.pull,
 		},
 	)
 	return b.withRights(main), b.withRights(both)

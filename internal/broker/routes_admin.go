@@ -96,7 +96,7 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Access: router.List.On(router.Group),
 			Inline: h.groups.all,
 			Handle: h.groups.listLight,
-			Lane:   b.lanes.stats,
+			Pool:   b.pools.stats,
 		},
 		{
 			Code:   protocol.GetSubscriptionGroupConfig,
@@ -171,28 +171,28 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Name:   "resume checks",
 			Access: router.Update.On(router.Message).AtSettledMaster(),
 			Handle: h.transactions.resume,
-			Lane:   b.lanes.admin,
+			Pool:   b.pools.admin,
 		},
 		{
 			Code:   protocol.ListTransactions,
 			Name:   "list transactions",
 			Access: router.Get.On(router.Topic).AtMaster(),
 			Handle: h.transactions.list,
-			Lane:   b.lanes.stats,
+			Pool:   b.pools.stats,
 		},
 		{
 			Code:   protocol.ListTimers,
 			Name:   "list timers",
 			Access: router.Get.On(router.Topic).AtMaster(),
 			Handle: h.timers.list,
-			Lane:   b.lanes.stats,
+			Pool:   b.pools.stats,
 		},
 		{
 			Code:   protocol.CancelTimer,
 			Name:   "cancel timer",
 			Access: router.Update.On(router.Topic).AtSettledMaster(),
 			Handle: h.timers.cancel,
-			Lane:   b.lanes.query,
+			Pool:   b.pools.query,
 		},
 		{
 			Code:   protocol.InvokeBrokerToResetOffset,
@@ -211,7 +211,7 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Name:   "correction offset",
 			Access: router.Get.On(router.Topic),
 			Handle: h.reset.correction,
-			Lane:   b.lanes.stats,
+			Pool:   b.pools.stats,
 		},
 
 		{
@@ -238,7 +238,7 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Name:   "queue entries",
 			Access: router.Get.On(router.Topic),
 			Handle: h.queues.entries,
-			Lane:   b.lanes.stats,
+			Pool:   b.pools.stats,
 		},
 		{
 			Code:   protocol.CleanExpiredConsumeQueue,
@@ -264,35 +264,35 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Name:   "read compacted messages",
 			Access: router.Internal.On(router.Cluster),
 			Handle: compactedHandler{b.tier.Compactor}.read,
-			Lane:   b.lanes.backup,
+			Pool:   b.pools.backup,
 		},
 		{
 			Code:   protocol.GetTopicSize,
 			Name:   "topic size",
 			Access: router.Get.On(router.Topic),
 			Handle: h.stats.topicSize(b.tier, timedsize.New(b.store)),
-			Lane:   b.lanes.stats,
+			Pool:   b.pools.stats,
 		},
 		{
 			Code:   protocol.GetTopicStatsInfo,
 			Name:   "topic stats",
 			Access: router.Get.On(router.Topic),
 			Handle: h.stats.topic,
-			Lane:   b.lanes.stats,
+			Pool:   b.pools.stats,
 		},
 		{
 			Code:   protocol.GetConsumeStats,
 			Name:   "consume stats",
 			Access: router.Get.On(router.Topic | router.Group),
 			Handle: h.stats.consume,
-			Lane:   b.lanes.stats,
+			Pool:   b.pools.stats,
 		},
 		{
 			Code:   protocol.QueryConsumeTimeSpan,
 			Name:   "consume time span",
 			Access: router.Get.On(router.Topic | router.Group),
 			Handle: h.stats.timeSpan,
-			Lane:   b.lanes.stats,
+			Pool:   b.pools.stats,
 		},
 		{
 			Code:   protocol.ViewBrokerStatsData,
@@ -305,7 +305,7 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Name:   "broker consume stats",
 			Access: router.List.On(router.Group),
 			Handle: h.stats.broker,
-			Lane:   b.lanes.stats,
+			Pool:   b.pools.stats,
 		},
 
 		{
@@ -374,7 +374,7 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Name:   "check takeover",
 			Access: router.Get.On(router.Cluster),
 			Handle: h.replicas.checkTakeover,
-			Lane:   b.lanes.takeover,
+			Pool:   b.pools.takeover,
 		},
 		{
 			Code:   protocol.ActAsMaster,
@@ -427,8 +427,8 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 		},
 	}
 	for i := range routes {
-		if routes[i].Lane == nil {
-			routes[i].Lane = b.lanes.admin
+		if routes[i].Pool == nil {
+			routes[i].Pool = b.pools.admin
 		}
 	}
 	return routes

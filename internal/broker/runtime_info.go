@@ -40,7 +40,7 @@ type runtimeHandler struct {
 	stats   *stats.Set
 	delay   *delay.Scheduler
 	levels  func() delay.Levels
-	lanes   *lanes
+	pools   *pools
 	memory  *budget.Budget
 	started time.Time
 	version string // of Goddard
@@ -214,9 +214,9 @@ func diskLevels(t table, cfg *Config) {
 	t.number(protocol.DiskCriticalKey, int64(min(clean, refuse)))
 }
 
-// waiting adds the queue lengths of the lanes, with the names of RocketMQ's thread pools.
+// waiting adds the queue lengths of the pools, with the names of RocketMQ's thread pools.
 func (h *runtimeHandler) waiting(t table) {
-	for name, l := range map[string]*router.Lane{"send": h.lanes.send, "pull": h.lanes.pull, "litePull": h.lanes.pull, "query": h.lanes.query, "ack": nil} {
+	for name, l := range map[string]*router.Pool{"send": h.pools.send, "pull": h.pools.pull, "litePull": h.pools.pull, "query": h.pools.query, "ack": nil} {
 		size, capacity, head := 0, unusedCapacity, time.Duration(0)
 		if l != nil {
 			size, capacity, head = l.Size(), l.Capacity(), l.HeadWait()
@@ -225,8 +225,8 @@ func (h *runtimeHandler) waiting(t table) {
 		t.number(name+"ThreadPoolQueueCapacity", int64(capacity))
 		t.number(name+"ThreadPoolQueueHeadWaitTimeMills", head.Milliseconds())
 	}
-	t.number("EndTransactionQueueSize", int64(h.lanes.transaction.Size()))
-	t.number("EndTransactionThreadPoolQueueCapacity", int64(h.lanes.transaction.Capacity()))
+	t.number("EndTransactionQueueSize", int64(h.pools.transaction.Size()))
+	t.number("EndTransactionThreadPoolQueueCapacity", int64(h.pools.transaction.Capacity()))
 }
 
 // delays adds, for each delay level in use, the next offset to deliver and the end of its queue.

@@ -10,7 +10,7 @@ package broker
 // runs a callback when the message is written or synced, depending on the setting flushDiskType. The callback answers
 // the client.
 //
-// A send that may block runs on a pool of worker goroutines, called the send lane. For example, a send blocks if it has
+// A send that may block runs on the send pool. For example, a send blocks if it has
 // to create a topic.
 //
 // RocketMQ's static topics are not supported.
@@ -56,7 +56,7 @@ func sendSettings(c *Config) produce.Settings {
 		RegionID:           id.RegionID,
 		TraceOn:            id.TraceOn,
 		Accept:             id.Accept,
-		Capacity:           c.Lanes.SendCapacity,
+		Capacity:           c.Pools.SendCapacity,
 		BusyAfter:          c.Send.BusyAfter,
 		RejectTransactions: c.Transactions.Reject,
 		MaxTransactions:    c.Transactions.MaxOpen,
@@ -88,9 +88,9 @@ func (h *sendHandler) serveInline(x *remoting.Exchange) (*remoting.Command, erro
 	return h.serve(x, true)
 }
 
-// serveOnLane runs on a worker goroutine, where it may block. It handles a request for which serveInline returned
+// serveOnPool runs on a worker goroutine, where it may block. It handles a request for which serveInline returned
 // router.ErrWouldBlock.
-func (h *sendHandler) serveOnLane(x *remoting.Exchange) (*remoting.Command, error) {
+func (h *sendHandler) serveOnPool(x *remoting.Exchange) (*remoting.Command, error) {
 	return h.serve(x, false)
 }
 

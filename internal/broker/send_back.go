@@ -14,7 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/header"
 )
 
-// sendBackHandler serves 36, on the send lane.
+// sendBackHandler serves 36, on the send pool.
 type sendBackHandler struct {
 	sender *produce.Sender
 }

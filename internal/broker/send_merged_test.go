@@ -204,7 +204,7 @@ func TestMergedRequestsThatStoreNothing(t *testing.T) {
 
 func TestMergedMessagesCountTowardsTheSendCapacity(t *testing.T) {
 	t.Parallel()
-	r := start(t, func(c *Config) { c.Lanes.SendCapacity = 2 })
+	r := start(t, func(c *Config) { c.Pools.SendCapacity = 2 })
 	var codes []int32
 	for _, got := range r.sendMerged(r.topic(), slices.Repeat([]multisend.Message{part(0, "x", "")}, 3)...) {
 		codes = append(codes, got.Code)

@@ -345,7 +345,7 @@ func TestPipelinedSends(t *testing.T) {
 
 func TestOverload(t *testing.T) {
 	t.Parallel()
-	r := start(t, func(c *Config) { c.Lanes.SendCapacity = 5 })
+	r := start(t, func(c *Config) { c.Pools.SendCapacity = 5 })
 	topic := r.topic()
 	finish := r.unfinishedSends(r.topic(), 5) // as many as there may be
 	a := r.trySend(topic, "x", nil)

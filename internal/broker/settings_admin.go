@@ -31,7 +31,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// settingsHandler serves 25 and 26, on the admin lane.
+// settingsHandler serves 25 and 26, on the admin pool.
 type settingsHandler struct {
 	clock     store.Clock
 	inventory *inventory.Inventory

@@ -34,7 +34,7 @@ type statsStore interface {
 	TimeOf(topic string, queueID int32, offset int64) int64
 }
 
-// statsHandler serves the requests listed above on the stats lane, because store times may be read from disk.
+// statsHandler serves the requests listed above on the stats pool, because store times may be read from disk.
 type statsHandler struct {
 	clock    store.Clock
 	progress *groupview.View

@@ -394,7 +394,7 @@ func testConsumersWaitForTieredStore(t *testing.T) {
 	r.sendKeyed(topic, 1, 0, 300)
 	r.untilArchived(r.Broker)
 
-	// More pulls than the lane has goroutines meet a store that does not answer. Only some of them wait.
+	// More pulls than the pool has goroutines meet a store that does not answer. Only some of them wait.
 	tiers.disturb(func(ctx context.Context, _, _ string) error { <-ctx.Done(); return ctx.Err() })
 	codes := make(chan int32, 100)
 	var pulling sync.WaitGroup

@@ -21,7 +21,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// timerHandler serves requests about timed messages, on the query lane: they read messages and wait for the disk.
+// timerHandler serves requests about timed messages, on the query pool: they read messages and wait for the disk.
 type timerHandler struct {
 	cfg    *config.Live[Config]
 	role   produce.Role

@@ -27,7 +27,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// topicHandler serves the requests listed above on the admin lane, because changes wait for the disk.
+// topicHandler serves the requests listed above on the admin pool, because changes wait for the disk.
 type topicHandler struct {
 	// deletesLater reports whether a topic holds the retries of a deleted lane. See canary.Service.DeletesLater.
 	deletesLater func(topic string) bool

@@ -49,7 +49,7 @@ func (h *transactionHandler) endInline(x *remoting.Exchange) (*remoting.Command,
 	return h.end(x, true)
 }
 
-func (h *transactionHandler) endOnLane(x *remoting.Exchange) (*remoting.Command, error) {
+func (h *transactionHandler) endOnPool(x *remoting.Exchange) (*remoting.Command, error) {
 	return h.end(x, false)
 }
 

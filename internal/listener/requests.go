@@ -20,7 +20,7 @@ func (s *Server) Routes() []router.Route {
 			Name:   "SET_LISTENER",
 			Access: router.Update.On(router.Cluster),
 			Handle: s.set,
-			Lane:   s.setLane,
+			Pool:   s.setPool,
 		},
 	}
 }

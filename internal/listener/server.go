@@ -79,7 +79,7 @@ type Server struct {
 	batch      batch
 	metrics    metrics
 
-	setLane      *router.Lane // serves SET_LISTENER, which waits for the disk and for DNS
+	setPool      *router.Pool // serves SET_LISTENER, which waits for the disk and for DNS
 	advertising  vsync.Mutex  // is held while an advertised address is changed, saved or resolved
 	outdatedFile bool         // true if Deps.AddressFile had entries at the start that no longer apply
 
@@ -91,7 +91,7 @@ type Server struct {
 func New(listeners []*Listener, d Deps) *Server {
 	s := &Server{d: d, listeners: listeners}
 	s.directory.update(View{})
-	s.setLane = router.NewLane(router.LaneConfig{Name: "listener", Workers: 1, Capacity: 100})
+	s.setPool = router.NewPool(router.PoolConfig{Name: "listener", Workers: 1, Capacity: 100})
 	s.outdatedFile = s.loadAddresses()
 	return s
 }

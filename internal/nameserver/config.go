@@ -20,7 +20,7 @@ type Config struct {
 	Files   FileConfig
 	Routes  RouteConfig
 	Brokers BrokerConfig
-	Lane    LaneConfig
+	Pool    PoolConfig
 }
 
 // ListenConfig contains the settings of the listener and of its connections.
@@ -62,8 +62,8 @@ type BrokerConfig struct {
 	NotifyMinID     bool          `rmq:"notifyMinBrokerIdChanged"`              // notify brokers when the smallest id of their broker name changes
 }
 
-// LaneConfig contains the settings of the lane for requests that write to disk.
-type LaneConfig struct {
+// PoolConfig contains the settings of the pool for requests that write to disk.
+type PoolConfig struct {
 	Workers  int `rmq:"defaultThreadPoolNums,min=1,restart"`
 	Capacity int `rmq:"defaultThreadPoolQueueCapacity,min=1,restart"`
 }
@@ -83,7 +83,7 @@ func DefaultConfig() Config {
 		},
 		Routes:  RouteConfig{AllTopicList: true, TopicList: true, StartupWait: 45 * time.Second},
 		Brokers: BrokerConfig{ScanInterval: 5 * time.Second, UnregisterQueue: 3000, ReturnOrder: true},
-		Lane:    LaneConfig{Workers: 16, Capacity: 10000},
+		Pool:    PoolConfig{Workers: 16, Capacity: 10000},
 	}
 }
 
@@ -100,8 +100,8 @@ func (c *Config) Validate() error {
 	check(c.Routes.StartupWait >= 0, "waitSecondsForService must not be negative")
 	check(c.Brokers.ScanInterval >= 10*time.Millisecond, "scanNotActiveBrokerInterval must be at least 10")
 	check(c.Brokers.UnregisterQueue > 0, "unRegisterBrokerQueueCapacity must be at least 1")
-	check(c.Lane.Workers > 0, "defaultThreadPoolNums must be at least 1")
-	check(c.Lane.Capacity > 0, "defaultThreadPoolQueueCapacity must be at least 1")
+	check(c.Pool.Workers > 0, "defaultThreadPoolNums must be at least 1")
+	check(c.Pool.Capacity > 0, "defaultThreadPoolQueueCapacity must be at least 1")
 	_, err := remoting.ParseAddresses(c.Listen.ProxyProtocol)
 	check(err == nil, "%s: %w", remoting.ProxyProtocolKey, err)
 	return errors.Join(faults...)

@@ -203,7 +203,7 @@ func (t *routeTable) compare(masters map[string]string) (c comparison) {
 // controllers have elected a new master. The given handler can delay the request too, by returning
 // router.ErrWouldBlock. The wrapper then calls the handler again until it returns a response or another error.
 func (m *masterCheck) query(
-	code int32, name string, access router.Access, handle router.HandlerFunc, lane *router.Lane,
+	code int32, name string, access router.Access, handle router.HandlerFunc, pool *router.Pool,
 ) router.Route {
 	try := func(x *remoting.Exchange) (*remoting.Command, error) {
 		wait, outdated := m.compare()
@@ -234,7 +234,7 @@ func (m *masterCheck) query(
 		Code:   code,
 		Name:   name,
 		Access: access,
-		Lane:   lane,
+		Pool:   pool,
 		Inline: func(x *remoting.Exchange) (*remoting.Command, error) {
 			// Remember that this connection belongs to a client, so that closeClients can close it if the routes become
 			// outdated.

@@ -168,7 +168,7 @@ func (r *redirector) serveSet(x *remoting.Exchange) (*remoting.Command, error) {
 // addTo extends the request handlers of a name server, so that it can redirect its clients to a mirror cluster. It
 // wraps the handlers of queries with wrapQuery, appends the handlers of GET_REDIRECT and SET_REDIRECT, and returns the
 // new list.
-func (r *redirector) addTo(routes []router.Route, disk *router.Lane) []router.Route {
+func (r *redirector) addTo(routes []router.Route, disk *router.Pool) []router.Route {
 	for i := range routes {
 		switch q := &routes[i]; q.Code {
 		case protocol.GetRouteInfoByTopic, protocol.GetBrokerClusterInfo, protocol.GetAllTopicListFromNameServer,
@@ -188,7 +188,7 @@ func (r *redirector) addTo(routes []router.Route, disk *router.Lane) []router.Ro
 			Name:   "SET_REDIRECT",
 			Access: router.Internal.On(router.Cluster),
 			Handle: r.serveSet,
-			Lane:   disk,
+			Pool:   disk,
 		},
 	)
 }

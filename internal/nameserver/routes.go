@@ -13,13 +13,13 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// routes returns the handlers of all requests. Handlers that write to disk run on a lane, as do queries that wait for registrations. The others only
+// routes returns the handlers of all requests. Handlers that write to disk run on a pool, as do queries that wait for registrations. The others only
 // access memory and run on the goroutine that reads the connection, in the order of the requests.
 func (s *Server) routes() []router.Route {
 	cfg := s.config.Load()
-	disk := router.NewLane(router.LaneConfig{Name: "default", Workers: cfg.Lane.Workers, Capacity: cfg.Lane.Capacity})
+	disk := router.NewPool(router.PoolConfig{Name: "default", Workers: cfg.Pool.Workers, Capacity: cfg.Pool.Capacity})
 	// All of these wait for the same registrations, so more workers would not answer them earlier.
-	waiting := router.NewLane(router.LaneConfig{Name: "query", Workers: 4, Capacity: 50000, ForClient: true})
+	waiting := router.NewPool(router.PoolConfig{Name: "query", Workers: 4, Capacity: 50000, ForClient: true})
 	query := s.masterCheck.query
 	broker := &brokerHandler{config: s.config, table: s.table, kv: s.kv, unregistrations: s.unregistrations, conns: s.conns,
 		metadata: s.sharedKV.store, notify: s.notify, metrics: s.metrics, log: s.log}
@@ -28,9 +28,9 @@ func (s *Server) routes() []router.Route {
 	settings := s.settings
 	named := router.Rights{Topic: []string{"topic"}}
 	return s.redirector.addTo([]router.Route{
-		{Code: protocol.PutKVConfig, Name: "PUT_KV_CONFIG", Access: router.Update.On(router.Cluster), Rights: orderRights(auth.Create), Handle: kv.put, Lane: disk},
+		{Code: protocol.PutKVConfig, Name: "PUT_KV_CONFIG", Access: router.Update.On(router.Cluster), Rights: orderRights(auth.Create), Handle: kv.put, Pool: disk},
 		{Code: protocol.GetKVConfig, Name: "GET_KV_CONFIG", Access: router.Get.On(router.Cluster), Rights: orderRights(auth.Get | auth.Create | auth.Delete), Handle: kv.get},
-		{Code: protocol.DeleteKVConfig, Name: "DELETE_KV_CONFIG", Access: router.Update.On(router.Cluster), Rights: orderRights(auth.Create | auth.Delete), Handle: kv.remove, Lane: disk},
+		{Code: protocol.DeleteKVConfig, Name: "DELETE_KV_CONFIG", Access: router.Update.On(router.Cluster), Rights: orderRights(auth.Create | auth.Delete), Handle: kv.remove, Pool: disk},
 		{Code: protocol.GetKVListByNamespace, Name: "GET_KVLIST_BY_NAMESPACE", Access: router.Get.On(router.Cluster), Handle: kv.list},
 
 		{Code: protocol.RegisterBroker, Name: "REGISTER_BROKER", Access: router.Internal.On(router.Cluster), Handle: broker.register},
@@ -52,9 +52,9 @@ func (s *Server) routes() []router.Route {
 		{Code: protocol.GetHasUnitSubTopicList, Name: "GET_HAS_UNIT_SUB_TOPIC_LIST", Access: router.List.On(router.Topic), Handle: topic.unitSub},
 		{Code: protocol.GetHasUnitSubUnUnitTopicList, Name: "GET_HAS_UNIT_SUB_UNUNIT_TOPIC_LIST", Access: router.List.On(router.Topic), Handle: topic.unitSubOnly},
 
-		{Code: protocol.UpdateNameServerConfig, Name: "UPDATE_NAMESRV_CONFIG", Access: router.Update.On(router.Cluster), Handle: settings.update, Lane: disk},
+		{Code: protocol.UpdateNameServerConfig, Name: "UPDATE_NAMESRV_CONFIG", Access: router.Update.On(router.Cluster), Handle: settings.update, Pool: disk},
 		{Code: protocol.GetNameServerConfig, Name: "GET_NAMESRV_CONFIG", Access: router.Get.On(router.Cluster), Handle: settings.get},
-		{Code: protocol.BackupNameServer, Name: "BACKUP_NAMESRV", Access: router.Get.On(router.Cluster), Handle: s.backup, Lane: disk},
+		{Code: protocol.BackupNameServer, Name: "BACKUP_NAMESRV", Access: router.Get.On(router.Cluster), Handle: s.backup, Pool: disk},
 	}, disk)
 }
 

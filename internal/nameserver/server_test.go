@@ -471,7 +471,7 @@ func TestNotReadyAfterTheStart(t *testing.T) {
 func TestErrorNamesAllInvalidSettings(t *testing.T) {
 	t.Parallel()
 	cfg := DefaultConfig()
-	cfg.Listen.Port, cfg.Brokers.UnregisterQueue, cfg.Lane.Workers = -1, 0, 0
+	cfg.Listen.Port, cfg.Brokers.UnregisterQueue, cfg.Pool.Workers = -1, 0, 0
 	_, err := New(cfg, Deps{})
 	if err == nil {
 		t.Fatal("taken")

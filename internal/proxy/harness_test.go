@@ -157,7 +157,7 @@ func oneProcess(t *testing.T, cfg *node.Config, change func(*broker.Config)) {
 	b := cfg.Broker
 	b.Identity.Name, b.Identity.Bind, b.Identity.Port = "broker-a", "127.0.0.1", 0
 	b.Store.LogFileBytes, b.Store.Flush = 16<<20, store.AsyncFlush
-	b.Lanes.SendWait, b.Lanes.PullWait, b.Lanes.AdminWait, b.Lanes.HeartbeatWait, b.Send.BusyAfter = patience, patience, patience, patience, patience
+	b.Pools.SendWait, b.Pools.PullWait, b.Pools.AdminWait, b.Pools.HeartbeatWait, b.Send.BusyAfter = patience, patience, patience, patience, patience
 	if change != nil {
 		change(b)
 	}

@@ -243,7 +243,7 @@ func (c *Cluster) broker(s *Server, root string, change func(*broker.Config), sl
 		cfg.Store.Root, cfg.Store.LogFileBytes, cfg.Store.Flush = root, 16<<20, store.AsyncFlush
 		cfg.Store.Retention.DeleteWhen = "" // no test depends on the hour
 		// A busy machine or a slow disk must not make the broker refuse requests.
-		cfg.Lanes.SendWait, cfg.Lanes.PullWait, cfg.Lanes.AdminWait, cfg.Lanes.HeartbeatWait = timeout, timeout, timeout, timeout
+		cfg.Pools.SendWait, cfg.Pools.PullWait, cfg.Pools.AdminWait, cfg.Pools.HeartbeatWait = timeout, timeout, timeout, timeout
 		cfg.Send.BusyAfter, cfg.Store.Flushing.SyncTimeout = timeout, timeout
 		change(&cfg)
 		s.Metrics = prometheus.NewRegistry()

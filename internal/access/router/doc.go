@@ -10,12 +10,12 @@
 // If access control is on, the Gate also authenticates the caller. It then checks the caller's rights to the topics and
 // consumer groups that the request names. The field Route.Rights describes where the request holds these names.
 //
-// A lane is a pool of goroutines that runs handlers. It limits how many requests of one kind run at once, how many may
+// A pool is a set of goroutines that runs handlers. It limits how many requests of one kind run at once, how many may
 // wait, and how long they may wait. RocketMQ does the same with a thread pool, its queue, and BrokerFastFailure. Unlike
-// that thread pool, a lane has goroutines only while there is work.
+// that thread pool, a Pool has goroutines only while there is work.
 //
-// A handler without a lane runs "inline", on the goroutine that read the request, so it must not block. A request can
-// also start inline, and move to a lane if it has to wait (see ErrWouldBlock).
+// A handler without a pool runs "inline", on the goroutine that read the request, so it must not block. A request can
+// also start inline, and move to a pool if it has to wait (see ErrWouldBlock).
 //
 // If a handler panics, only its request fails, so one bad request cannot stop the others.
 //

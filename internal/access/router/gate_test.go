@@ -80,7 +80,7 @@ func TestOnlyRequestsForTheMasterAreForwarded(t *testing.T) {
 	here := fixed(0, "here")
 	a := serve(t, New(Config{Gate: Gate{Key: requiredKey{}}, Forwarder: replica{}}, []Route{
 		{Code: 1, Access: Sub.On(Topic), Handle: here},
-		{Code: 2, Access: Pub.On(Topic).AtMaster(), Inline: here, Handle: here, Lane: NewLane(LaneConfig{})},
+		{Code: 2, Access: Pub.On(Topic).AtMaster(), Inline: here, Handle: here, Pool: NewPool(PoolConfig{})},
 		{Code: 3, Access: Pub.On(Message).AtSettledMaster(), Handle: here},
 		{Code: 4, Access: Internal.On(Cluster).AtMaster(), Handle: here},
 	}), 513)

@@ -3,7 +3,7 @@
 
 package router
 
-// jobQueue holds the waiting requests of a lane. Connections take turns, so that one with thousands of requests does not delay
+// jobQueue holds the waiting requests of a pool. Connections take turns, so that one with thousands of requests does not delay
 // the others. Requests of the same connection keep their order.
 type jobQueue struct {
 	oldest, newest *job // all jobs by age
@@ -74,7 +74,7 @@ func (q *jobQueue) popLargest(id uint64, byBytes bool) *job {
 	if c := q.conns[id]; c != nil {
 		own = size(c)
 	}
-	if own*len(q.conns) >= all { // no need to look for a connection that floods the lane
+	if own*len(q.conns) >= all { // no need to look for a connection that floods the pool
 		return nil
 	}
 	largest := q.turn

@@ -21,13 +21,13 @@ func (r *Router) IsControl(code int32) bool {
 }
 
 // reserveResponse adds to x.Memory what the handler has not reserved for a large response, and reports whether there was room. Responses to
-// servers always pass, and others without messages may use the reserve. It waits only on a lane.
-func reserveResponse(route *route, x *remoting.Exchange, size int, onLane bool) bool {
+// servers always pass, and others without messages may use the reserve. It waits only on a pool.
+func reserveResponse(route *route, x *remoting.Exchange, size int, onPool bool) bool {
 	action, lack := route.Access.Action, size-x.Memory.Used()
 	if action == Internal || lack <= 0 || x.Memory.Grow(lack) || action != Sub && x.Memory.GrowControl(lack) {
 		return true
 	}
-	if !onLane {
+	if !onPool {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), remoting.MemoryWait)

@@ -7,8 +7,8 @@ import "github.com/goddard-mq/goddard/internal/transport/remoting"
 
 // Observer counts and times requests.
 type Observer interface {
-	// Route returns the observer of a route. New calls it for each route. lane is "" for inline handlers.
-	Route(code int32, name, lane string) remoting.Observer
+	// Route returns the observer of a route. New calls it for each route. pool is "" for inline handlers.
+	Route(code int32, name, pool string) remoting.Observer
 }
 
 // WrappingObserver is an observer that Gate.Decorate has put before the one that measures a request.

@@ -14,12 +14,12 @@ import (
 
 // HandlerFunc handles a request. It returns the response, or an error, which the router turns into a response:
 // protocol.Error keeps its code and remark, any other error becomes SYSTEM_ERROR with its text. It returns nil and nil if
-// the response is sent through x.ReplyTo(). On a lane, x is a copy that the handler may keep. Otherwise x is valid until
+// the response is sent through x.ReplyTo(). On a pool, x is a copy that the handler may keep. Otherwise x is valid until
 // the handler returns.
 type HandlerFunc func(x *remoting.Exchange) (*remoting.Command, error)
 
 // ErrWouldBlock is returned by Route.Inline if the request has to wait for something. The router then passes a copy of
-// the request to Route.Handle on Route.Lane. The copy is needed because the original is valid only until Inline
+// the request to Route.Handle on Route.Pool. The copy is needed because the original is valid only until Inline
 // returns.
 //
 // Most requests do not wait. By starting inline, they avoid both the copy and the change of goroutine.
@@ -35,16 +35,16 @@ type Route struct {
 	Rights Rights
 	// Inline, if set, handles the request first, on the goroutine that read it. It must not block; see ErrWouldBlock.
 	Inline HandlerFunc
-	// Handle runs on Lane. If Lane is nil, it runs on the goroutine that read the request and must not block.
+	// Handle runs on Pool. If Pool is nil, it runs on the goroutine that read the request and must not block.
 	Handle HandlerFunc
-	Lane   *Lane
+	Pool   *Pool
 }
 
 // route is an entry of the table: a Route without Inline.
 type route struct {
 	Route
 	codeName string            // RocketMQ's name of the code, for the gate
-	onLane   *route            // handles requests for which Handle returned ErrWouldBlock
+	onPool   *route            // handles requests for which Handle returned ErrWouldBlock
 	observer remoting.Observer // may be nil
 
 	anonymous, unchecked bool // see auth.Guard.Exempt
@@ -52,8 +52,8 @@ type route struct {
 
 // Forwarder passes the requests that only a master serves to the master, while this broker is a replica.
 type Forwarder interface {
-	// Wrap returns a handler that calls handle if this broker can serve the request. onLane is the handler of the route that may block.
-	Wrap(by ServedBy, handle, onLane HandlerFunc) HandlerFunc
+	// Wrap returns a handler that calls handle if this broker can serve the request. onPool is the handler of the route that may block.
+	Wrap(by ServedBy, handle, onPool HandlerFunc) HandlerFunc
 }
 
 func newRoute(r Route, f Forwarder) *route {
@@ -66,10 +66,10 @@ func newRoute(r Route, f Forwarder) *route {
 	if r.Inline == nil {
 		return &route{Route: r}
 	}
-	onLane, inline := r, r
-	onLane.Inline = nil
-	inline.Handle, inline.Inline, inline.Lane = r.Inline, nil, nil
-	return &route{Route: inline, onLane: &route{Route: onLane}}
+	onPool, inline := r, r
+	onPool.Inline = nil
+	inline.Handle, inline.Inline, inline.Pool = r.Inline, nil, nil
+	return &route{Route: inline, onPool: &route{Route: onPool}}
 }
 
 // directCodes is the limit of codes that are looked up by index. Only a few newer requests of RocketMQ have higher ones, from
@@ -99,7 +99,7 @@ func newTable(routes []Route, o Observer, f Forwarder, guard *auth.Guard) table 
 			e.anonymous, e.unchecked = guard.ExemptCode(r.Code)
 		}
 		if o != nil {
-			e.observer = o.Route(r.Code, r.Name, e.Lane.Name())
+			e.observer = o.Route(r.Code, r.Name, e.Pool.Name())
 		}
 		if r.Code < 0 || r.Code >= directCodes {
 			t.others[r.Code] = e

@@ -33,7 +33,7 @@ type Router struct {
 	log    *slog.Logger
 	gate   Gate
 	table  table
-	lanes  []*Lane
+	pools  []*Pool
 	routes []Route
 	state  atomic.Int32
 }
@@ -69,11 +69,11 @@ func New(cfg Config, routes []Route) *Router {
 		gate:   cfg.Gate,
 		table:  newTable(routes, cfg.Observer, cfg.Forwarder, cfg.Gate.Guard),
 	}
-	seen := make(map[*Lane]bool)
+	seen := make(map[*Pool]bool)
 	for _, route := range routes {
-		if l := route.Lane; l != nil && !seen[l] {
+		if l := route.Pool; l != nil && !seen[l] {
 			seen[l] = true
-			r.lanes = append(r.lanes, l)
+			r.pools = append(r.pools, l)
 		}
 	}
 	return r
@@ -111,16 +111,16 @@ func (r *Router) ServeCommand(x *remoting.Exchange) {
 	if x.User != "" && x.Request.Remark != ForwardedMark {
 		x.Conn.SetUser(x.User)
 	}
-	if route.Lane == nil {
+	if route.Pool == nil {
 		r.handle(route, x, false)
 		return
 	}
 	r.submit(route, x)
 }
 
-// submit passes a copy of the request to route.Lane, the worker pool that runs the handler of this request code.
+// submit passes a copy of the request to route.Pool, the worker pool that runs the handler of this request code.
 func (r *Router) submit(route *route, x *remoting.Exchange) {
-	if err := route.Lane.submit(r, route, x); err != nil {
+	if err := route.Pool.submit(r, route, x); err != nil {
 		r.refuse(x, err)
 	}
 }
@@ -156,8 +156,8 @@ func (r *Router) handle(route *route, x *remoting.Exchange, writeNow bool) {
 		if size := resp.BodyLen(); size > budget.SmallBytes && !reserveResponse(route, x, size, writeNow) {
 			resp = answerOf(ErrNoMemory)
 		}
-	case err == ErrWouldBlock && route.onLane != nil:
-		r.submit(route.onLane, x)
+	case err == ErrWouldBlock && route.onPool != nil:
+		r.submit(route.onPool, x)
 		return
 	default:
 		resp = answerOf(err)
@@ -215,7 +215,7 @@ func answerOf(err error) *remoting.Command {
 // has this behaviour with the setting enableShutdownGracefully.
 func (r *Router) GoAway() { r.state.CompareAndSwap(open, shuttingDown) }
 
-// Close makes the router refuse further requests. It then waits up to d for the router's worker pools (see Lane) to
+// Close makes the router refuse further requests. It then waits up to d for the router's worker pools to
 // finish their waiting and running requests.
 //
 // Routers can share a worker pool. If another router keeps adding requests to such a pool, Close may wait for the whole
@@ -224,7 +224,7 @@ func (r *Router) Close(d time.Duration) {
 	r.state.Store(closed)
 	timer := time.NewTimer(d)
 	defer timer.Stop()
-	for _, l := range r.lanes {
+	for _, l := range r.pools {
 		select {
 		case <-l.whenIdle():
 		case <-timer.C:

@@ -120,9 +120,9 @@ func TestAnswers(t *testing.T) {
 		{Code: 10, Name: "TAKEN", Handle: fixed(0, "taken"), Access: Update.On(Cluster)},
 		{Code: 200050, Name: "HIGH", Handle: fixed(0, "high")},
 	}
-	lane := NewLane(LaneConfig{Name: "test", Workers: 2, Capacity: 10})
+	pool := NewPool(PoolConfig{Name: "test", Workers: 2, Capacity: 10})
 	for _, r := range routes {
-		r.Code, r.Lane = r.Code+1000, lane
+		r.Code, r.Pool = r.Code+1000, pool
 		routes = append(routes, r)
 	}
 	a := serve(t, declared(Config{Gate: Gate{Key: requiredKey{}}}, routes), 513)
@@ -201,8 +201,8 @@ type watcher struct {
 	seen []string
 }
 
-func (w *watcher) Route(code int32, name, lane string) remoting.Observer {
-	return &watched{w, fmt.Sprintf("%d %s %s", code, name, lane)}
+func (w *watcher) Route(code int32, name, pool string) remoting.Observer {
+	return &watched{w, fmt.Sprintf("%d %s %s", code, name, pool)}
 }
 
 type watched struct {
@@ -222,11 +222,11 @@ func (r *watched) Answered(resp *remoting.Command, a remoting.Answer) {
 func TestObserver(t *testing.T) {
 	t.Parallel()
 	var w watcher
-	lane := NewLane(LaneConfig{Name: "slow"})
+	pool := NewPool(PoolConfig{Name: "slow"})
 	kept := make(chan remoting.ReplyTo, 1)
 	a := serve(t, declared(Config{Observer: &w, Gate: Gate{Key: requiredKey{}}}, []Route{
 		{Code: 1, Name: "INLINE", Handle: fixed(0, "")},
-		{Code: 2, Name: "LANE", Handle: failing(errors.New("no")), Lane: lane},
+		{Code: 2, Name: "LANE", Handle: failing(errors.New("no")), Pool: pool},
 		{Code: 3, Name: "LATER", Handle: func(x *remoting.Exchange) (*remoting.Command, error) {
 			kept <- x.ReplyTo()
 			return nil, nil
@@ -263,10 +263,10 @@ func TestInlineHandlerThatWouldBlock(t *testing.T) {
 	t.Parallel()
 	var w watcher
 	g := newGate()
-	lane := NewLane(LaneConfig{Name: "slow"})
+	pool := NewPool(PoolConfig{Name: "slow"})
 	wouldBlock := false // used by the connection's reader only
 	a := serve(t, declared(Config{Observer: &w}, []Route{
-		{Code: 1, Name: "SEND", Handle: g.handle, Lane: lane, Inline: func(x *remoting.Exchange) (*remoting.Command, error) {
+		{Code: 1, Name: "SEND", Handle: g.handle, Pool: pool, Inline: func(x *remoting.Exchange) (*remoting.Command, error) {
 			if wouldBlock = !wouldBlock; wouldBlock {
 				return nil, ErrWouldBlock
 			}
@@ -279,7 +279,7 @@ func TestInlineHandlerThatWouldBlock(t *testing.T) {
 	if got := a.ask(1); got != "0 inline" {
 		t.Errorf("got %q while another request waits", got)
 	}
-	second := a.start(1) // waits in the lane
+	second := a.start(1) // waits in the pool
 	a.ask(1)
 	refused := a.ask(1)
 	if want := "2 [OVERLOAD]system busy, start flow control for a while, lane slow has 1 waiting"; refused != want {
@@ -288,13 +288,13 @@ func TestInlineHandlerThatWouldBlock(t *testing.T) {
 	close(g.open)
 	for _, c := range []<-chan string{first, second} {
 		if got := <-c; got != "0 body" {
-			t.Errorf("got %q from the lane", got)
+			t.Errorf("got %q from the pool", got)
 		}
 	}
 	if got, want := a.ask(2), "1 "+ErrWouldBlock.Error(); got != want {
-		t.Errorf("route without a lane: got %q, want %q", got, want)
+		t.Errorf("route without a pool: got %q, want %q", got, want)
 	}
-	<-lane.whenIdle()
+	<-pool.whenIdle()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	want := []string{"1 SEND  -> 0", "1 SEND  -> 0", "1 SEND  -> 2", "1 SEND  -> 0", "1 SEND  -> 0"}

@@ -18,7 +18,7 @@
 // # Where a pull runs
 //
 //   - If its first message is still in memory, a pull runs inline: on the goroutine that read the request.
-//   - A pull that has to read from disk runs on the pull lane, a pool of worker goroutines.
+//   - A pull that has to read from disk runs on the pull pool.
 //   - A pull with an expensive SQL92 expression is handed to PendingPulls even before its first read. PendingPulls runs
 //     it on a separate pool of goroutines, so that it does not delay other pulls.
 //

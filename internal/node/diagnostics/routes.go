@@ -53,7 +53,7 @@ type Service struct {
 	collecting chan struct{} // has an element while metrics are collected
 }
 
-// New creates a service. Each request has its own lane, so two servers that gather at once do not wait for each other.
+// New creates a service. Each request has its own pool, so two servers that gather at once do not wait for each other.
 func New(d Deps) *Service {
 	s := &Service{d: d, collecting: make(chan struct{}, 1)}
 	read, manage := router.Get.On(router.Cluster), router.Manage.On(router.Cluster)
@@ -80,7 +80,7 @@ const maxRequestBytes = 4 << 10
 func route[T any](code int32, name string, access router.Access, workers int, serve func(*remoting.Exchange, T) ([]byte, error)) router.Route {
 	return router.Route{
 		Code: code, Name: name, Access: access,
-		Lane: router.NewLane(router.LaneConfig{Name: name, Workers: workers, Capacity: 100, MaxBytes: 1 << 20, ForClient: true}),
+		Pool: router.NewPool(router.PoolConfig{Name: name, Workers: workers, Capacity: 100, MaxBytes: 1 << 20, ForClient: true}),
 		Handle: func(x *remoting.Exchange) (*remoting.Command, error) {
 			var request T
 			if len(x.Request.Body) > maxRequestBytes || json.Unmarshal(x.Request.Body, &request) != nil {

@@ -36,7 +36,7 @@ func (s *Site) Routes() []router.Route {
 	step := func(code int32, name string, timeout time.Duration, do func(context.Context, *controller.Controller, protocol.LeadMirrorHeader) (any, error)) router.Route {
 		return router.Route{
 			Code: code, Name: name, Access: router.Internal.On(router.Cluster),
-			Lane: router.NewLane(router.LaneConfig{Name: name, Workers: controller.MaxMirroredGroups, Capacity: controller.MaxMirroredGroups}),
+			Pool: router.NewPool(router.PoolConfig{Name: name, Workers: controller.MaxMirroredGroups, Capacity: controller.MaxMirroredGroups}),
 			Handle: func(x *remoting.Exchange) (*remoting.Command, error) {
 				var h protocol.LeadMirrorHeader
 				if err := header.Decode(x.Request.Fields, &h); err != nil {

@@ -39,6 +39,6 @@ func Route(log *audit.Log, process string, gate router.Gate) router.Route {
 	}
 	return router.Route{
 		Code: protocol.ReadAuditLog, Name: "read audit log", Access: router.Manage.On(router.Cluster), Handle: read,
-		Lane: router.NewLane(router.LaneConfig{Name: "audit", Workers: 1, Capacity: 100}),
+		Pool: router.NewPool(router.PoolConfig{Name: "audit", Workers: 1, Capacity: 100}),
 	}
 }

@@ -29,8 +29,8 @@ type handler struct {
 // machine if users.AllowLocalAdmin is true; users may be nil then.
 func Routes(users *auth.Directory, gate router.Gate, broker string) []router.Route {
 	h := &handler{users, gate, broker}
-	// The lane is their own: without a quorum, changes wait for seconds.
-	lane := router.NewLane(router.LaneConfig{Name: "users", Workers: 4, Capacity: 1000})
+	// The pool is their own: without a quorum, changes wait for seconds.
+	pool := router.NewPool(router.PoolConfig{Name: "users", Workers: 4, Capacity: 1000})
 	rocketMQ := []router.Route{
 		{Code: protocol.AuthCreateUser, Name: "create user", Handle: h.createUser},
 		{Code: protocol.AuthUpdateUser, Name: "update user", Handle: h.updateUser},
@@ -52,13 +52,13 @@ func Routes(users *auth.Directory, gate router.Gate, broker string) []router.Rou
 	protect := func(routes []router.Route, allowLocal bool) []router.Route {
 		for i := range routes {
 			r := &routes[i]
-			r.Access, r.Lane = router.Manage.On(router.Cluster), lane
+			r.Access, r.Pool = router.Manage.On(router.Cluster), pool
 			switch {
 			case gate.Guard != nil:
 			case allowLocal:
 				r.Handle = onlyLocal(r.Handle)
 			default:
-				r.Handle, r.Lane = refuse, nil
+				r.Handle, r.Pool = refuse, nil
 			}
 		}
 		return routes

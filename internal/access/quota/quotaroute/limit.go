@@ -37,7 +37,7 @@ func Limit(l *quota.Limiter, gate router.Gate, r router.Route) router.Route {
 	default:
 		return r
 	}
-	first := &r.Handle // a request that goes on to the lane is not counted again
+	first := &r.Handle // a request that goes on to the pool is not counted again
 	if r.Inline != nil {
 		first = &r.Inline
 	}

@@ -40,10 +40,10 @@ func Routes(l *quota.Limiter, users bool) []router.Route {
 			return answer(listing)
 		}
 	}
-	// The lane is their own: without a quorum, changes wait for seconds.
-	lane := router.NewLane(router.LaneConfig{Name: "quotas", Workers: 2, Capacity: 1000})
+	// The pool is their own: without a quorum, changes wait for seconds.
+	pool := router.NewPool(router.PoolConfig{Name: "quotas", Workers: 2, Capacity: 1000})
 	return []router.Route{
-		{Code: protocol.ListQuotas, Name: "list quotas", Access: router.Get.On(router.Cluster), Handle: list, Lane: lane},
-		{Code: protocol.ChangeQuota, Name: "change quota", Access: router.Update.On(router.Cluster), Handle: change, Lane: lane},
+		{Code: protocol.ListQuotas, Name: "list quotas", Access: router.Get.On(router.Cluster), Handle: list, Pool: pool},
+		{Code: protocol.ChangeQuota, Name: "change quota", Access: router.Update.On(router.Cluster), Handle: change, Pool: pool},
 	}
 }

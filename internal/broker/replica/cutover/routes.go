@@ -33,7 +33,7 @@ func (c check) addTo(r *router.Route) {
 }
 
 // AddTo returns the routes of a broker with the checks for the fence and for stale requests, and with the routes of the table.
-func (t *Table) AddTo(routes []router.Route, admin *router.Lane) []router.Route {
+func (t *Table) AddTo(routes []router.Route, admin *router.Pool) []router.Route {
 	stale := map[int32]check{
 		protocol.PullMessage: t.checkPull, protocol.LitePullMessage: t.checkPull, protocol.UpdateConsumerOffset: t.checkCommit,
 		protocol.QueryConsumerOffset: t.noteQuery,
@@ -52,8 +52,8 @@ func (t *Table) AddTo(routes []router.Route, admin *router.Lane) []router.Route 
 	}
 	return append(routes,
 		router.Route{Code: protocol.GetCutover, Name: "fence and promotions", Access: router.Get.On(router.Cluster), Handle: t.serveGet},
-		router.Route{Code: protocol.GetPromotedQueues, Name: "queue ends at the promotion", Access: router.List.On(router.Topic).AtSettledMaster(), Handle: t.serveQueueEnds, Lane: admin},
-		router.Route{Code: protocol.SetFence, Name: "set fence", Access: router.Internal.On(router.Cluster).AtSettledMaster(), Handle: t.serveFence, Lane: admin},
+		router.Route{Code: protocol.GetPromotedQueues, Name: "queue ends at the promotion", Access: router.List.On(router.Topic).AtSettledMaster(), Handle: t.serveQueueEnds, Pool: admin},
+		router.Route{Code: protocol.SetFence, Name: "set fence", Access: router.Internal.On(router.Cluster).AtSettledMaster(), Handle: t.serveFence, Pool: admin},
 	)
 }
 

@@ -52,8 +52,8 @@ const (
 // ForwardedMark is the remark of a forwarded request. It is never forwarded again.
 const ForwardedMark = router.ForwardedMark
 
-// Wrap returns a handler that calls handle if the broker is the master (router.Forwarder). onLane may block.
-func (f *forwarder) Wrap(by router.ServedBy, handle, onLane router.HandlerFunc) router.HandlerFunc {
+// Wrap returns a handler that calls handle if the broker is the master (router.Forwarder). onPool may block.
+func (f *forwarder) Wrap(by router.ServedBy, handle, onPool router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
 		if !f.mode.forwards() || (by == router.CurrentCopy && !f.HandedOver()) {
 			return handle(x)
@@ -82,7 +82,7 @@ func (f *forwarder) Wrap(by router.ServedBy, handle, onLane router.HandlerFunc) 
 		go func() {
 			defer f.end(size)
 			defer memory.Release()
-			if resp := f.ask(kept, by, onLane); resp != nil {
+			if resp := f.ask(kept, by, onPool); resp != nil {
 				kept.ReplyTo().Send(resp)
 			}
 		}()
@@ -154,7 +154,7 @@ func (f *forwarder) ask(x *remoting.Exchange, by router.ServedBy, handle router.
 			if resp, err = handle(x); err != nil {
 				resp = router.RefusalOf(err)
 			}
-			// A handler without a lane leaves the commit to the goroutine that reads the connection.
+			// A handler without a pool leaves the commit to the goroutine that reads the connection.
 			f.store.Commit()
 		} else if resp, err = f.call(ctx, addr, x, req); errors.Is(err, remoting.ErrNotSent) {
 			resp = router.RefusalOf(ErrFollower)

@@ -20,10 +20,10 @@ import (
 )
 
 // Routes returns the routes of both requests. Their handlers wait for other servers.
-func (u *Upgrade) Routes(lane *router.Lane) []router.Route {
+func (u *Upgrade) Routes(pool *router.Pool) []router.Route {
 	return []router.Route{
-		{Code: protocol.GetUpgrade, Name: "upgrade status", Access: router.Get.On(router.Cluster), Handle: u.serveStatus, Lane: lane},
-		{Code: protocol.FinishUpgrade, Name: "finish upgrade", Access: router.Update.On(router.Cluster).AtSettledMaster(), Handle: u.serveFinish, Lane: lane},
+		{Code: protocol.GetUpgrade, Name: "upgrade status", Access: router.Get.On(router.Cluster), Handle: u.serveStatus, Pool: pool},
+		{Code: protocol.FinishUpgrade, Name: "finish upgrade", Access: router.Update.On(router.Cluster).AtSettledMaster(), Handle: u.serveFinish, Pool: pool},
 	}
 }
 

@@ -13,21 +13,21 @@ import (
 )
 
 // Routes returns the routes of the requests about scrubbing.
-func (s *Scrubber) Routes(lane *router.Lane) []router.Route {
+func (s *Scrubber) Routes(pool *router.Pool) []router.Route {
 	return []router.Route{
 		{
 			Code:   protocol.StartScrub,
 			Name:   "start scrub",
 			Access: router.Update.On(router.Cluster),
 			Handle: s.serveStart,
-			Lane:   lane,
+			Pool:   pool,
 		},
 		{
 			Code:   protocol.GetScrub,
 			Name:   "scrub status",
 			Access: router.Get.On(router.Cluster),
 			Handle: s.serveStatus,
-			Lane:   lane,
+			Pool:   pool,
 		},
 	}
 }

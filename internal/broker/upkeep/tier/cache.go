@@ -80,7 +80,7 @@ func (c *cache) close() {
 	c.loads.Wait()
 }
 
-// waiters limits the goroutines of a kind that wait for the archive. They belong to lanes that also serve requests for local messages. nil
+// waiters limits the goroutines of a kind that wait for the archive. They belong to pools that also serve requests for local messages. nil
 // is no limit.
 type waiters chan struct{}
 

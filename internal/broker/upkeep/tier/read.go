@@ -16,7 +16,7 @@ import (
 
 // reads is the state of reads from the archive.
 type reads struct {
-	// Each kind of request takes less than half of the goroutines of its lane. Send-backs run on the send lane, which may have two.
+	// Each kind of request takes less than half of the goroutines of its pool. Send-backs run on the send pool, which may have two.
 	consumers, searches, positions waiters
 
 	bytes, failures atomic.Int64

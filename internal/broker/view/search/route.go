@@ -18,7 +18,7 @@ import (
 // maxWaitingSteps limits the steps that wait for a worker. A search sends one step at a time to each broker.
 const maxWaitingSteps = 64
 
-// Route returns the route of SEARCH_MESSAGES. The route has its own lane, which leaves half of the processors to
+// Route returns the route of SEARCH_MESSAGES. The route has its own pool, which leaves half of the processors to
 // producers and consumers, however many searches run.
 func Route(topics *topic.Table, s *store.Store) router.Route {
 	return router.Route{
@@ -26,7 +26,7 @@ func Route(topics *topic.Table, s *store.Store) router.Route {
 		Name:   "search",
 		Access: router.Sub.On(router.Topic),
 		Handle: handler{topics, s}.serve,
-		Lane: router.NewLane(router.LaneConfig{
+		Pool: router.NewPool(router.PoolConfig{
 			Name:      "search",
 			Workers:   max(runtime.GOMAXPROCS(0)/2, 1),
 			Capacity:  maxWaitingSteps,

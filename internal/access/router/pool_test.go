@@ -41,12 +41,12 @@ func (g *gate) handle(x *remoting.Exchange) (*remoting.Command, error) {
 	return &remoting.Command{Remark: string(x.Request.Body)}, nil
 }
 
-func TestLaneLimits(t *testing.T) {
+func TestPoolLimits(t *testing.T) {
 	t.Parallel()
 	g := newGate()
-	lane := NewLane(LaneConfig{Name: "pull", Workers: 3, Capacity: 5})
+	pool := NewPool(PoolConfig{Name: "pull", Workers: 3, Capacity: 5})
 	a := serve(t, declared(Config{}, []Route{
-		{Code: 1, Name: "SLOW", Handle: g.handle, Lane: lane},
+		{Code: 1, Name: "SLOW", Handle: g.handle, Pool: pool},
 		{Code: 2, Name: "INLINE", Handle: fixed(0, "inline")},
 	}), 513)
 	var taken []<-chan string
@@ -59,8 +59,8 @@ func TestLaneLimits(t *testing.T) {
 	if got := a.ask(2); got != "0 inline" { // the reader has queued all of them
 		t.Errorf("inline route got %q", got)
 	}
-	if lane.Size() != 5 || lane.Capacity() != 5 || lane.HeadWait() <= 0 {
-		t.Errorf("%d of %d waiting, the first %v", lane.Size(), lane.Capacity(), lane.HeadWait())
+	if pool.Size() != 5 || pool.Capacity() != 5 || pool.HeadWait() <= 0 {
+		t.Errorf("%d of %d waiting, the first %v", pool.Size(), pool.Capacity(), pool.HeadWait())
 	}
 	want := "2 [OVERLOAD]system busy, start flow control for a while, lane pull has 5 waiting"
 	if got := a.ask(1); got != want {
@@ -72,16 +72,16 @@ func TestLaneLimits(t *testing.T) {
 			t.Errorf("got %q", got)
 		}
 	}
-	if g.most.Load() != 3 || lane.Size() != 0 || lane.HeadWait() != 0 {
-		t.Errorf("%d ran at once, %d wait, the first %v", g.most.Load(), lane.Size(), lane.HeadWait())
+	if g.most.Load() != 3 || pool.Size() != 0 || pool.HeadWait() != 0 {
+		t.Errorf("%d ran at once, %d wait, the first %v", g.most.Load(), pool.Size(), pool.HeadWait())
 	}
 }
 
-func TestLaneMaxBytes(t *testing.T) {
+func TestPoolMaxBytes(t *testing.T) {
 	t.Parallel()
 	g := newGate()
-	lane := NewLane(LaneConfig{Name: "admin", Workers: 1, Capacity: 100, MaxBytes: 10})
-	a := serve(t, declared(Config{}, []Route{{Code: 1, Handle: g.handle, Lane: lane}, {Code: 2, Handle: fixed(0, "")}}), 513)
+	pool := NewPool(PoolConfig{Name: "admin", Workers: 1, Capacity: 100, MaxBytes: 10})
+	a := serve(t, declared(Config{}, []Route{{Code: 1, Handle: g.handle, Pool: pool}, {Code: 2, Handle: fixed(0, "")}}), 513)
 	running := a.start(1)
 	<-g.entered
 	waiting := []<-chan string{a.start(1), a.start(1)} // 4 bytes each
@@ -101,17 +101,17 @@ func TestLaneMaxBytes(t *testing.T) {
 }
 
 // A request that has waited too long is refused in time even if all workers are blocked.
-func TestLaneMaxWait(t *testing.T) {
+func TestPoolMaxWait(t *testing.T) {
 	t.Parallel()
 	g := newGate()
 	const wait = 50 * time.Millisecond
-	lane := NewLane(LaneConfig{Name: "send", Workers: 1, Capacity: 100, MaxWait: wait})
-	a := serve(t, declared(Config{}, []Route{{Code: 1, Handle: g.handle, Lane: lane}}), 513)
+	pool := NewPool(PoolConfig{Name: "send", Workers: 1, Capacity: 100, MaxWait: wait})
+	a := serve(t, declared(Config{}, []Route{{Code: 1, Handle: g.handle, Pool: pool}}), 513)
 	running := a.start(1)
 	<-g.entered
 	start := time.Now()
 	refusal := regexp.MustCompile(`^2 \[TIMEOUT_CLEAN_QUEUE\]broker busy, start flow control for a while, ` +
-		`period in queue: \d+ms, size of queue: [12], lane send$`)
+		`period in queue: \d+ms, size of queue: [12], pool send$`)
 	for _, c := range []<-chan string{a.start(1), a.start(1)} {
 		if got := <-c; !refusal.MatchString(got) {
 			t.Errorf("got %q", got)
@@ -132,13 +132,13 @@ func TestLaneMaxWait(t *testing.T) {
 }
 
 // Requests that wait while their client closes the connection are executed only if others need their effect.
-func TestClientLeavesLane(t *testing.T) {
+func TestClientLeavesPool(t *testing.T) {
 	t.Parallel()
 	for _, forClient := range []bool{false, true} {
 		g := newGate()
 		conns := make(chan *remoting.Conn, 1)
-		lane := NewLane(LaneConfig{Name: "x", Workers: 1, Capacity: 10, ForClient: forClient})
-		r := declared(Config{}, []Route{{Code: 1, Handle: g.handle, Lane: lane}, {Code: 2, Handle: func(x *remoting.Exchange) (*remoting.Command, error) {
+		pool := NewPool(PoolConfig{Name: "x", Workers: 1, Capacity: 10, ForClient: forClient})
+		r := declared(Config{}, []Route{{Code: 1, Handle: g.handle, Pool: pool}, {Code: 2, Handle: func(x *remoting.Exchange) (*remoting.Command, error) {
 			conns <- x.Conn
 			return &remoting.Command{}, nil
 		}}})
@@ -151,23 +151,23 @@ func TestClientLeavesLane(t *testing.T) {
 		_ = a.conn.Close()
 		<-conn.Done()
 		close(g.open)
-		<-lane.whenIdle()
+		<-pool.whenIdle()
 		if executed := len(g.entered) > 0; executed == forClient {
 			t.Errorf("for the client only: %v, executed: %v", forClient, executed)
 		}
 	}
 }
 
-func TestLaneHasNoGoroutinesWithoutWork(t *testing.T) {
-	lane := NewLane(LaneConfig{Name: "x", Workers: 8, Capacity: 100})
-	a := serve(t, declared(Config{}, []Route{{Code: 1, Handle: fixed(0, ""), Lane: lane}}), 513)
+func TestPoolHasNoGoroutinesWithoutWork(t *testing.T) {
+	pool := NewPool(PoolConfig{Name: "x", Workers: 8, Capacity: 100})
+	a := serve(t, declared(Config{}, []Route{{Code: 1, Handle: fixed(0, ""), Pool: pool}}), 513)
 	a.ask(1)
-	<-lane.whenIdle()
+	<-pool.whenIdle()
 	before := runtime.NumGoroutine()
 	for range 100 {
 		a.ask(1)
 	}
-	<-lane.whenIdle()
+	<-pool.whenIdle()
 	for end := time.Now().Add(patience); runtime.NumGoroutine() > before; runtime.Gosched() {
 		if time.Now().After(end) {
 			t.Fatalf("%d goroutines, %d before", runtime.NumGoroutine(), before)
@@ -175,11 +175,11 @@ func TestLaneHasNoGoroutinesWithoutWork(t *testing.T) {
 	}
 }
 
-func TestHandlersOnLanesMayKeepRequests(t *testing.T) {
+func TestHandlersOnPoolsMayKeepRequests(t *testing.T) {
 	t.Parallel()
 	kept := make(chan *remoting.Exchange, 100)
-	lane := NewLane(LaneConfig{Name: "x", Workers: 4, Capacity: 100})
-	a := serve(t, declared(Config{}, []Route{{Code: 1, Lane: lane, Handle: func(x *remoting.Exchange) (*remoting.Command, error) {
+	pool := NewPool(PoolConfig{Name: "x", Workers: 4, Capacity: 100})
+	a := serve(t, declared(Config{}, []Route{{Code: 1, Pool: pool, Handle: func(x *remoting.Exchange) (*remoting.Command, error) {
 		kept <- x
 		return &remoting.Command{}, nil
 	}}}), 513)
@@ -194,15 +194,15 @@ func TestHandlersOnLanesMayKeepRequests(t *testing.T) {
 	}
 }
 
-func TestCloseWaitsForLanes(t *testing.T) {
+func TestCloseWaitsForPools(t *testing.T) {
 	t.Parallel()
 	g := newGate()
-	lane := NewLane(LaneConfig{Name: "x", Workers: 1, Capacity: 10})
-	r := declared(Config{}, []Route{{Code: 1, Handle: g.handle, Lane: lane}})
+	pool := NewPool(PoolConfig{Name: "x", Workers: 1, Capacity: 10})
+	r := declared(Config{}, []Route{{Code: 1, Handle: g.handle, Pool: pool}})
 	a := serve(t, r, 400)
 	answers := []<-chan string{a.start(1), a.start(1)}
 	<-g.entered
-	for lane.Size() == 0 {
+	for pool.Size() == 0 {
 		runtime.Gosched()
 	}
 	r.Close(10 * time.Millisecond) // returns although a handler is blocked
@@ -305,15 +305,15 @@ func TestJobQueue(t *testing.T) {
 	})
 }
 
-// A connection that fills a lane neither delays nor displaces the requests of others.
-func TestLaneIsFair(t *testing.T) {
+// A connection that fills a pool neither delays nor displaces the requests of others.
+func TestPoolIsFair(t *testing.T) {
 	t.Parallel()
-	for name, cfg := range map[string]LaneConfig{
+	for name, cfg := range map[string]PoolConfig{
 		"number": {Workers: 1, Capacity: 10}, "bytes": {Workers: 1, Capacity: 1000, MaxBytes: 10 * len("body")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newGate()
-			r := declared(Config{}, []Route{{Code: 1, Handle: g.handle, Lane: NewLane(cfg)}, {Code: 2, Handle: fixed(0, "")}})
+			r := declared(Config{}, []Route{{Code: 1, Handle: g.handle, Pool: NewPool(cfg)}, {Code: 2, Handle: fixed(0, "")}})
 			greedy, other := serve(t, r, 513), serve(t, r, 513)
 			var flood []<-chan string
 			for range 20 {

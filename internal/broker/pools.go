@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package broker
+
+import (
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/access/router"
+)
+
+// pools holds the pools of a broker. A pool is a queue with a limited number of goroutines for one kind of request that
+// may block. Requests that do not block, such as most sends and pulls, need no pool: they run on the goroutine that
+// reads the connection.
+type pools struct {
+	// send runs the sends that must wait, for example until their topic is auto-created. It also runs the requests with
+	// which consumers return failed messages for a retry.
+	send        *router.Pool
+	pull        *router.Pool // runs pulls that read from disk, pops, and acknowledgements that may block
+	transaction *router.Pool // runs commits and rollbacks whose half message is not in memory
+	reply       *router.Pool
+	query       *router.Pool // runs requests that look something up on disk, such as queries by key or by id
+	admin       *router.Pool
+	// stats runs the admin requests that read many queues. They have their own pool so that they do not delay the admin
+	// requests that change something.
+	stats     *router.Pool
+	heartbeat *router.Pool // runs heartbeats that may block, such as those that create a consumer group
+	offset    *router.Pool // runs searches for offsets by time
+	backup    *router.Pool
+	mirror    *router.Pool // runs the requests of a mirror cluster that copies this broker
+	takeover  *router.Pool // runs requests that ask whether this replica could become the master
+	rebalance *router.Pool // runs queue assignments, which may ask a name server for a route
+}
+
+// heartbeatWorkers is the number of goroutines for heartbeats that create a consumer group. Each of these heartbeats
+// waits until its group is on disk.
+//
+// The number is large because all waiting heartbeats share one fsync. RocketMQ's heartbeatThreadPoolNums would be too
+// small: it can be as low as 2, and 20,000 new groups would then need 10,000 fsync calls.
+const heartbeatWorkers = 1024
+
+func newPools(c *PoolConfig) *pools {
+	pool := func(name string, workers, capacity int, wait time.Duration, forClient bool) *router.Pool {
+		if !c.FastFailure {
+			wait = 0
+		}
+		return router.NewPool(router.PoolConfig{
+			Name:      name,
+			Workers:   workers,
+			Capacity:  capacity,
+			MaxWait:   wait,
+			ForClient: forClient,
+		})
+	}
+	return &pools{
+		send:        pool("send", c.SendWorkers, c.SendCapacity, c.SendWait, false),
+		pull:        pool("pull", c.PullWorkers, c.PullCapacity, c.PullWait, true),
+		transaction: pool("transaction", c.TransactionWorkers, c.TransactionCapacity, c.TransactionWait, false),
+		reply:       pool("reply", c.ReplyWorkers, c.ReplyCapacity, 0, false),
+		query:       pool("query", c.QueryWorkers, c.QueryCapacity, 0, false),
+		admin:       pool("admin", c.AdminWorkers, c.AdminCapacity, c.AdminWait, false),
+		stats:       pool("admin stats", max(c.AdminWorkers/4, 1), c.AdminCapacity, c.AdminWait, true),
+		heartbeat:   pool("heartbeat", heartbeatWorkers, c.HeartbeatCapacity, c.HeartbeatWait, true),
+		offset:      pool("offset", c.OffsetWorkers, c.OffsetCapacity, 0, true),
+		mirror:      pool("mirror", 16, 100, 0, true),
+		takeover:    pool("check takeover", 2, 20, 0, true),
+		backup:      pool("backup", 4, 100, 0, true),
+		rebalance:   pool("load balance", c.BalanceWorkers, c.BalanceCapacity, 0, true),
+	}
+}
+
+// byProcessor returns the pools that appear in the metric rocketmq_processor_watermark. The key of
+// each is the name of the RocketMQ thread pool that runs the same requests.
+func (p *pools) byProcessor() map[string]*router.Pool {
+	return map[string]*router.Pool{
+		"send":             p.send,
+		"pull":             p.pull,
+		"reply":            p.reply,
+		"query_message":    p.query,
+		"admin":            p.admin,
+		"transaction":      p.transaction,
+		"heartbeat":        p.heartbeat,
+		"consumer_manager": p.offset,
+	}
+}
