@@ -29,7 +29,7 @@ func (b *Broker) createBroadcasts(_ context.Context, d *Deps) error {
 		SaveOffsets: b.state.SaveOffsets,
 	})
 	b.broadcasts = s
-	b.state.Add(state.Table{
+	b.state.Add(state.Component{
 		Name: "members of broadcasting groups",
 		Lead: s.Lead,
 		Run:  s.Run,

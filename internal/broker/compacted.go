@@ -31,7 +31,7 @@ func (b *Broker) createCompactor(_ context.Context, d *Deps) error {
 		Others: b.otherCompactors,
 	})
 	b.tier.Compactor = c
-	b.state.Add(state.Table{
+	b.state.Add(state.Component{
 		Name: protocol.PendingCompacted, Files: []string{compactfile.CatalogName},
 		Kind: compactedKind, Apply: func([]byte, int64) error { return nil }, Run: b.raiseFormatForCompaction,
 		Open: func() error { return c.Open(b.store) }, Flush: c.Flush, Close: c.Flush, Lead: c.Lead, RemoveTopic: c.RemoveTopic, RemoveBefore: c.RemoveBefore,

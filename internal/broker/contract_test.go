@@ -16,7 +16,7 @@ func TestAddedTableTakesPartInAllOperations(t *testing.T) {
 	t.Parallel()
 	r := start(t)
 	topic, dependent, group, removed := r.topic(), r.topic(), r.group(), make(chan string, 10)
-	r.state.Add(state.Table{
+	r.state.Add(state.Component{
 		Name: "parcels", Needs: func() int64 { return 7 }, Pending: func() int64 { return 3 },
 		Backup: func(b *state.Backup) { b.Files["parcels.json"] = []byte("{}") },
 		Dependents: func(d *state.Deletion) []string {

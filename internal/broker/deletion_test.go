@@ -84,7 +84,7 @@ func TestNextMasterFinishesADeletion(t *testing.T) {
 	group := old.group()
 	g.accepts(old, "a")
 	old.commit(g.topic, group, 0, 1).is(protocol.Success, "")
-	old.state.Add(state.Table{Name: "crash", RemoveGroup: func(string, bool) { runtime.Goexit() }})
+	old.state.Add(state.Component{Name: "crash", RemoveGroup: func(string, bool) { runtime.Goexit() }})
 	var request sync.WaitGroup
 	request.Go(func() { t.Errorf("the deletion has returned: %v", old.state.RemoveGroup(group, true)) })
 	request.Wait()

@@ -20,7 +20,7 @@ import (
 func newLightLag(view *groupview.View, tables *state.State, leads func() bool) *lightlag.Tracker {
 	t := lightlag.New(lightlag.Deps{Offsets: view.Offsets.LightOffsets, Progress: view.LightProgress, Leads: leads})
 	view.Offsets.OnLightChange(t.Changed)
-	tables.Add(state.Table{
+	tables.Add(state.Component{
 		Name: "lag in light queues",
 		Wake: func(a store.Arrival) { t.Changed(a.Topic) },
 		Expired: func(removals []store.Removal, _ store.Cause) {

@@ -37,7 +37,7 @@ func (b *Broker) createLite(context.Context, *Deps) error {
 	b.Pop().OnAvailable(s.Available)
 	b.offsets.OnLiteChange(s.Progressed)
 	b.lite = s
-	b.state.Add(state.Table{Name: "lite topics", Arrived: s.Arrived, Expired: s.Expired, QueuesRemoved: s.QueuesRemoved, RemoveGroup: s.RemoveGroup})
+	b.state.Add(state.Component{Name: "lite topics", Arrived: s.Arrived, Expired: s.Expired, QueuesRemoved: s.QueuesRemoved, RemoveGroup: s.RemoveGroup})
 	return nil
 }
 

@@ -151,7 +151,7 @@ func TestSendToAnExpiringLiteTopicIsNotAcknowledged(t *testing.T) {
 	t.Parallel()
 	c := start(t, lightQueues).manyLite(1)
 	code := int32(-1)
-	c.state.Add(state.Table{Name: "late sends", RemoveTopic: func(string) { code = c.trySend("P", "0", props(message.PropLiteTopic+"=0")).Code }})
+	c.state.Add(state.Component{Name: "late sends", RemoveTopic: func(string) { code = c.trySend("P", "0", props(message.PropLiteTopic+"=0")).Code }})
 	if c.lite.ExpireTopics(t.Context(), time.Now().Add(time.Hour)); code != protocol.ServiceNotAvailable {
 		t.Errorf("a send during the deletion gets the code %d", code)
 	}
@@ -161,7 +161,7 @@ func TestTimedMessageOutlastsTheExpiryOfItsLiteTopic(t *testing.T) {
 	t.Parallel()
 	c := start(t, lightQueues).manyLite(1)
 	c.ack(c.next())
-	c.state.Add(state.Table{Name: "late delivery", RemoveTopic: func(queue string) {
+	c.state.Add(state.Component{Name: "late delivery", RemoveTopic: func(queue string) {
 		c.send("P", "0", props(message.PropLiteTopic+"=0 TIMER_DELAY_MS=50"))
 		c.until("the message is due", func() bool { return c.store.Info().Failed > 0 || c.store.NextOffset(queue, 0) > 1 })
 	}})

@@ -53,7 +53,7 @@ func (b *Broker) openPop(_ context.Context, d *Deps) error {
 		return err
 	}
 	b.pop = s
-	b.state.Add(state.Table{
+	b.state.Add(state.Component{
 		Name: "leases of POP consumers", Files: []string{pop.FileName}, Journaled: true, Close: s.Complete,
 		Backup: func(b *state.Backup) {
 			if content := s.Backup(); content != nil {
@@ -82,7 +82,7 @@ func (b *Broker) newPopTraces() *poptrace.Recorder {
 			}
 		},
 	})
-	b.state.Add(state.Table{Name: "trace events of POP consumers", Run: r.Run})
+	b.state.Add(state.Component{Name: "trace events of POP consumers", Run: r.Run})
 	return r
 }
 

@@ -6,7 +6,7 @@ package broker
 import "github.com/goddard-mq/goddard/internal/broker/state"
 
 // retryTable returns the owners of retry topics as a stateful part. They are stored with the topics.
-func (b *Broker) retryTable() state.Table {
+func (b *Broker) retryTable() state.Component {
 	report := func(err error) {
 		if err != nil {
 			b.log.Error("cannot save the owner of a retry topic; the change is saved with the next change of a topic", "err", err)
@@ -14,7 +14,7 @@ func (b *Broker) retryTable() state.Table {
 	}
 	clears := func() bool { return b.cfg.Load().Topics.ClearRetryOnDelete }
 	unregister := b.gate.Guard.AddRetryTopics(b.retries)
-	return state.Table{
+	return state.Component{
 		Name:  "retry topics",
 		Lead:  func() error { report(b.retries.RecordAll()); return nil },
 		Close: func() error { unregister(); return nil },

@@ -126,7 +126,7 @@ func TestRetryDuringADeletionDoesNotReachTheNextTopic(t *testing.T) {
 	for situation, slowDown := range map[string]func(*running, *faultfs.Disk){
 		"before the name of the topic is reserved": func(r *running, _ *faultfs.Disk) {
 			var once sync.Once
-			r.state.Add(state.Table{Name: "slow", Dependents: func(*state.Deletion) []string {
+			r.state.Add(state.Component{Name: "slow", Dependents: func(*state.Deletion) []string {
 				once.Do(func() { time.Sleep(delay) })
 				return nil
 			}})
@@ -171,7 +171,7 @@ func TestRetryDuringADeletionDoesNotReachTheNextMaster(t *testing.T) {
 		p.sends("old")
 		p.hide(p.gets("old")[0], time.Second.Milliseconds())
 		var once sync.Once
-		master.state.Add(state.Table{Name: "slow", Dependents: func(*state.Deletion) []string {
+		master.state.Add(state.Component{Name: "slow", Dependents: func(*state.Deletion) []string {
 			once.Do(func() { time.Sleep(2 * time.Second) })
 			return nil
 		}})

@@ -91,7 +91,7 @@ func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 		RemoveTopics: func(names []string) error { return b.newTopicHandler().removeAll(names...) },
 		RemoveGroup:  func(name string, offsets bool) error { return b.canary.RemoveGroup(name, offsets) },
 	})
-	b.state.Add(state.Table{
+	b.state.Add(state.Component{
 		Name: "agreements with the controllers", Files: []string{file}, Journaled: true, Close: agreed.Close,
 		Backup: func(to *state.Backup) {
 			if content := agreed.File(); content != nil {

@@ -6,4 +6,4 @@ package broker
 import "github.com/goddard-mq/goddard/internal/broker/state"
 
 // StateTables returns the stateful parts of the broker, for the test of their contract. They must not be changed.
-func (b *Broker) StateTables() []*state.Table { return b.state.Probe().Tables() }
+func (b *Broker) StateTables() []*state.Component { return b.state.Probe().Components() }

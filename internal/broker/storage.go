@@ -302,15 +302,15 @@ func (b *Broker) addLocalTables(context.Context, *Deps) error {
 		next:   b.offsets.Query,
 		delay:  b.delay.Offset,
 	}
-	b.state.Add(state.Table{
+	b.state.Add(state.Component{
 		Name: "held pulls",
 		Wake: func(a store.Arrival) { b.pendingPulls.Arrived(a.Topic, a.QueueID, a.Next, a.TagsCode) },
-	}, state.Table{
+	}, state.Component{
 		Name:    "filters of groups",
 		Files:   []string{"consumerFilter.json"},
 		Derived: true,
 		Close:   b.filters.Flush,
-	}, b.retryTable(), state.Table{
+	}, b.retryTable(), state.Component{
 		Name:        "offsets of broadcasting consumers",
 		RemoveTopic: b.broadcast.RemoveTopic,
 		RemoveGroup: func(name string, progress bool) {
@@ -318,7 +318,7 @@ func (b *Broker) addLocalTables(context.Context, *Deps) error {
 				b.broadcast.RemoveGroup(name)
 			}
 		},
-	}, state.Table{
+	}, state.Component{
 		Name:    "statistics",
 		Expired: lost.removed,
 		Cleaned: lost.report,

@@ -42,7 +42,7 @@ func (b *Broker) openTier(_ context.Context, d *Deps) (err error) {
 	}
 	b.tier.Tier = t
 	file := path.Base(protocol.BackupCatalogFile)
-	b.state.Add(state.Table{
+	b.state.Add(state.Component{
 		Name: "archived messages of tiered topics", Files: []string{file}, Close: t.Close, SavedAtOnce: true, Journaled: true,
 		Rebuild: func() error {
 			return errors.New("the archived messages that this catalog lacks could not be read, and might be deleted")

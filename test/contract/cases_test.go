@@ -18,7 +18,7 @@ import (
 
 // tableCase is a change of one table.
 type tableCase struct {
-	table      string // state.Table.Name
+	table      string // state.Component.Name
 	stateless  string // why the table has nothing that an event could lose or a deletion could leave. Then only kept may be set
 	unlisted   string // why this state is not in the list of tables
 	attributes string // of the topic

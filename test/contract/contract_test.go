@@ -19,7 +19,7 @@ import (
 )
 
 // realTables returns the list of tables of a broker of a mirror, which has the most.
-func realTables(t *testing.T) (tables []*state.Table) {
+func realTables(t *testing.T) (tables []*state.Component) {
 	cfg := broker.DefaultConfig()
 	cfg.Identity.IP, cfg.Store.Root, cfg.Store.LogFileBytes = "127.0.0.1", dataDir, 8<<20
 	cfg.Store.Index.Slots, cfg.Store.Index.Entries = 100, 1000
@@ -37,7 +37,7 @@ func realTables(t *testing.T) (tables []*state.Table) {
 
 func TestEveryTableHasACase(t *testing.T) {
 	t.Parallel()
-	listed := map[string]*state.Table{}
+	listed := map[string]*state.Component{}
 	for _, table := range realTables(t) {
 		if listed[table.Name] = table; !slices.ContainsFunc(cases, func(c tableCase) bool { return c.table == table.Name }) {
 			t.Errorf("the table %q has no case: add one to cases_test.go", table.Name)
@@ -90,7 +90,7 @@ func (e *event) check(c *tableCase) func(*subject) {
 }
 
 // test makes the changes of some cases, lets the event happen, and checks the result.
-func (e *event) test(c *cluster, tables []*state.Table, list []tableCase) {
+func (e *event) test(c *cluster, tables []*state.Component, list []tableCase) {
 	servers := 3
 	if e.has(single) {
 		servers = 1

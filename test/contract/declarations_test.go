@@ -16,7 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// rules say which field of state.Table a table needs if it has another one. They cover what no event shows.
+// rules say which field of state.Component a table needs if it has another one. They cover what no event shows.
 var rules = []struct {
 	with, needs string
 	except      map[string]string // reasons, by table
@@ -101,10 +101,10 @@ func (c *cluster) stateFiles() (names, journaled []string) {
 }
 
 // checkFiles checks that the tables declare all files and journals that the master has written. Otherwise nobody would notice their loss.
-func (c *cluster) checkFiles(tables []*state.Table) {
+func (c *cluster) checkFiles(tables []*state.Component) {
 	names, journaled := c.stateFiles()
 	for _, name := range names {
-		switch i := slices.IndexFunc(tables, func(t *state.Table) bool { return slices.Contains(t.Files, name) }); {
+		switch i := slices.IndexFunc(tables, func(t *state.Component) bool { return slices.Contains(t.Files, name) }); {
 		case i < 0 && undeclared[name] == "":
 			c.t.Errorf("no table has %s in its Files", name)
 		case i >= 0 && !tables[i].Journaled && !tables[i].Derived && slices.Contains(journaled, name): // a Derived table may lose its files

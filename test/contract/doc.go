@@ -4,7 +4,7 @@
 // Package contract checks that a broker's state survives events such as a failover. The state consists of tables, such
 // as the topics or the consumer offsets.
 //
-// The broker declares each table in a state.Table struct. The tests also check that these declarations are complete.
+// The broker declares each table in a state.Component struct. The tests also check that these declarations are complete.
 // For example, a table that is written to disk (field Flush) must also list its files for backups (field Files).
 //
 // The tests run whole servers on a simulated clock, and use these terms:

@@ -25,7 +25,7 @@ type Backup struct {
 func (s *State) Backup() (*Backup, error) {
 	b := &Backup{Applied: s.store.Released(), Files: map[string][]byte{}}
 	// Backwards, because a table may refer to those before it: the topics must be the newest.
-	for _, t := range slices.Backward(s.tables()) {
+	for _, t := range slices.Backward(s.components()) {
 		if t.Backup != nil {
 			t.Backup(b)
 			continue

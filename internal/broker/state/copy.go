@@ -39,7 +39,7 @@ type copier struct {
 	// behind is where the log of the master ended when the tables were copied, if the log here was shorter. It can still bring messages of
 	// topics that were deleted before that. So the topics are copied again when it is complete up to there. Otherwise behind is 0.
 	behind   int64
-	catching bool // Table.CaughtUp is to be called for the last copy
+	catching bool // Component.CaughtUp is to be called for the last copy
 
 	stale     atomic.Bool // they must be copied again although recorder is the same
 	java      atomic.Bool // the master does not support GET_STATE
@@ -67,7 +67,7 @@ func (s *State) Follow(ctx context.Context, m Master) error {
 		func(ctx context.Context) error { return s.runCopies(ctx, m) },
 		func(ctx context.Context) error { return s.sendOffsets(ctx, m) },
 	}
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if t.Follow != nil {
 			tasks = append(tasks, t.Follow)
 		}
@@ -92,7 +92,7 @@ func (s *State) Unapplied() error {
 	if lost := s.lostFiles(); lost != nil {
 		return inventory.Fault{Path: filepath.Base(lost[0].Path), Missing: lost[0].Missing} // controllers keep only a short text
 	}
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if err := inOrder(t.Incomplete); err != nil {
 			return err
 		}
@@ -195,7 +195,7 @@ func (s *State) updateTables(ctx context.Context, m Master, last bool) error {
 }
 
 func (s *State) caughtUp(ctx context.Context, m Master) error {
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if t.CaughtUp == nil {
 			continue
 		}
@@ -264,7 +264,7 @@ func (s *State) copyTopicsAgain(ctx context.Context, m Master) error {
 
 // copyTables copies all tables once.
 func (s *State) copyTables(ctx context.Context, m Master, recorder string) error {
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if err := copyTable(ctx, m, t, recorder); err != nil {
 			return err
 		}

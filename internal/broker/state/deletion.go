@@ -35,11 +35,11 @@ import (
 // Deletion is the deletion of topics, or of a consumer group.
 type Deletion = deletions.Deletion
 
-func (s *State) deletionTable() Table {
+func (s *State) deletionTable() Component {
 	const file = "deletions.json"
 	t := deletions.New(versioned.File{FS: s.d.FS, Path: filepath.Join(s.d.Dir, file), Logger: s.log, Content: "deletions"})
 	s.deletions, s.resume = t, make(chan struct{}, 1)
-	return Table{
+	return Component{
 		Name: "deletions", Kind: deletions.Kind, Apply: s.applyDeletion, Page: t.Page, Restore: t.Restore,
 		Files: []string{file}, Journaled: true, SavedAtOnce: true, Flush: t.Flush, Close: t.Close, Run: s.runDeletions, Dependents: s.unfinishedDependents,
 		Open: func() error {
@@ -104,7 +104,7 @@ func (s *State) delete(d *Deletion) error {
 // addDependents adds to d.Dependents the topics that must be deleted along with d, such as retry topics. It reports
 // whether it has added any.
 func (s *State) addDependents(d *Deletion) (added bool) {
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if t.Dependents == nil {
 			continue
 		}
@@ -174,7 +174,7 @@ func (s *State) execute(d *Deletion) error {
 // other queues than light ones need no second write: see offset.Table.CheckDeleted.
 func (s *State) saveRemovals(lightQueues bool) error {
 	var steps []func() error
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if !s.Replayed() && (t.RemoveTopic != nil || t.RemoveGroup != nil) {
 			steps = append(steps, t.Flush)
 		}
@@ -299,7 +299,7 @@ func (s *State) removeGroup(name string, progress bool) error {
 }
 
 func (s *State) groupRemoved(name string, progress bool) {
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if t.RemoveGroup != nil {
 			t.RemoveGroup(name, progress)
 		}

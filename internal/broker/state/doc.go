@@ -5,7 +5,7 @@
 // group. Other packages own the data, and register callbacks here to copy, save and delete it. The commit log is not
 // part of this state: package replication copies it.
 //
-// Each part of the state is called a table, and is described by the type Table. Examples are the topics, the consumer
+// Each part of the state is called a table, and is described by the type Component. Examples are the topics, the consumer
 // groups, the consumer offsets, the pending transactions and the progress of delayed messages. A slave keeps its tables
 // up to date like this:
 //  1. When it connects to the master, it copies all tables, page by page.
@@ -32,10 +32,10 @@
 //
 // # Adding a table
 //
-// To add a table, fill in a Table, pass it to State.Add, and write a test case in test/contract. Copies, backups and
+// To add a table, fill in a Component, pass it to State.Add, and write a test case in test/contract. Copies, backups and
 // the other operations of State then include the new table automatically.
 //
-// The questions below are the contract between a table and this package. Use them as a checklist. The type Table has
+// The questions below are the contract between a table and this package. Use them as a checklist. The type Component has
 // six sections of optional fields, in the same order as these six lists. Each section documents the fields that answer
 // the questions of its list.
 //
@@ -64,5 +64,5 @@
 // Deletions (see State.RemoveTopics and State.RemoveGroup):
 //   - What must be removed together with a topic or a consumer group?
 //   - Does the table store messages outside the commit log, as the table of compacted topics does? If so, see
-//     Table.RemoveBefore.
+//     Component.RemoveBefore.
 package state

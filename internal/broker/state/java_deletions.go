@@ -158,7 +158,7 @@ func (s *State) removeDeleted(ends map[string]int64) error {
 	}
 	for name, at := range ends {
 		s.log.Info("the master has deleted a topic and created it again; its old messages are removed", "topic", name, "below_offset", at)
-		for _, t := range s.tables() {
+		for _, t := range s.components() {
 			if t.RemoveTopic != nil {
 				t.RemoveTopic(name)
 			}

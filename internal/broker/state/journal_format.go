@@ -30,7 +30,7 @@ const journalsKind = "journals"
 // journalFormatPause is the least time between two attempts to raise the format for a journal.
 const journalFormatPause = 10 * time.Second
 
-func (s *State) journalFormatTable() Table {
+func (s *State) journalFormatTable() Component {
 	s.journalWanted = make(chan struct{}, 1)
 	raise := func(ctx context.Context) error {
 		for {
@@ -48,5 +48,5 @@ func (s *State) journalFormatTable() Table {
 			s.store.Commit()
 		}
 	}
-	return Table{Name: "journals of state files", Kind: journalsKind, Apply: func([]byte, int64) error { return nil }, Run: raise}
+	return Component{Name: "journals of state files", Kind: journalsKind, Apply: func([]byte, int64) error { return nil }, Run: raise}
 }

@@ -39,7 +39,7 @@ func OpenInventory(fsys vfs.FS, root string, o inventory.Options) (*inventory.In
 	return inv, nil
 }
 
-func (t *Table) filesAndJournals() []string {
+func (t *Component) filesAndJournals() []string {
 	names := slices.Clone(t.Files)
 	if t.Journaled || t.Derived { // A derived table does not declare its journal.
 		for _, name := range t.Files {
@@ -52,7 +52,7 @@ func (t *Table) filesAndJournals() []string {
 // trackFiles gives the files of all tables to the inventory.
 func (s *State) trackFiles() {
 	var needed, derived []string
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if t.Derived {
 			derived = append(derived, t.filesAndJournals()...)
 		} else {
@@ -79,7 +79,7 @@ func (s *State) lostFiles() []inventory.Fault {
 }
 
 // lostFile returns the first of lostFiles that belongs to a table, or nil.
-func (s *State) lostFile(t *Table) error {
+func (s *State) lostFile(t *Component) error {
 	for _, fault := range s.lostFiles() {
 		if slices.Contains(t.filesAndJournals(), filepath.Base(fault.Path)) {
 			return fault
@@ -90,13 +90,13 @@ func (s *State) lostFile(t *Table) error {
 
 // skips reports whether a master that starts leaves out the records of a table. An old file of offsets names an old place in the log. Later
 // runs may have changed the table without writing records, and the old ones would undo that.
-func (s *State) skips(t *Table) bool {
-	return t.SavedAtOnce && !s.d.Replica && s.lostFile(s.table(statelog.Offsets)) != nil
+func (s *State) skips(t *Component) bool {
+	return t.SavedAtOnce && !s.d.Replica && s.lostFile(s.component(statelog.Offsets)) != nil
 }
 
 // leadWithoutFiles is called when a broker becomes the master although it could not copy the tables whose files are lost.
 func (s *State) leadWithoutFiles() error {
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		fault := s.lostFile(t)
 		if fault == nil {
 			continue
@@ -118,7 +118,7 @@ func (s *State) replaceLostFiles() error {
 		return nil
 	}
 	var steps []func() error
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if s.lostFile(t) != nil {
 			steps = append(steps, t.Flush)
 		}

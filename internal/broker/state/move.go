@@ -18,12 +18,12 @@ import (
 const moveKind = "move"
 
 // moveTable returns the task that moves waiting messages out of old log files: see package relocate.
-func (s *State) moveTable() Table {
+func (s *State) moveTable() Component {
 	s.mover = relocate.New(relocate.Deps{
 		Logger: s.log, FileBytes: s.d.LogFileBytes, Settings: s.d.MoveSettings, Appended: s.d.Moved,
 		Waiting: s.waitingBytes, Prepare: s.prepareMove, Move: s.moveWaiting,
 	})
-	return Table{
+	return Component{
 		Name: "moves of waiting messages", Kind: moveKind, Apply: func([]byte, int64) error { return nil },
 		Run: func(ctx context.Context) error { return s.mover.Run(ctx, s.store) },
 	}
@@ -42,7 +42,7 @@ func (s ForStore) Free(end int64) (keep bool) {
 }
 
 func (s *State) waitingBytes(end int64) (total int64, err error) {
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if t.Waiting == nil {
 			continue
 		}
@@ -71,7 +71,7 @@ func (s *State) prepareMove() error {
 
 // moveWaiting does a job in all tables. It goes on after an error, so that the file is free as soon as the failed messages are delivered.
 func (s *State) moveWaiting(ctx context.Context, j *relocate.Job) (failed error) {
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if t.Move == nil {
 			continue
 		}

@@ -26,11 +26,11 @@ func (s *State) Page(req *protocol.GetStateHeader) (head protocol.GetStateRespon
 	s.recorder.Start()
 	head.Recorder = s.recorder.ID()
 	head.LogOffset = s.store.LogEnd() // before anything is read: a change that is recorded meanwhile is applied again
-	t := s.table(req.Table)
+	t := s.component(req.Table)
 	if t != nil && t.Page != nil {
 		head.Table = t.Kind
 	} else {
-		t = s.table(statelog.Lock)
+		t = s.component(statelog.Lock)
 	}
 	page, head.Next = t.Page(req.After)
 	return head, page, nil
@@ -73,7 +73,7 @@ func fetchPages(ctx context.Context, m Master, request func(after string) *remot
 var errNoTable = errors.New("the master does not have the table")
 
 // copyTable replaces a table by that of the master. recorder identifies the process of the master; it is "" for a Java broker.
-func copyTable(ctx context.Context, m Master, t *Table, recorder string) error {
+func copyTable(ctx context.Context, m Master, t *Component, recorder string) error {
 	switch {
 	case t.copy != nil:
 		return t.copy(ctx, m)

@@ -33,8 +33,8 @@ func (p Probe) Keep(k offset.Kept) {
 
 // Remove removes the table of a kind from the list, which is then like that of an earlier release.
 func (p Probe) Remove(kind string) {
-	p.s.list.Store(new(slices.DeleteFunc(slices.Clone(p.s.tables()), func(t *Table) bool { return t.Kind == kind })))
+	p.s.list.Store(new(slices.DeleteFunc(slices.Clone(p.s.components()), func(t *Component) bool { return t.Kind == kind })))
 }
 
-// Tables returns the list.
-func (p Probe) Tables() []*Table { return p.s.tables() }
+// Components returns the list.
+func (p Probe) Components() []*Component { return p.s.components() }

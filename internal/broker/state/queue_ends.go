@@ -55,10 +55,10 @@ type queueEnds struct {
 
 const queueEndsFile = "queueEnds.json"
 
-func (s *State) queueEndsTable() Table {
+func (s *State) queueEndsTable() Component {
 	e := &queueEnds{s: s}
 	e.ends.init(s)
-	return Table{
+	return Component{
 		Name: "queue ends", Kind: "ends", Page: e.page, Restore: e.restore, CaughtUp: e.caughtUp,
 		Files: []string{queueEndsFile}, Derived: true, Open: e.load, Close: e.close, Flush: e.flush, Cleaned: e.update, RemoveTopic: e.removeTopic,
 		Lead: e.continueQueues, Backup: e.backup,

@@ -64,7 +64,7 @@ type State struct {
 	log    *slog.Logger
 	store  *store.Store // nil before Open
 	source struct{ *store.Store }
-	list   atomic.Pointer[[]*Table]
+	list   atomic.Pointer[[]*Component]
 
 	recorder *statelog.Recorder // of a master
 	applier  *statelog.Applier  // of a slave
@@ -104,7 +104,7 @@ func New(d Deps) *State {
 	s.progress.searchFrom.Store(math.MaxInt64)
 	d.Locks.Record = s.recordLock
 	d.Modes.Record, d.Modes.Committed = s.Recorder(statelog.Mode), s.WaitCommitted
-	s.list.Store(new([]*Table))
+	s.list.Store(new([]*Component))
 	s.Add(s.builtIn()...)
 	s.Add(s.waiting()...)
 	s.Add(s.journalFormatTable())
@@ -115,7 +115,7 @@ func New(d Deps) *State {
 func (s *State) Open(st *store.Store) error {
 	s.store, s.source.Store = st, st
 	s.trackFiles()
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if err := inOrder(t.Open); err != nil {
 			return err
 		}
@@ -183,7 +183,7 @@ func (s *State) Lead() error {
 	if !followed && s.saved >= 0 {
 		steps = append(steps, s.removeUnknownQueues)
 	}
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		steps = append(steps, t.Lead)
 	}
 	if err := inOrder(append(steps, s.saveMode, s.replaceLostFiles)...); err != nil {
@@ -214,7 +214,7 @@ func (s *State) saveMode() error {
 // others. The ends of transactions must not be saved yet, because the next master may not have them.
 func (s *State) Tasks(settled func(ctx context.Context) bool) []func(context.Context) error {
 	tasks := []func(context.Context) error{s.recordOffsets, s.recordProgress, s.saveAfterGaps}
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if t.Run == nil {
 			continue
 		}
@@ -234,7 +234,7 @@ func (s *State) EndLateTransactions() error { return s.d.Transactions.EndLate() 
 // Cut is called when the log of a slave continues at a physical offset with the records of another master.
 func (s *State) Cut(end int64) {
 	s.applier.Cut(end)
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if t.Cut == nil {
 			continue
 		}

@@ -75,7 +75,7 @@ func (s ForStore) Found(content []byte, physicalOffset int64) {
 }
 
 func (s ForStore) Arrived(a store.Arrival) {
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if t.Arrived != nil {
 			t.Arrived(a)
 		}
@@ -86,7 +86,7 @@ func (s ForStore) Arrived(a store.Arrival) {
 }
 
 func (s ForStore) Expired(r []store.Removal, why store.Cause) {
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if t.Expired != nil {
 			t.Expired(r, why)
 		}
@@ -94,7 +94,7 @@ func (s ForStore) Expired(r []store.Removal, why store.Cause) {
 }
 
 func (s ForStore) Cleaned() {
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if t.Cleaned != nil && s.opened.Load() {
 			t.Cleaned()
 		}
@@ -103,5 +103,5 @@ func (s ForStore) Cleaned() {
 
 func (s ForStore) FreesSpace(content []byte) bool {
 	kind, _ := statelog.Decode(content)
-	return slices.ContainsFunc(s.tables(), func(t *Table) bool { return t.FreesSpace != nil && t.FreesSpace(kind) })
+	return slices.ContainsFunc(s.components(), func(t *Component) bool { return t.FreesSpace != nil && t.FreesSpace(kind) })
 }

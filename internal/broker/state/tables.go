@@ -27,10 +27,10 @@ import (
 )
 
 // builtIn returns the first tables of the list.
-func (s *State) builtIn() []Table {
+func (s *State) builtIn() []Component {
 	d := &s.d
 	const topicsFile, groupsFile = "topics.json", "subscriptionGroup.json"
-	return []Table{{
+	return []Component{{
 		Name: "topics", SavedAtOnce: true, Journaled: true,
 		Kind: statelog.Topic, Apply: s.applyTopic, copy: s.copyTopics, Files: []string{topicsFile}, Flush: d.Topics.Flush,
 		Backup: func(b *Backup) { b.Files[topicsFile] = d.Topics.File() },
@@ -69,7 +69,7 @@ func (s *State) builtIn() []Table {
 	}}
 }
 
-// anywhere returns Table.Apply for changes whose place in the log does not matter.
+// anywhere returns Component.Apply for changes whose place in the log does not matter.
 func anywhere(apply func([]byte) error) func([]byte, int64) error {
 	return func(change []byte, _ int64) error { return apply(change) }
 }

@@ -46,7 +46,7 @@ func (s *State) removeTopics(end int64, names, parents []string) error {
 	names = slices.Concat(names, lite)
 	light := false
 	for _, name := range names {
-		for _, t := range s.tables() {
+		for _, t := range s.components() {
 			if t.RemoveTopic != nil {
 				t.RemoveTopic(name)
 			}
@@ -87,9 +87,9 @@ func (s *State) removeQueues(names []string, end int64, leads bool) error {
 	return nil
 }
 
-// RemoveBefore calls Table.RemoveBefore of all tables.
+// RemoveBefore calls Component.RemoveBefore of all tables.
 func (s *State) RemoveBefore(topic string, physicalOffset int64) {
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if t.RemoveBefore != nil {
 			t.RemoveBefore(topic, physicalOffset)
 		}
@@ -97,7 +97,7 @@ func (s *State) RemoveBefore(topic string, physicalOffset int64) {
 }
 
 func (s *State) queuesRemoved(topics []string) {
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if t.QueuesRemoved != nil {
 			t.QueuesRemoved(topics)
 		}

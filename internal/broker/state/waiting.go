@@ -14,14 +14,14 @@ import (
 )
 
 // waiting returns the tables of messages that wait in the log until the broker itself delivers them.
-func (s *State) waiting() []Table {
-	return []Table{s.delayTable(), s.transactionTable(), s.timerTable(), s.moveTable()}
+func (s *State) waiting() []Component {
+	return []Component{s.delayTable(), s.transactionTable(), s.timerTable(), s.moveTable()}
 }
 
-func (s *State) delayTable() Table {
+func (s *State) delayTable() Component {
 	const file = "delayOffset.json"
 	delay := s.d.Delay
-	return Table{
+	return Component{
 		Name: protocol.PendingDelayed, Kind: statelog.Delay, Apply: anywhere(delay.Apply), copy: s.copyDelay,
 		Files: []string{file}, Flush: s.flushDelay, notRun: delay.Save,
 		Backup: func(b *Backup) { b.Files[file] = delay.Snapshot(min(s.progress.searchFrom.Load(), b.Applied)) },
@@ -75,9 +75,9 @@ func (s *State) flushDelay() error {
 }
 
 // transactionTable is not copied: each broker finds the pending transactions in its log.
-func (s *State) transactionTable() Table {
+func (s *State) transactionTable() Component {
 	m := s.d.Transactions
-	return Table{
+	return Component{
 		Name: protocol.PendingTransactions, Files: []string{"transactions.json"}, Derived: true, Follow: m.RunSlave, Run: m.Run, Needs: m.First,
 		Waiting: m.Waiting, Move: m.Move,
 		Lead: func() error {
@@ -92,9 +92,9 @@ func (s *State) transactionTable() Table {
 }
 
 // timerTable is copied and saved with the queue locks. Its Lead uses what that of the delayed messages has found.
-func (s *State) timerTable() Table {
+func (s *State) timerTable() Component {
 	timers := s.d.Timers
-	return Table{
+	return Component{
 		Name: protocol.PendingTimers, Kind: statelog.Timer, Apply: anywhere(s.applyTimerProgress), Lead: s.openTimers, Run: timers.Run, Close: timers.Close,
 		Waiting: timers.Waiting, Move: timers.Move,
 		Wake: func(a store.Arrival) {

@@ -93,7 +93,7 @@ type watch struct {
 func Open(d Deps) *Service {
 	s := &Service{d: d, wake: make(chan struct{}, 1), watched: map[string]*watch{}}
 	s.sides = split.NewSides(s)
-	d.State.Add(state.Table{
+	d.State.Add(state.Component{
 		Name: protocol.PendingLanes,
 		Lead: func() error {
 			s.logEndAtLead.Store(d.Store.LogEnd())
@@ -181,7 +181,7 @@ func (s *Service) DeletesLater(topic string) bool {
 	return false
 }
 
-// needs returns the physical offset from which messages may still have to be returned (state.Table.Needs).
+// needs returns the physical offset from which messages may still have to be returned (state.Component.Needs).
 func (s *Service) needs() int64 {
 	first := int64(math.MaxInt64)
 	for _, e := range s.view().lanes {
@@ -192,7 +192,7 @@ func (s *Service) needs() int64 {
 	return first
 }
 
-// pending returns an upper limit for the number of messages that still have to be returned (state.Table.Pending).
+// pending returns an upper limit for the number of messages that still have to be returned (state.Component.Pending).
 func (s *Service) pending() (n int64) {
 	for _, e := range s.view().lanes {
 		if e.Lane.Active() && s.defines(e) {

@@ -23,8 +23,8 @@ const (
 	pageBytes = 1 << 20
 )
 
-func (t *Table) stateTable() state.Table {
-	return state.Table{
+func (t *Table) stateTable() state.Component {
+	return state.Component{
 		Name:    "subgroups",
 		Kind:    recordKind,
 		Apply:   t.apply,

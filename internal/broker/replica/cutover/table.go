@@ -81,7 +81,7 @@ func Open(d Deps) (*Table, error) {
 	}
 	t := &Table{d: d, saved: saved}
 	t.now.Store(saved)
-	d.State.Add(state.Table{
+	d.State.Add(state.Component{
 		Name: "fence and promotions", Kind: kind, Files: []string{fileName}, SavedAtOnce: true, Flush: t.flush, Lead: t.lead,
 		Apply: func(change []byte, _ int64) error { return t.replace(change) },
 		Page:  func(string) ([]byte, string) { return t.encode(), "" },

@@ -39,8 +39,8 @@ const (
 type Call = func(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error)
 
 // Table returns the entry for the list of the broker's stateful parts.
-func (s *Settings[T]) Table() state.Table {
-	return state.Table{
+func (s *Settings[T]) Table() state.Component {
+	return state.Component{
 		Name: "settings of the data", Kind: kind, Files: []string{fileName}, Derived: true,
 		Apply: func([]byte, int64) error { background.Notify(s.changed); return nil },
 		CaughtUp: func(ctx context.Context, m state.Master) error {

@@ -26,7 +26,7 @@ const Kind = "agreed"
 // metadata, because new controllers may know nothing.
 const importedKey = "imported"
 
-// Agreements is a replicated table, see state.Table. Its file, its pages and its state records are JSON objects with the keys KIND/NAME. In
+// Agreements is a replicated table, see state.Component. Its file, its pages and its state records are JSON objects with the keys KIND/NAME. In
 // a state record, an empty object removes an agreement. Without the table, a master imports again, so nothing is lost with it.
 type Agreements struct {
 	file     *statefile.Table // the records of its journal are state records
@@ -131,7 +131,7 @@ func (a *Agreements) applyLocked(change []byte) error {
 	return nil
 }
 
-// Page returns the agreements behind a key, see state.Table.
+// Page returns the agreements behind a key, see state.Component.
 func (a *Agreements) Page(after string) (page []byte, next string) {
 	keys := a.keys()
 	first, found := slices.BinarySearch(keys, after)

@@ -17,8 +17,8 @@ import (
 )
 
 // table adds the objects that are not copied to the test.
-func (f *Follower) table() state.Table {
-	return state.Table{Name: "copies of tiered objects", LackKind: protocol.LackTiered, Lacks: func() error {
+func (f *Follower) table() state.Component {
+	return state.Component{Name: "copies of tiered objects", LackKind: protocol.LackTiered, Lacks: func() error {
 		if f.Phase() == protocol.MirrorPromoted {
 			return nil
 		}

@@ -31,8 +31,8 @@ type Queues struct {
 
 // Table returns the comparison as a part of the state. Pass the result to state.State.Add. State.Compare then runs the
 // comparison, together with the other checks that must pass before a planned switch.
-func (c Queues) Table() state.Table {
-	return state.Table{Name: "ranges of queues", LackKind: protocol.LackQueues, Compare: c.compare}
+func (c Queues) Table() state.Component {
+	return state.Component{Name: "ranges of queues", LackKind: protocol.LackQueues, Compare: c.compare}
 }
 
 const (

@@ -40,8 +40,8 @@ func decode(content []byte) (p progress, err error) {
 }
 
 // Table returns the entry for the list of the broker's stateful parts. A lost file only makes the upgrade wait again.
-func (u *Upgrade) Table() state.Table {
-	return state.Table{
+func (u *Upgrade) Table() state.Component {
+	return state.Component{
 		Name: "finished upgrades", Kind: kind, Files: []string{fileName}, Derived: true,
 		Apply: u.apply, Page: func(string) ([]byte, string) { return u.encode(), "" }, Restore: u.restore,
 		Run: u.lead, Close: u.close,

@@ -187,7 +187,7 @@ func (t *Table) Confine(begin, end int64) {
 // pageNames is the number of tombstones in a page.
 const pageNames = 20_000
 
-// Page implements state.Table.Page.
+// Page implements state.Component.Page.
 func (t *Table) Page(after string) (page []byte, next string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -201,7 +201,7 @@ func (t *Table) Page(after string) (page []byte, next string) {
 	return versioned.Encode(c), next
 }
 
-// Restore implements state.Table.Restore.
+// Restore implements state.Component.Restore.
 func (t *Table) Restore(pages [][]byte) error {
 	all := Change{Replace: true, Tombstones: map[string]int64{}}
 	for _, page := range pages {

@@ -12,7 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
-// RemoveBefore implements state.Table.RemoveBefore. Readers skip the messages at once, and the next round removes them from the segments.
+// RemoveBefore implements state.Component.RemoveBefore. Readers skip the messages at once, and the next round removes them from the segments.
 func (c *Compactor) RemoveBefore(topic string, physicalOffset int64) {
 	c.starts.Store(topic, physicalOffset)
 	background.Notify(c.wake)

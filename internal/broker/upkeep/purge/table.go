@@ -56,7 +56,7 @@ func (t *table) open() error {
 	}
 	t.unsaved.Store(false)
 	confineToLog := func() error { return t.confine(t.Store.LogEnd()) }
-	t.State.Add(state.Table{
+	t.State.Add(state.Component{
 		Name:    "purges",
 		Kind:    recordKind,
 		Apply:   t.apply,

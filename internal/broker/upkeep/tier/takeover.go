@@ -8,7 +8,7 @@ import (
 	"fmt"
 )
 
-// CheckURL implements state.Table.Lacks.
+// CheckURL implements state.Component.Lacks.
 func (t *Tier) CheckURL() error {
 	if needed, configured := t.Use(); needed && !configured {
 		return fmt.Errorf("the group has messages in a tiered store, and %w", errNoURL)

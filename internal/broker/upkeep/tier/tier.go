@@ -58,7 +58,7 @@ type Log interface {
 }
 
 // Tier is the tiered storage of a broker, and implements store.Tier. The broker makes its calls in this order: Open,
-// store.Open, SetStore, the methods of a state.Table, and Close.
+// store.Open, SetStore, the methods of a state.Component, and Close.
 type Tier struct {
 	d        Deps
 	store    atomic.Pointer[store.Store] // is nil until SetStore is called

@@ -15,12 +15,12 @@ import (
 	"github.com/goddard-mq/goddard/internal/store"
 )
 
-// Table is a stateful part of a broker, with its answers to the questions in the package comment. All fields but Name are optional. To add
+// Component is a stateful part of a broker, with its answers to the questions in the package comment. All fields but Name are optional. To add
 // a table, pass it to State.Add, and call State.Record with each change that the master makes.
 //
 // A copy or a saved table is newer than the point of the log from which on records are applied to it. So applying old records again, and
 // then all that follow, must lead to the present state.
-type Table struct {
+type Component struct {
 	// Name says what the table has, in the plural: "timed messages". Operators read it.
 	Name string
 
@@ -134,20 +134,20 @@ type Table struct {
 //
 // The order matters. If table B depends on table A, add A first. A is then copied before B, and closed before B. When
 // the broker becomes the master, A is also prepared before B.
-func (s *State) Add(tables ...Table) {
-	list := slices.Clone(s.tables()) // the store may be walking the list
+func (s *State) Add(tables ...Component) {
+	list := slices.Clone(s.components()) // the store may be walking the list
 	for i := range tables {
 		list = append(list, &tables[i])
 	}
 	s.list.Store(&list)
 }
 
-// tables returns the list.
-func (s *State) tables() []*Table { return *s.list.Load() }
+// components returns the list.
+func (s *State) components() []*Component { return *s.list.Load() }
 
 // flush blocks until all tables but the consumer offsets are on disk.
 func (s *State) flush() error {
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if err := inOrder(t.Flush); err != nil {
 			return err
 		}
@@ -161,7 +161,7 @@ func (s *State) Close() error {
 	if err := s.d.Offsets.Complete(); err != nil { // first, because that saves the others
 		errs = append(errs, fmt.Errorf("close consumer offsets: %w", err))
 	}
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if err := inOrder(t.Close); err != nil {
 			errs = append(errs, fmt.Errorf("close %s: %w", t.Name, err))
 		}
@@ -169,13 +169,13 @@ func (s *State) Close() error {
 	return errors.Join(errs...)
 }
 
-// Needs returns the lowest result of Table.Needs. It returns 0 until the tables know their waiting messages.
+// Needs returns the lowest result of Component.Needs. It returns 0 until the tables know their waiting messages.
 func (s *State) Needs() int64 {
 	if !s.known.Load() {
 		return 0
 	}
 	first := int64(math.MaxInt64)
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if t.Needs != nil {
 			first = min(first, t.Needs())
 		}
@@ -183,10 +183,10 @@ func (s *State) Needs() int64 {
 	return first
 }
 
-// Pending returns the results of Table.Pending by Table.Name. It may block.
+// Pending returns the results of Component.Pending by Component.Name. It may block.
 func (s *State) Pending() map[string]int64 {
 	counts := map[string]int64{}
-	for _, t := range s.tables() {
+	for _, t := range s.components() {
 		if t.Pending != nil {
 			counts[t.Name] += t.Pending()
 		}
@@ -208,7 +208,7 @@ func (s *State) apply(kind string, change []byte, physicalOffset int64) error {
 	if !s.applies(kind) {
 		return errors.New("this version of Goddard does not know that kind of change: upgrade this server")
 	}
-	if t := s.table(kind); !s.skips(t) {
+	if t := s.component(kind); !s.skips(t) {
 		return t.Apply(change, physicalOffset)
 	}
 	return nil
@@ -216,13 +216,13 @@ func (s *State) apply(kind string, change []byte, physicalOffset int64) error {
 
 // applies reports whether a table has records of a kind.
 func (s *State) applies(kind string) bool {
-	t := s.table(kind)
+	t := s.component(kind)
 	return t != nil && t.Apply != nil
 }
 
-// table returns the table whose records are of a kind, or nil.
-func (s *State) table(kind string) *Table {
-	for _, t := range s.tables() {
+// component returns the table whose records are of a kind, or nil.
+func (s *State) component(kind string) *Component {
+	for _, t := range s.components() {
 		if t.Kind == kind && kind != "" {
 			return t
 		}
