@@ -1,6 +1,6 @@
 # Run make without arguments for the list of targets.
 .DEFAULT_GOAL := help
-.PHONY: help packages build test test-all test-long test-packages test-alerts race race-all lint lint-modules lint-scripts fuzz mutants test-mutants e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance s3 chart site bench compare test-compare
+.PHONY: help packages build test test-all test-long test-packages test-alerts race race-all lint lint-modules lint-scripts fuzz mutants test-mutants e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance s3 chart docs site bench compare test-compare
 
 GO ?= go
 PROMTOOL ?= promtool
@@ -164,6 +164,9 @@ chart: build $(CHART_OLD) $(KUBERNETES)/helm ## run the Helm chart under Kuberne
 $(CURDIR)/bin/kubernetes/bin/helm:
 	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, or set KUBERNETES=absolute path of a folder that has helm, kubectl, etcd, kube-apiserver and kube-controller-manager" >&2; exit 1; }
 	micromamba create --yes --quiet --prefix $(CURDIR)/bin/kubernetes --channel conda-forge kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm=4 etcd
+
+docs: ## write the generated pages and charts of the manual
+	$(GO) test -count=1 ./test/repository -run 'Page|Chart' -update
 
 site: $(SITE_TOOLS)/mdbook ## build the manual as a web site in bin/site/book, and check its links; needs micromamba, or SITE_TOOLS
 	cd tools && $(GO) vet ./site && $(GO) test ./site

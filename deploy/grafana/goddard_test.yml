@@ -1,5 +1,5 @@
 # Tests of queries in goddard.json, with all variables set to "All": make test-alerts.
-# A test in internal/alerts_test.go checks that the dashboard has these queries.
+# A test in test/repository/alerts_test.go checks that the dashboard has these queries.
 tests:
   - name: one of three servers has stopped, and another one is impaired
     interval: 1m

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package internal_test
+package repository_test
 
 import (
 	"os"
@@ -19,7 +19,7 @@ var (
 // alertRules returns the text of each alert rule, which begins with its name.
 func alertRules(t *testing.T) []string {
 	t.Helper()
-	text, err := os.ReadFile("../deploy/prometheus/alerts.yml")
+	text, err := os.ReadFile("../../deploy/prometheus/alerts.yml")
 	rules := strings.Split(string(text), "- alert: ")[1:]
 	if err != nil || len(rules) < 20 {
 		t.Fatalf("found %d rules: %v", len(rules), err)
@@ -35,7 +35,7 @@ func TestAlertsLinkToTheirSteps(t *testing.T) {
 			t.Errorf("%s has no runbook_url", name)
 			continue
 		}
-		page, err := os.ReadFile("../" + link[1])
+		page, err := os.ReadFile("../../" + link[1])
 		if !slices.ContainsFunc(strings.Split(string(page), "\n## "), func(section string) bool {
 			title, text, _ := strings.Cut(section, "\n")
 			return strings.ReplaceAll(strings.ToLower(title), " ", "-") == link[2] && strings.Contains(text, "`"+name+"`")
@@ -58,11 +58,11 @@ func TestAlertsKeepClustersApart(t *testing.T) {
 
 func TestDashboardHasTheTestedQueries(t *testing.T) {
 	t.Parallel()
-	dashboard, err := os.ReadFile("../deploy/grafana/goddard.json")
+	dashboard, err := os.ReadFile("../../deploy/grafana/goddard.json")
 	if err != nil {
 		t.Fatal(err)
 	}
-	tests, err := os.ReadFile("../deploy/grafana/goddard_test.yml")
+	tests, err := os.ReadFile("../../deploy/grafana/goddard_test.yml")
 	if err != nil {
 		t.Fatal(err)
 	}

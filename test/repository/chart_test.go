@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package internal_test
+package repository_test
 
 import (
 	"fmt"
@@ -18,8 +18,8 @@ var sendingRow = regexp.MustCompile(`(?m)^\| (a?sync) \| (\d+ x \d+) \| 1 KiB \|
 // The chart of the page on performance shows the figures of its table. The flag -update draws it again.
 func TestSendingChart(t *testing.T) {
 	t.Parallel()
-	const path = "../docs/images/sending.svg"
-	page, err := os.ReadFile("../docs/reference/performance.md")
+	const path = "../../docs/images/sending.svg"
+	page, err := os.ReadFile("../../docs/reference/performance.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +34,7 @@ func TestSendingChart(t *testing.T) {
 		}
 	}
 	if got, err := os.ReadFile(path); string(got) != want {
-		t.Errorf("%s does not show the table (%v): run go test ./internal -update", path, err)
+		t.Errorf("%s does not show the table (%v): run make docs", path, err)
 	}
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package internal
+package repository_test
 
 import (
 	"errors"
@@ -36,10 +36,10 @@ var goCode = regexp.MustCompile("(?s)```go\n(.*?)```")
 // The Go code in the documentation uses package client as it is.
 func TestGoCodeInDocumentation(t *testing.T) {
 	t.Parallel()
-	pages, _ := filepath.Glob("../docs/*/*.md")
+	pages, _ := filepath.Glob("../../docs/*/*.md")
 	exports := exportFiles(t)
 	found := 0
-	for _, page := range append(pages, "../README.md") {
+	for _, page := range append(pages, "../../README.md") {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
@@ -62,7 +62,7 @@ func TestGoCodeInDocumentation(t *testing.T) {
 // exportFiles returns the files with the declarations of the packages that the SDK uses, by import path.
 func exportFiles(t *testing.T) map[string]string {
 	t.Helper()
-	out, err := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", "../client/...", "log", "os/signal", "testing").Output()
+	out, err := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", "../../client/...", "log", "os/signal", "testing").Output()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package internal_test
+package repository_test
 
 import (
 	"fmt"
@@ -28,7 +28,7 @@ var (
 // Each response code that the source of the servers names has a row on the page, with the right number.
 func TestResponseCodesPageIsComplete(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/reference/response-codes.md")
+	page, err := os.ReadFile("../../docs/reference/response-codes.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,14 +36,14 @@ func TestResponseCodesPageIsComplete(t *testing.T) {
 	// These packages only read responses, also those of RocketMQ's servers.
 	tools := []string{"admin", "cli", "console", "testcluster"}
 	used := map[string]string{} // by the beginning of a row: a file that uses the code
-	err = fs.WalkDir(os.DirFS("."), ".", func(path string, _ fs.DirEntry, err error) error {
+	err = fs.WalkDir(os.DirFS("../../internal"), ".", func(path string, _ fs.DirEntry, err error) error {
 		if slices.Contains(tools, path) {
 			return fs.SkipDir
 		}
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
-		source, err := os.ReadFile(path)
+		source, err := os.ReadFile("../../internal/" + path)
 		for _, name := range codeUse.FindAllString(string(source), -1) {
 			if row, ok := rows[name]; ok {
 				used[row] = path
@@ -72,7 +72,7 @@ func responseCodeRows(t *testing.T) map[string]string {
 	for name, code := range pb.Code_value {
 		rows["pb.Code_"+name] = fmt.Sprintf(format, code, name)
 	}
-	source, err := os.ReadFile("wire/protocol/codes.go")
+	source, err := os.ReadFile("../../internal/wire/protocol/codes.go")
 	if err != nil {
 		t.Fatal(err)
 	}

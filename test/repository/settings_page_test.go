@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package internal_test
+package repository_test
 
 import (
 	"cmp"
@@ -24,7 +24,7 @@ var settingsTables = []struct {
 	{config.AtStartOnly, "Changes need a restart, and requests cannot make them"},
 }
 
-// To update the page after a change: go test ./internal -run TestSettingsPage -update
+// To update the page after a change: make docs
 func TestSettingsPage(t *testing.T) {
 	t.Parallel()
 	cfg := node.Defaults(true, true)
@@ -65,5 +65,5 @@ func TestSettingsPage(t *testing.T) {
 			t.Errorf("settingsTables has no table for %q", change)
 		}
 	}
-	checkPage(t, "../docs/reference/configuration.md", strings.TrimSuffix(page.String(), "\n"))
+	checkPage(t, "../../docs/reference/configuration.md", strings.TrimSuffix(page.String(), "\n"))
 }

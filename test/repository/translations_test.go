@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package internal
+package repository_test
 
 import (
 	"fmt"
@@ -23,14 +23,14 @@ func TestTranslationsHaveTheEnglishCommands(t *testing.T) {
 		}
 		return string(text)
 	}
-	pages, _ := filepath.Glob("../docs/start/*.md")
+	pages, _ := filepath.Glob("../../docs/start/*.md")
 	if len(pages) == 0 {
 		t.Fatal("docs/start has no pages")
 	}
-	readme := read("../README.zh-CN.md")
+	readme := read("../../README.zh-CN.md")
 	for _, page := range pages {
 		translation := "docs/zh-CN/start/" + filepath.Base(page)
-		for _, difference := range codeDifferences(read(page), read("../"+translation)) {
+		for _, difference := range codeDifferences(read(page), read("../../"+translation)) {
 			t.Errorf("%s: %s", translation, difference)
 		}
 		if !strings.Contains(readme, "("+translation+")") {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package internal_test
+package repository_test
 
 import (
 	"fmt"
@@ -17,7 +17,7 @@ import (
 
 func TestCommandsPageIsCurrent(t *testing.T) {
 	t.Setenv("GODDARD_DATA", "") // This variable changes the default of a flag.
-	checkPage(t, "../docs/reference/commands.md", commandsPage(cli.Commands()))
+	checkPage(t, "../../docs/reference/commands.md", commandsPage(cli.Commands()))
 }
 
 func TestHelpTextBecomesMarkdown(t *testing.T) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package internal_test
+package repository_test
 
 import (
 	"encoding/json"
@@ -17,7 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/console"
 )
 
-// To update the page after a change: go test ./internal -run TestHTTPAPIPage -update
+// To update the page after a change: make docs
 func TestHTTPAPIPageIsCurrent(t *testing.T) {
 	t.Parallel()
 	// A console needs the address of a name server. This console does not run, so no server has to answer there.
@@ -40,7 +40,7 @@ func TestHTTPAPIPageIsCurrent(t *testing.T) {
 		t.Fatalf("the OpenAPI document has no paths: %s", response.Body)
 	}
 	page := apiPage{document: document, linked: map[string]bool{}}
-	checkPage(t, "../docs/reference/http-api.md", page.markdown())
+	checkPage(t, "../../docs/reference/http-api.md", page.markdown())
 }
 
 // apiDocument holds the parts of an OpenAPI document that the page shows.

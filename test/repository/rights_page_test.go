@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package internal_test
+package repository_test
 
 import (
 	"cmp"
@@ -57,7 +57,7 @@ func TestAuditLogLeavesOutPeriodicRequests(t *testing.T) {
 	}
 }
 
-// To update the page after a change: go test ./internal -run TestRightsPage -update
+// To update the page after a change: make docs
 func TestRightsPage(t *testing.T) {
 	t.Parallel()
 	ofBroker, ofNameServer := serverRoutes(t)
@@ -83,5 +83,5 @@ func TestRightsPage(t *testing.T) {
 		calls[needs[name]] = append(calls[needs[name]], "`"+name+"`")
 	}
 	section("gRPC", calls)
-	checkPage(t, "../docs/operate/security.md", strings.TrimSuffix(page.String(), "\n"))
+	checkPage(t, "../../docs/operate/security.md", strings.TrimSuffix(page.String(), "\n"))
 }

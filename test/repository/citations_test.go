@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package internal
+package repository_test
 
 import (
 	"fmt"
@@ -19,7 +19,7 @@ import (
 // The same holds for the pages that other files name: messages, comments, alert rules and the console.
 func TestCitationsInDocumentation(t *testing.T) {
 	t.Parallel()
-	tree := readTree(t, os.DirFS(".."))
+	tree := readTree(t, os.DirFS("../.."))
 	if len(tree.pages) < 20 {
 		t.Fatalf("only %d pages found", len(tree.pages))
 	}

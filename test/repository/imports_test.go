@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package internal_test checks which packages of this module may import which others.
-package internal_test
+package repository_test
 
 import (
 	"bytes"
@@ -155,7 +154,7 @@ func TestBrokerFamiliesImportOnlyLowerOnes(t *testing.T) {
 
 func TestClientNeedsFewModules(t *testing.T) {
 	t.Parallel()
-	out, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}", "../client").Output()
+	out, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}", "../../client").Output()
 	if modules := slices.Compact(slices.Sorted(strings.FieldsSeq(string(out)))); err != nil || len(modules) > 4 {
 		t.Errorf("the client needs %q, want at most 4 modules (%v)", modules, err)
 	}
@@ -165,7 +164,7 @@ func TestClientNeedsFewModules(t *testing.T) {
 func listPackages(t *testing.T) []pkg {
 	t.Helper()
 	list := exec.Command("go", "list", "-e", "-json=ImportPath,Imports,Deps", "./...")
-	list.Dir = ".."
+	list.Dir = "../.."
 	out, err := list.Output()
 	if err != nil {
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok {
