@@ -112,6 +112,7 @@ func (o *JavaOptions) add(p Setting, keys map[string]bool) {
 	case p.Key == "tls.protocols" && strings.Contains(p.Value, "TLSv1.2"): // Goddard accepts nothing older
 	case p.Key == "tls.config.file": // must not replace the file that Goddard's own settings name
 		o.BelowFiles.Add(p.Where, p.Key, p.Value)
+	case p.Key == namespacesKey && !keys[p.Key]: // a process without a broker learns the setting from the brokers
 	case AsksForProtection(p.KV), javaOnlyKeys[p.Key] != nil:
 		o.AboveFiles.Add(p.Where, p.Key, p.Value)
 	case hasDot && keys[p.Key]: // the keys with dots are those that RocketMQ reads from properties

@@ -142,5 +142,8 @@ func allNames(keys map[string]bool) []string {
 // AsksForProtection reports whether a setting enables a safety or security feature.
 func AsksForProtection(kv KV) bool {
 	k := knownKeys()[kv.Key]
+	if kv.Key == namespacesKey {
+		k = &knownKey{protects: true, harmless: []string{"false"}}
+	}
 	return k != nil && k.unsupported(kv.Value)
 }

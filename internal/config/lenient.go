@@ -21,7 +21,11 @@ import (
 var strictValues = []string{
 	"flushDiskType", "brokerRole", "inSyncReplicas", "minInSyncReplicas", "allAckInSyncStateSet", "enableControllerMode", "enableControllerInNamesrv",
 	"bindAddress", "configBlackList", "proxyProtocolTrustedAddresses", "backupURL", "backupInterval", "backupKeep", "backupKeyFile",
+	namespacesKey,
 }
+
+// namespacesKey turns on a protection that RocketMQ does not have, so keys.txt does not list it.
+const namespacesKey = "enableNamespaces"
 
 // strictNames are further keys whose near misses are errors in files. So are the keys of missing protection in keys.txt.
 var strictNames = []string{"storePathRootDir", "storePathCommitLog", "fileReservedTime", "cleanFileForciblyEnable"}
@@ -129,7 +133,8 @@ func isPositive(text string) bool {
 // unknown returns a warning or an error for a key that neither the targets nor RocketMQ have. With suggest, it names a similar key.
 func unknown(source Source, s Setting, targets []Target, suggest bool) (warning string, err error) {
 	text := "unknown key " + shownKey(s.Key)
-	if strict := nearStrict(s.KV); strict != "" && source != FromRequest {
+	// A process without a broker does not know namespacesKey, but may share its file with brokers.
+	if strict := nearStrict(s.KV); strict != "" && source != FromRequest && s.Key != namespacesKey {
 		return "", errors.New(text + ", did you mean " + strict + "?")
 	}
 	lenient := source == FromFile || source == FromRequest

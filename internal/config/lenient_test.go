@@ -30,6 +30,7 @@ type fileSettings struct {
 	Wait     time.Duration `rmq:"shutdownWaitTimeSeconds,s,min=0,max=3600"`
 	Create   bool          `rmq:"autoCreateTopicEnable"`
 	When     string        `rmq:"deleteWhen"`
+	Isolate  bool          `rmq:"enableNamespaces"`
 }
 
 func (s *fileSettings) Validate() error {
@@ -149,6 +150,8 @@ func TestFilesThatWouldWeakenProtection(t *testing.T) {
 		"aclEnabled=true":              "did you mean aclEnable?",
 		"authenticationEnable=true":    "did you mean authenticationEnabled?",
 		"flushDiskType=SYNC":           "want SYNC_FLUSH or ASYNC_FLUSH",
+		"enableNamespace=true":         "did you mean enableNamespaces?",
+		"enableNamespaces=yes":         "true or false",
 		"inSyncReplicas=two":           "want a whole number",
 		"listenPort=70000":             "from 0 to 65535",
 		"mappedFileSizeConsumeQueue=5": "at least 20",
@@ -156,6 +159,19 @@ func TestFilesThatWouldWeakenProtection(t *testing.T) {
 		if _, _, err := loadText(t, text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
+	}
+}
+
+func TestNamespacesInAFile(t *testing.T) {
+	t.Parallel()
+	if s, _, err := loadText(t, "enableNamespaces=true # on"); err != nil || !s.Isolate {
+		t.Errorf("with a comment: %+v, %v", s, err)
+	}
+	var nameServer struct {
+		Port int32 `rmq:"listenPort"`
+	}
+	if _, err := Load([]Target{{Config: &nameServer}}, layer(FromFile, "f", namespacesKey, "true")); err != nil {
+		t.Errorf("a process without a broker: %v", err)
 	}
 }
 

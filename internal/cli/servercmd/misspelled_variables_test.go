@@ -24,6 +24,7 @@ func TestMisspelledVariableForProtectionStopsTheStart(t *testing.T) {
 		"TLS of a proxy":           {roles{proxy: true}, typo, "-n 127.0.0.1:1", "GODDARD_TLS_SERVER_MODE"},
 		"a missing underscore":     {server, "GODDARD_ACLENABLE=true", "", "GODDARD_ACL_ENABLE"},
 		"the flag --auth":          {server, "GODDARD_AUHT=on", "", "GODDARD_AUTH"},
+		"namespaces":               {server, "GODDARD_ENABLE_NAMESPACE=true", "", "GODDARD_ENABLE_NAMESPACES"},
 		"the cluster key":          {server, "GODDARD_CLUSTER_KEYFILE=/k", "", "GODDARD_CLUSTER_KEY_FILE"},
 		"no protection is wanted":  {server, "GODDARD_TLS_SERVER_MOD=permissive GODDARD_AUHT=off", "", ""},
 		"access control is on":     {server, "GODDARD_AUHT=on GODDARD_ACLENABLE=true", "--auth", ""},
