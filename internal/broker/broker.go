@@ -34,6 +34,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/groupview"
 	"github.com/goddard-mq/goddard/internal/broker/inherit"
+	"github.com/goddard-mq/goddard/internal/broker/isolation"
 	"github.com/goddard-mq/goddard/internal/broker/lite"
 	"github.com/goddard-mq/goddard/internal/broker/longpoll"
 	"github.com/goddard-mq/goddard/internal/broker/mirror"
@@ -226,6 +227,7 @@ type Broker struct {
 	settings    *settingsHandler
 	sharing     *sharing
 	inherited   *inherit.Settings[Config]
+	isolation   *isolation.Policy
 
 	lanes *lanes
 	ports *ports
@@ -285,6 +287,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.createClientTables,
 		b.openTables, // must run before openStore, because log recovery needs to know which topics exist
 		b.createRegistrar,
+		b.createIsolation,
 		b.addLocalTables,
 		b.openTier,
 		b.createCompactor,

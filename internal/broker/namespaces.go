@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/broker/isolation"
 	"github.com/goddard-mq/goddard/internal/broker/registration"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/config"
@@ -25,10 +26,26 @@ import (
 
 // newNamespaceEdge returns what translates the requests to this broker.
 func (b *Broker) newNamespaceEdge() *namespace.Edge {
-	return &namespace.Edge{
-		Mode:   func() namespace.Mode { return namespace.ModeOf(b.cfg.Load().Topics.Namespaces) },
-		Logger: b.log,
-	}
+	return &namespace.Edge{Mode: b.NamespaceMode, Logger: b.log}
+}
+
+// NamespaceMode returns how the broker treats a client that names a namespace. It does not block.
+func (b *Broker) NamespaceMode() namespace.Mode { return b.isolation.Mode() }
+
+func (b *Broker) createIsolation(context.Context, *Deps) error {
+	b.isolation = isolation.New(isolation.Deps{
+		Logger:     b.log,
+		Shared:     b.sharing.settings,
+		Enabled:    func() bool { return b.cfg.Load().Topics.Namespaces },
+		Reported:   b.registrar.ClusterHasNamespaces,
+		Unfinished: func() bool { return b.upgrade.Unfinished(dataformat.V6) },
+		MayShare:   func() bool { return b.format.Finished() >= dataformat.V6 && !b.mirrors() },
+		Refresh: func() {
+			b.registrar.Refresh()
+			b.upgrade.Wake()
+		},
+	})
+	return nil
 }
 
 // registered returns what the broker reports to name servers, which learn from it whether namespaces are enabled.
@@ -79,8 +96,8 @@ func (b *Broker) warnOfEarlyNamespaces(ctx context.Context) error {
 	early := func() bool { return b.cfg.Load().Topics.Namespaces && b.format.Finished() < dataformat.V6 }
 	for early() && sleep.For(ctx, earlyNamespacesWait) {
 		if early() && b.upgrade.Unfinished(dataformat.V6) {
-			b.log.Warn("namespaces are enabled before the upgrade is finished, so a server of version 1.0 can still " +
-				"become the master and mix them: upgrade all servers and run 'goddard cluster upgrade finish', " +
+			b.log.Warn("namespaces are enabled before the upgrade is finished, so clients that name a namespace " +
+				"are refused: upgrade all servers and run 'goddard cluster upgrade finish', " +
 				"or start without " + namespace.Setting + "=true")
 			break
 		}

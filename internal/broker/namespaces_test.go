@@ -169,6 +169,8 @@ func TestForwardedRequestKeepsItsNamespace(t *testing.T) {
 	t.Parallel()
 	g := startReplicas(t, 2, withNamespaces)
 	master, replica := g.replicas[0], g.replicas[1]
+	master.server.Broker().format.Finish(dataformat.V6) // the scripted controller finishes no upgrade
+	replica.server.Broker().format.Finish(dataformat.V6)
 	own := inNamespace("test", nil)
 	replica.until("the replica forwards", func() bool { return replica.trySend("orders", "m", own).Code == protocol.Success })
 	master.until("the master has the message", func() bool { return master.pull("test%orders", "reader", 0, nil).bodies() == "m" })
@@ -255,4 +257,88 @@ func TestNewGroupCanTurnNamespacesOn(t *testing.T) {
 	slave.setNamespaces("true").is(protocol.Success, "")
 	master.setNamespaces("true").is(protocol.Success, "")
 	master.hasFormat(dataformat.V6)
+}
+
+func TestNamespacesFromTheStartAreRefusedDuringAnUpgrade(t *testing.T) {
+	t.Parallel()
+	r := startBeforeFormat6(t, withNamespaces)
+	r.topicCalled("test%orders")
+	r.until("the client is refused", func() bool {
+		return strings.Contains(r.trySend("orders", "m", inNamespace("test", nil)).Remark, "cluster upgrade finish")
+	})
+	r.send("test%orders", "m", nil)
+	r.noError(r.upgrade.Finish(t.Context()))
+	r.send("orders", "m", inNamespace("test", nil))
+}
+
+// shopProducer connects a member of the group "shop", which sends a half message to each topic. All such members have
+// the same client id.
+func (r *running) shopProducer(topics ...string) *producer {
+	p := r.producer("c", "shop")
+	for _, topic := range topics {
+		fields := props("TRAN_MSG=true PGROUP=shop")
+		fields["f"] = message.TransactionPrepared
+		r.ask(p.Conn, protocol.SendMessageV2, sendExt(topic, fields), 'm').is(protocol.Success, "")
+	}
+	return p
+}
+
+func TestProducerGroupInSeveralNamespaces(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t, withNamespaces, quickChecks)
+		producers := map[string]*producer{"nothing": r.shopProducer()}
+		for _, topic := range []string{"prod%orders", "test%orders", "orders"} {
+			r.topicCalled(topic)
+			producers[topic] = r.shopProducer(topic, topic)
+		}
+		time.Sleep(time.Second)
+		for topic, p := range producers {
+			if topic != "nothing" && len(p.checks) != 6 {
+				t.Errorf("the producer of %s got %d checks, want 6", topic, len(p.checks))
+			}
+			for len(p.checks) > 0 {
+				if _, record := p.check(t); string(record.Topic) != topic {
+					t.Errorf("the producer of %s was asked about %s", topic, record.Topic)
+				}
+			}
+		}
+	})
+}
+
+// After a restart, as after a failover, the broker knows nothing about the members.
+func TestTransactionWaitsForAProducerOfItsNamespace(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t, withNamespaces, quickChecks)
+		r.topicCalled("prod%orders", "test%orders")
+		open := r.sendHalf("prod%orders", "shop", "paid", "UNIQ_KEY=K")
+		r.stop()
+		r = startWith(t, r.cfg)
+		r.shopProducer()
+		other := r.shopProducer("test%orders")
+		r.set(func(c *Config) { c.Store.Retention.Reserved = 0 })
+		time.Sleep(7 * time.Second)
+		answer := ext{"fromTransactionCheck": true}
+		refused := r.ask(other.Conn, protocol.EndTransaction, endExt(open, rollback, answer))
+		list := r.transactionsOf("prod%orders")
+		if refused.Code != protocol.NoPermission || len(list) != 1 || list[0].Checks != 0 {
+			t.Fatalf("rollback from another namespace: %s; pending: %+v", protocol.ResponseName(refused.Code), list)
+		}
+		if !strings.Contains(r.log.String(), "a transaction is not checked") {
+			t.Error("there is no warning")
+		}
+		own := r.shopProducer("prod%orders")
+		if _, record := own.check(t); string(record.Body) != "paid" {
+			t.Errorf("the first check is about %q", record.Body)
+		}
+		r.ask(own.Conn, protocol.EndTransaction, endExt(open, commit, answer)).is(protocol.Success, "")
+		r.readable("prod%orders", 0, 1)
+	})
+}
+
+func TestAnyMemberIsAskedWithoutNamespaces(t *testing.T) {
+	t.Parallel()
+	r := start(t, quickChecks)
+	r.topicCalled("prod%orders")
+	r.sendHalf("prod%orders", "shop", "paid", "UNIQ_KEY=K")
+	r.shopProducer().check(t)
 }

@@ -35,6 +35,7 @@ func (b *Broker) Run(ctx context.Context) error {
 		b.rates.Run,
 		b.tier.Compactor.Run,
 		b.upgrade.Run,
+		b.isolation.Run,
 		b.warnOfEarlyNamespaces,
 		b.scrubber.Run,
 		b.reopenForSettings,

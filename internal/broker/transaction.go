@@ -35,6 +35,7 @@ func (b *Broker) createTransactions(fsys vfs.FS, path string) {
 			}
 		},
 		Producers: b.members.ProducerConns, MayCheck: b.mayCheck,
+		Namespaces: func() bool { return b.isolation.InCluster() },
 		CreateTopic: func() error {
 			c := protocol.NewTopicConfig(protocol.TopicTransCheckMax)
 			c.ReadQueueNums, c.WriteQueueNums = 1, 1

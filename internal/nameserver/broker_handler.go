@@ -72,6 +72,7 @@ func (h *brokerHandler) register(x *remoting.Exchange) (*remoting.Command, error
 		Header:      header.Of(&protocol.RegisterBrokerResponse{MasterAddr: got.masterAddr, HAServerAddr: got.haAddr, Continued: got.continued, Mapped: r.mapped != ""}),
 		EmptyFields: true,
 	}
+	h.table.reportNamespaces(resp, q.ClusterName)
 	if cfg.Brokers.ReturnOrder {
 		resp.Body = h.kv.order()
 	}
@@ -207,6 +208,7 @@ func (h *brokerHandler) dataVersion(x *remoting.Exchange) (*remoting.Command, er
 	}
 	known, ok := h.table.dataVersion(q.ClusterName, q.BrokerAddr, time.Now())
 	resp := &remoting.Command{Header: header.Of(&protocol.QueryDataVersionResponse{Changed: !ok || !known.Equal(asked)})}
+	h.table.reportNamespaces(resp, q.ClusterName)
 	if ok {
 		resp.Body = javajson.Marshal(&known, javajson.Bare)
 	}

@@ -17,12 +17,15 @@ import (
 )
 
 // namespaceMode returns namespace.On if any live broker keeps namespaces apart.
-func (t *routeTable) namespaceMode() namespace.Mode {
+func (t *routeTable) namespaceMode() namespace.Mode { return t.namespaceModeOf("") }
+
+// namespaceModeOf is like namespaceMode for the brokers of one cluster. The name "" stands for all clusters.
+func (t *routeTable) namespaceModeOf(cluster string) namespace.Mode {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	mode := namespace.Unknown
-	for _, l := range t.live {
-		if l.namespaces {
+	for key, l := range t.live {
+		if l.namespaces && (cluster == "" || key.cluster == cluster) {
 			return namespace.On
 		}
 		mode = namespace.Off
@@ -31,14 +34,21 @@ func (t *routeTable) namespaceMode() namespace.Mode {
 }
 
 // namespaceSetting returns the response to a request with namespace.QueryField.
-func (t *routeTable) namespaceSetting() (*remoting.Command, error) {
-	mode := t.namespaceMode()
+func (t *routeTable) namespaceSetting(cluster string) (*remoting.Command, error) {
+	mode := t.namespaceModeOf(cluster)
 	if mode == namespace.Unknown {
 		return nil, protocol.Errorf(protocol.SystemError, "no broker is registered")
 	}
 	resp := &remoting.Command{Code: protocol.Success}
 	resp.Fields.Add(namespace.QueryField, strconv.FormatBool(mode == namespace.On))
 	return resp, nil
+}
+
+// reportNamespaces marks the response to a broker if any broker of its cluster keeps namespaces apart.
+func (t *routeTable) reportNamespaces(resp *remoting.Command, cluster string) {
+	if t.namespaceModeOf(cluster) == namespace.On {
+		resp.Fields.Add(namespace.QueryField, "true")
+	}
 }
 
 // checkNamespaces returns an error if a broker of the topic does not keep namespaces apart.

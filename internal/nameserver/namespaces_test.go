@@ -40,13 +40,16 @@ func TestNamespacesFollowTheBrokers(t *testing.T) {
 		}
 	}
 	expect(namespace.Unknown)
-	if _, err := table.namespaceSetting(); err == nil {
+	if _, err := table.namespaceSetting(""); err == nil {
 		t.Error("a name server without brokers reports their setting")
 	}
 	register("a", 0, "a:1", false)
 	expect(namespace.Off, "test%at-a", "test%everywhere")
 	register("b", 0, "b:1", true)
 	expect(namespace.On, "test%at-a", "test%everywhere")
+	if table.namespaceModeOf("c") != namespace.On || table.namespaceModeOf("other") != namespace.Off {
+		t.Error("namespaces are not on in exactly the cluster of the broker that has them")
+	}
 	register("a", 0, "a:1", true)
 	expect(namespace.On)
 	register("b", 1, "b:2", false) // a replica of an earlier release

@@ -46,7 +46,7 @@ func (h *topicHandler) route(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, &protocol.Error{Code: protocol.SystemError, Remark: "name server not ready"}
 	}
 	if _, asks := x.Request.Fields.Get(namespace.QueryField); asks {
-		return h.table.namespaceSetting()
+		return h.table.namespaceSetting(x.Request.Fields.Text(namespace.ClusterField))
 	}
 	q.Topic = h.table.resolveAlias(q.Topic)
 	if namespace.Of(x) != "" {

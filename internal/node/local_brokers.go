@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/proxy"
 )
@@ -56,13 +57,19 @@ func (l *localBrokers) limits() (proxy.MessageLimits, bool) {
 	return proxy.MessageLimits{BodyBytes: c.Store.MaxMessageBytes, Delay: c.Timer.MaxDelay}, true
 }
 
-// namespaces returns the setting enableNamespaces of the first broker. ok is false if there is no broker.
-func (l *localBrokers) namespaces() (enabled, ok bool) {
-	servers := l.all()
-	if len(servers) == 0 {
-		return false, false
+// namespaces returns how the gRPC endpoint treats namespaces, or namespace.Unknown if there is no broker. One broker
+// with namespaces is enough, because the endpoint then uses full names, which every broker keeps apart.
+func (l *localBrokers) namespaces() namespace.Mode {
+	mode := namespace.Unknown
+	for _, s := range l.all() {
+		switch own := s.Broker().NamespaceMode(); {
+		case own == namespace.On:
+			return own
+		case own != namespace.Off || mode == namespace.Unknown:
+			mode = own
+		}
 	}
-	return servers[0].Config().Topics.Namespaces, true
+	return mode
 }
 
 // nameServers returns the name servers that the first broker uses now, or without a broker those of the cluster.

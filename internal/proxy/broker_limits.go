@@ -29,7 +29,8 @@ type brokerProfile struct {
 	limits MessageLimits
 	// checksLeases is set if the broker refuses to change a lease that has ended. A Java broker would deliver the message once more.
 	checksLeases bool
-	namespaces   bool // the setting enableNamespaces
+	namespaces   bool   // the setting enableNamespaces
+	cluster      string // the setting brokerClusterName
 	// refused is set if the endpoint may not read the settings. The other fields then have their defaults.
 	refused bool
 }
@@ -48,6 +49,8 @@ func (c *cluster) fetchProfile(ctx context.Context, addr string) (brokerProfile,
 		switch n, err := strconv.ParseInt(setting.Value, 10, 32); {
 		case setting.Key == namespace.Setting:
 			profile.namespaces = setting.Value == "true"
+		case setting.Key == "brokerClusterName":
+			profile.cluster = setting.Value
 		case err != nil || n <= 0:
 		case setting.Key == "dedupMaxIds": // only Goddard has this setting
 			profile.checksLeases = true

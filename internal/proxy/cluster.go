@@ -14,6 +14,7 @@ import (
 
 	pb "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/sleep"
@@ -40,7 +41,7 @@ type cluster struct {
 	profiles   *cache[string, brokerProfile] // by address
 	homes      route.Homes
 
-	localNamespaces func() (enabled, ok bool)
+	localNamespaces func() namespace.Mode
 	namespaces      *cache[struct{}, bool] // the setting enableNamespaces of the brokers in other processes
 }
 

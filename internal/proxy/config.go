@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/proxy/intake"
@@ -87,8 +88,8 @@ type Deps struct {
 	Local func(name string) Broker
 	// LocalLimits returns the current limits of the brokers in this process, and false if there is no broker.
 	LocalLimits func() (MessageLimits, bool)
-	// LocalNamespaces returns the setting enableNamespaces of the brokers in this process. ok is false if there is none.
-	LocalNamespaces func() (enabled, ok bool)
+	// LocalNamespaces returns the mode of the brokers in this process, or namespace.Unknown if there is no broker.
+	LocalNamespaces func() namespace.Mode
 	// NameServers returns the current addresses of the name servers, in place of Config.NameServers.
 	NameServers func() []string
 	// OwnNameServer returns the address that the name server of this process has in NameServers, or "". That name server

@@ -73,11 +73,13 @@ func (s *service) enterNamespace(ctx context.Context, req any) (toRemove string,
 	if name == "" {
 		return "", nil
 	}
-	enabled, err := s.cluster.hasNamespaces(ctx)
+	mode, err := s.cluster.namespaceMode(ctx)
 	switch {
 	case err != nil: // Use the same code as for an unreachable broker, which makes clients retry.
 		return "", refuse(pb.Code_INTERNAL_SERVER_ERROR, "ask a broker whether namespaces are enabled: %v", err)
-	case !enabled:
+	case mode.Refusal() != nil:
+		return "", nameRefusal(pb.Code_INTERNAL_SERVER_ERROR, mode.Refusal())
+	case mode == namespace.Off:
 		s.namespaces.WarnIgnored(name, connectionOf(ctx).remote.String())
 		return "", nil
 	case conflicting != "":
@@ -168,25 +170,27 @@ func (r *readingStream) SendMsg(resp any) error {
 	return r.ServerStream.SendMsg(resp)
 }
 
-// hasNamespaces reports whether the setting enableNamespaces is true at the brokers. If no broker runs in this process,
-// the call may block while it asks another server.
-func (c *cluster) hasNamespaces(ctx context.Context) (bool, error) {
+// namespaceMode returns how the brokers treat namespaces. If no broker runs in this process, the call may block while
+// it asks another server.
+func (c *cluster) namespaceMode(ctx context.Context) (namespace.Mode, error) {
 	if c.localNamespaces != nil {
-		if enabled, ok := c.localNamespaces(); ok {
-			return enabled, nil
+		if mode := c.localNamespaces(); mode != namespace.Unknown {
+			return mode, nil
 		}
 	}
-	return c.namespaces.get(ctx, struct{}{}, recent)
+	enabled, err := c.namespaces.get(ctx, struct{}{}, recent)
+	return namespace.ModeOf(enabled), err
 }
 
-// fetchNamespaces returns the setting enableNamespaces of the first broker that answers.
+// fetchNamespaces reports whether the first broker that answers, or another broker of its cluster, has the setting
+// enableNamespaces.
 //
 // Access control may forbid this proxy to list the brokers, or to read their settings. fetchNamespaces then asks a name
 // server, because the brokers report this setting to the name servers.
 func (c *cluster) fetchNamespaces(ctx context.Context, _ struct{}) (bool, error) {
 	brokers, err := c.brokersOf(ctx, "")
 	if protocol.CodeOf(err) == protocol.NoPermission {
-		return c.namespacesAtNameServer(ctx)
+		return c.namespacesAtNameServer(ctx, "")
 	}
 	for _, b := range brokers {
 		var profile brokerProfile
@@ -194,21 +198,25 @@ func (c *cluster) fetchNamespaces(ctx context.Context, _ struct{}) (bool, error)
 		switch {
 		case err != nil:
 		case profile.refused:
-			return c.namespacesAtNameServer(ctx)
+			return c.namespacesAtNameServer(ctx, "")
+		case profile.namespaces:
+			return true, nil
 		default:
-			return profile.namespaces, nil
+			return c.namespacesAtNameServer(ctx, profile.cluster)
 		}
 	}
 	return false, cmp.Or(err, errors.New("no broker is registered"))
 }
 
 // namespacesAtNameServer asks a name server whether the brokers have the setting enableNamespaces turned on. The
-// brokers report that setting to the name servers. The request needs no access rights.
-func (c *cluster) namespacesAtNameServer(ctx context.Context) (bool, error) {
+// brokers report that setting to the name servers. The request needs no access rights. An empty clusterName stands for
+// all clusters.
+func (c *cluster) namespacesAtNameServer(ctx context.Context, clusterName string) (bool, error) {
 	// The question is sent as an extra field of a route query.
 	req := &remoting.Command{Code: protocol.GetRouteInfoByTopic}
 	req.Fields.Add("topic", protocol.TopicDefault)
 	req.Fields.Add(namespace.QueryField, "true")
+	req.Fields.Add(namespace.ClusterField, clusterName)
 	resp, err := c.nameServers().Call(ctx, req)
 	if err != nil {
 		return false, err
@@ -230,7 +238,7 @@ func (s *service) checkHandleNamespace(ctx context.Context, b *remote, d deliver
 	if name == "" {
 		return nil
 	}
-	if enabled, err := s.cluster.hasNamespaces(ctx); err != nil || !enabled {
+	if mode, err := s.cluster.namespaceMode(ctx); err != nil || mode == namespace.Off {
 		return err
 	}
 	record, err := viewRecord(ctx, b, d.PhysicalOffset, errHandleSyntax)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker"
 	"github.com/goddard-mq/goddard/internal/testcluster/testport"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -189,4 +190,40 @@ func TestDeadLetterOfARetryWithFullNames(t *testing.T) {
 	forward := &pb.ForwardMessageToDeadLetterQueueRequest{Topic: named("test%T"), Group: named("G")}
 	forward.ReceiptHandle = handleOf(retry)
 	expect(t, pb.Code_OK, answered(c.ForwardMessageToDeadLetterQueue(c.ctx, forward)))
+}
+
+func TestBrokersThatDisagreeAboutNamespaces(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		r := start(t, options{brokers: 2})
+		r.topic("T", 1, "")
+		r.topic("test%T", 2, "")
+		setAtSecond := func(value string) {
+			req := &remoting.Command{Code: protocol.UpdateBrokerConfig, Body: []byte("enableNamespaces=" + value)}
+			_, err := r.wire.Call(t.Context(), r.brokers[1], req)
+			must(t, err)
+		}
+		codeAtFirst := func(name string) int32 {
+			req := &remoting.Command{Code: protocol.GetTopicConfig}
+			req.Fields.Add("topic", "T")
+			req.Fields.Add("ns", name)
+			resp, err := r.wire.Call(t.Context(), r.brokers[0], req)
+			must(t, err)
+			return resp.Code
+		}
+		setAtSecond("true")
+		time.Sleep(time.Minute) // the first broker registers again
+		if route := r.connectIn("test").route("T"); len(route.MessageQueues) != 4 {
+			t.Errorf("the route is not that of the namespace: %v", route)
+		}
+		if codeAtFirst("test") != protocol.ServiceNotAvailable || codeAtFirst("") != protocol.Success {
+			t.Error("the broker without the setting does not refuse exactly the client with a namespace")
+		}
+		setAtSecond("false")
+		time.Sleep(2 * time.Second)
+		codeAtFirst("test") // a refusal makes the broker ask the name server again
+		time.Sleep(time.Second)
+		if code := codeAtFirst("test"); code != protocol.Success {
+			t.Errorf("after the brokers agree again: %s", protocol.ResponseName(code))
+		}
+	})
 }

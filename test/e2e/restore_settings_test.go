@@ -73,3 +73,29 @@ func TestRestoreOnOneServerKeepsChangedSettings(t *testing.T) {
 		})
 	}
 }
+
+func TestNewGroupsOfARestoredServerGetNamespaces(t *testing.T) {
+	t.Parallel()
+	original := start(t, setup{command: "server", set: []string{"enableNamespaces=true"}})
+	original.routable("TBW102")
+	url := "file://" + t.TempDir()
+	createBackup(t, original, url)
+	c := newCluster(t, 1, setup{groups: 2, data: restoreBackup(t, url)})
+	c.startAll()
+	w := dial(t, c.servers[0].nameServer)
+	eventually(t, "both groups have namespaces", func() bool {
+		var info protocol.ClusterInfo
+		w.decode(w.must(protocol.GetBrokerClusterInfo, nil, nil), &info)
+		enabled := 0
+		for _, g := range info.BrokerAddrTable {
+			if g.Master() == "" {
+				continue
+			}
+			master := dial(t, g.Master())
+			settings := master.must(protocol.GetBrokerConfig, nil, nil).Body
+			enabled += strings.Count(string(settings), "enableNamespaces=true")
+			master.close()
+		}
+		return enabled == 2
+	})
+}

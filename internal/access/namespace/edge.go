@@ -16,7 +16,12 @@ const Field = "ns"
 
 // QueryField is a header field of GET_ROUTEINFO_BY_TOPIC, which needs no right. A name server answers a request that
 // has this field with no route, but with the same field, whose value is the brokers' setting enableNamespaces.
+//
+// A name server also sets the field to true in its responses to a registering broker whose cluster has namespaces.
 const QueryField = "goddardNamespaces"
+
+// ClusterField limits a request with QueryField to the brokers of one cluster.
+const ClusterField = "goddardNamespacesOf"
 
 // Mode says whether a server translates names.
 type Mode uint8
@@ -28,7 +33,27 @@ const (
 	// Unknown is the mode of a name server without brokers, from which it would learn the setting. It ignores
 	// namespaces without a warning.
 	Unknown
+	// Disputed is the mode of a broker that has namespaces off, although its cluster has them on.
+	Disputed
+	// Early is the mode of a broker that has namespaces on while a server of version 1.0 can still take its place.
+	Early
 )
+
+// Refusal returns the error for a client that names a namespace, or nil if a server in this mode serves that client.
+func (m Mode) Refusal() error {
+	switch m {
+	case Disputed:
+		return protocol.Errorf(protocol.ServiceNotAvailable,
+			"namespaces are enabled in the cluster, but not at this broker, which would mix them: "+
+				"run 'goddard config set %s=true', and remove any other value from the server's flags and environment",
+			Setting)
+	case Early:
+		return protocol.Errorf(protocol.ServiceNotAvailable,
+			"namespaces cannot be used before the upgrade is finished, because version 1.0 would mix them: "+
+				"upgrade all servers, and run 'goddard cluster upgrade finish'")
+	}
+	return nil
+}
 
 // ModeOf returns the mode for a value of the setting enableNamespaces.
 func ModeOf(enabled bool) Mode {
@@ -68,7 +93,7 @@ func (e *Edge) Translate(x *remoting.Exchange, aboutNames bool) error {
 		if mode == Off {
 			e.WarnIgnored(namespace, x.Conn.RemoteAddr())
 		}
-		return nil
+		return mode.Refusal()
 	}
 	if err := Check(namespace); err != nil {
 		return err

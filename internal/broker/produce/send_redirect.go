@@ -57,6 +57,8 @@ func (h *Sender) redirect(s *sending, t *topic.Config) error {
 		if s.cfg.RejectTransactions {
 			return rejectTransaction(s.cfg)
 		}
+		// This comes before Admit, so that a group at its limit of open transactions can still get checks.
+		h.d.Transactions.NoteSender(s.req.Conn, p.group, s.topic.TopicName)
 		if err := h.d.Transactions.Admit(p.group, s.cfg.MaxTransactions); err != nil {
 			return err
 		}

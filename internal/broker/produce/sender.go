@@ -100,7 +100,10 @@ type Origin struct {
 	// caller must also call Store.Commit itself, which it can do once for many requests.
 	Inline bool
 	// Conn is the connection of the client. It is nil for an endpoint in this process.
-	Conn interface{ PeerClosed() bool }
+	Conn interface {
+		transaction.Conn
+		PeerClosed() bool
+	}
 }
 
 // ErrWouldBlock is returned for a request with Origin.Inline that would have to wait for the disk. Nothing was changed,

@@ -75,6 +75,11 @@ func (h *Sender) endAt(
 	if err != nil {
 		return false, err
 	}
+	if req.FromTransactionCheck {
+		if err := h.d.Transactions.AdmitAnswer(from.Conn, &half); err != nil {
+			return false, err
+		}
+	}
 	decision := transaction.Decision(req.CommitOrRollback)
 	switch decision {
 	case 0: // the producer does not know the outcome

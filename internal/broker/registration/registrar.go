@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -53,6 +54,7 @@ type Options struct {
 type Registrar struct {
 	Options
 	splitWarning sync.Once
+	namespaces   atomic.Bool // see ClusterHasNamespaces
 
 	started   chan struct{} // closed when Run has read the addresses
 	addresses chan struct{} // has an element if they have changed since
@@ -87,6 +89,7 @@ type nameServer struct {
 	changed    map[string]struct{} // names of topics that changed since the last registration
 	registered uint64              // the revision that the name server has
 	failed     bool                // the last registration failed
+	namespaces bool                // the last response said that the cluster has namespaces
 }
 
 // New returns a Registrar. Nothing is registered before Run.

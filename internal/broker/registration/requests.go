@@ -30,7 +30,7 @@ func (r *Registrar) register(ctx context.Context, n *nameServer, conn *remoting.
 		if u.periodic && n.covered != nil && n.covered.Equal(version) {
 			version = n.sent
 		}
-		if current, err := r.isCurrent(ctx, addr, cfg, &broker, version); err != nil || current {
+		if current, err := r.isCurrent(ctx, n, cfg, &broker, version); err != nil || current {
 			return err
 		}
 	}
@@ -65,6 +65,7 @@ func (r *Registrar) register(ctx context.Context, n *nameServer, conn *remoting.
 		n.oneAddress, u.full = conn, true
 		return r.register(ctx, n, conn, u)
 	}
+	r.noteNamespaces(n, resp)
 	if r.Registered != nil {
 		r.Registered(answer.MasterAddr, answer.HAServerAddr)
 	}
@@ -183,8 +184,10 @@ func maxEncodedBytes(t *protocol.TopicConfig) int {
 
 // isCurrent reports whether the name server has a data version of the topics. The request also counts as a
 // heartbeat of the broker.
-func (r *Registrar) isCurrent(ctx context.Context, addr string, cfg *Config, broker *Broker, version protocol.DataVersion) (bool, error) {
-	resp, err := r.call(ctx, addr, cfg, &remoting.Command{
+func (r *Registrar) isCurrent(
+	ctx context.Context, n *nameServer, cfg *Config, broker *Broker, version protocol.DataVersion,
+) (bool, error) {
+	resp, err := r.call(ctx, n.addr, cfg, &remoting.Command{
 		Code: protocol.QueryDataVersion,
 		Header: header.Of(protocol.QueryDataVersionRequest{
 			BrokerName: broker.Name, BrokerAddr: broker.Addr, ClusterName: broker.Cluster, BrokerID: broker.ID,
@@ -201,6 +204,7 @@ func (r *Registrar) isCurrent(ctx context.Context, addr string, cfg *Config, bro
 	if err := header.Decode(resp.Fields, &answer); err != nil {
 		return false, fmt.Errorf("decode the response to QUERY_DATA_VERSION: %w", err)
 	}
+	r.noteNamespaces(n, resp)
 	return !answer.Changed, nil
 }
 

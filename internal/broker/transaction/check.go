@@ -77,13 +77,15 @@ func (m *Manager) due(ctx context.Context, s *Settings) (groups []*groupDue, old
 		if ctx.Err() != nil {
 			break
 		}
-		if d.checks >= s.Max && d.checks-m.javaChecks(&r, d.physicalOffset) >= s.Max || d.storeTime >= 0 && aged-d.storeTime > s.Reserved.Milliseconds() {
+		exhausted := d.checks >= s.Max && d.checks-m.javaChecks(&r, d.physicalOffset) >= s.Max
+		expired := d.storeTime >= 0 && aged-d.storeTime > s.Reserved.Milliseconds()
+		if exhausted {
 			old = append(old, d)
 			continue
 		}
 		if d.about == nil {
 			half, err := m.read(&r, d.physicalOffset)
-			if errors.Is(err, store.ErrNoMessage) {
+			if errors.Is(err, store.ErrNoMessage) || (err != nil && expired) {
 				old = append(old, d)
 			}
 			if err != nil {
@@ -93,6 +95,10 @@ func (m *Manager) due(ctx context.Context, s *Settings) (groups []*groupDue, old
 				continue // ended meanwhile
 			}
 			d.storeTime = half.First.StoreTimestamp
+		}
+		if expired && !m.outlivesRetention(d.about) {
+			old = append(old, d)
+			continue
 		}
 		if age := now - d.storeTime; age >= 0 && age < d.about.immunity.Milliseconds() {
 			continue
@@ -153,10 +159,11 @@ func (r *round) checkGroup(g *groupDue) (done bool) {
 			if slices.ContainsFunc(conns, refused) {
 				conns = slices.DeleteFunc(slices.Clone(conns), refused)
 			}
-			if len(conns) == 0 {
-				g.list = g.list[1:]
-				continue
-			}
+		}
+		conns = r.manager.inNamespaceOf(d.about, conns)
+		if len(conns) == 0 {
+			g.list = g.list[1:]
+			continue
 		}
 		// Another member each time: one may hang.
 		conn := r.choose(conns, int(d.queueOffset%int64(len(conns)))+int(d.checks))

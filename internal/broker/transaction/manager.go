@@ -49,6 +49,8 @@ type Config struct {
 	Producers func(group string) []group.Peer // open connections of the members of a producer group
 	// MayCheck reports whether a producer may be asked about the transactions of a topic. nil: all may.
 	MayCheck func(producer group.Peer, topic string) bool
+	// Namespaces reports whether the cluster keeps namespaces apart. If it is nil, the cluster does not.
+	Namespaces func() bool
 	// CreateTopic creates TRANS_CHECK_MAX_TIME_TOPIC if it does not exist, and waits until it is on disk.
 	CreateTopic func() error
 	Ended       func(d Decision) // called for each transaction that ended
@@ -62,16 +64,20 @@ type Manager struct {
 	copied  copied
 	pending pending
 	saved   saved
+	senders senders
 	// unrecorded are queue offsets of half messages whose transactions have ended, but without an op message. They are found at the start.
 	unrecorded []int64
 }
 
 // New returns a manager. Load must be called before messages are appended to the store.
 func New(cfg Config) *Manager {
-	return &Manager{cfg: cfg, pending: pending{
+	m := &Manager{cfg: cfg, pending: pending{
 		halves: map[int64]*half{}, moved: map[int64]position{}, kinds: map[about]*about{}, byGroup: map[string]int{},
 		answered: make(chan struct{}, 1),
 	}}
+	m.senders.byConn = map[uint64]*sender{}
+	m.senders.inNamespace = map[string]bool{}
+	return m
 }
 
 // Arrived must be called for each message that is added to the store, before its sender is answered. It does not block.
@@ -202,6 +208,7 @@ func (m *Manager) Run(ctx context.Context) error {
 	for sleep.For(ctx, saveInterval) {
 		m.recordEnds()
 		m.save()
+		m.senders.forgetClosed()
 	}
 	checking.Wait()
 	m.save()
