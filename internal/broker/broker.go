@@ -36,6 +36,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/produce/dedup"
 	"github.com/goddard-mq/goddard/internal/broker/replica/cutover"
 	"github.com/goddard-mq/goddard/internal/broker/replica/datasettings"
+	"github.com/goddard-mq/goddard/internal/broker/replica/isolation"
 	"github.com/goddard-mq/goddard/internal/broker/replica/mirror"
 	"github.com/goddard-mq/goddard/internal/broker/replica/registration"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
@@ -226,6 +227,7 @@ type Broker struct {
 	settings    *settingsHandler
 	sharing     *sharing
 	inherited   *datasettings.Settings[Config]
+	isolation   *isolation.Policy
 
 	pools *pools
 	ports *ports
@@ -285,6 +287,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.createClientTables,
 		b.openTables, // must run before openStore, because log recovery needs to know which topics exist
 		b.createRegistrar,
+		b.createIsolation,
 		b.addLocalTables,
 		b.openTier,
 		b.createCompactor,
