@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
@@ -43,7 +44,7 @@ func TestFailures(t *testing.T) {
 		{event: "one group down", down: "broker-a broker-a-1", async: ok, sync: ok, withRetry: ok, groups: "broker-b"},
 		{event: "everything down", down: "broker-a broker-a-1 broker-b broker-b-1 nameserver-0", async: fails, sync: fails, withRetry: fails},
 	} {
-		for _, role := range []broker.Role{broker.AsyncMaster, broker.SyncMaster} {
+		for _, role := range []brokerconfig.Role{brokerconfig.AsyncMaster, brokerconfig.SyncMaster} {
 			t.Run(fmt.Sprintf("%s, %s", test.event, role), func(t *testing.T) {
 				t.Parallel()
 				c := testcluster.Start(t, testcluster.Config{Brokers: 2, Slaves: 1, Broker: func(b *broker.Config) {
@@ -85,7 +86,7 @@ func TestFailures(t *testing.T) {
 					}
 				}
 				expected := test.async
-				if role == broker.SyncMaster {
+				if role == brokerconfig.SyncMaster {
 					expected = test.sync
 					sendAll(producer(t, c, timeout, client.RetryNotDurable()), test.withRetry)
 				}

@@ -14,14 +14,12 @@ import (
 	"net/netip"
 	"runtime"
 	"slices"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/goddard-mq/goddard/internal/access/auth"
-	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary"
 	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
@@ -32,6 +30,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/deferred/delay"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/timer"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/transaction"
+	"github.com/goddard-mq/goddard/internal/broker/handler"
+	"github.com/goddard-mq/goddard/internal/broker/handler/admin"
+	"github.com/goddard-mq/goddard/internal/broker/handler/clients"
 	"github.com/goddard-mq/goddard/internal/broker/produce"
 	"github.com/goddard-mq/goddard/internal/broker/produce/dedup"
 	"github.com/goddard-mq/goddard/internal/broker/replica/cutover"
@@ -51,124 +52,30 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/compact"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
+	"github.com/goddard-mq/goddard/internal/broker/view/brokermetrics"
 	"github.com/goddard-mq/goddard/internal/broker/view/groupcheck"
 	"github.com/goddard-mq/goddard/internal/broker/view/groupview"
 	"github.com/goddard-mq/goddard/internal/broker/view/groupview/backlog"
-	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
-	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
-	"github.com/goddard-mq/goddard/internal/environ"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/store"
-	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/filter"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Deps holds the dependencies of a broker. A field is optional unless its comment says otherwise.
-type Deps struct {
-	Logger  *slog.Logger
-	Metrics prometheus.Registerer
-	// Recovering reports the progress of the log recovery. New calls it at intervals with the current physical offset
-	// and the end of the log. It must not block.
-	Recovering func(offset, end int64)
-	// Clock provides the time of day to all parts of the broker. If it is nil, they use the machine's clock.
-	Clock store.Clock
-	// FS is the file system of the data directory. If it is nil, the broker uses vfs.OS.
-	FS vfs.FS
-	// Boot provides two facts about the machine. If Boot is nil, the broker gets them from the operating system.
-	//   - The boot id. If it has changed, the machine has restarted, and may have lost writes that were not synced.
-	//   - The time since boot. Failover measures its timeouts with it, such as the master's lease from the controllers.
-	Boot *environ.Boot
-	// Slaves is the listener that accepts the connections of slaves while this broker is the master. Run serves and
-	// closes it. If it is nil, the broker cannot have slaves.
-	Slaves net.Listener
-	// Server is the id of the server that runs this broker. The broker reports it to the controllers when it registers.
-	Server string
-	// Groups is the number of broker groups that this server is configured to run. The broker does not use the number
-	// itself, but reports it to the controllers when it registers. If servers report different numbers, the controllers
-	// use the highest (see controller.State.GroupCount).
-	Groups int
-	// ClockOffset, if set, returns how far the clock of this machine is ahead of the clocks of most other servers. The
-	// broker reports a large offset to the controllers.
-	ClockOffset func() time.Duration
-	// Copying, if set, reports whether a replica of the broker group is being moved to this server. It also returns the
-	// maximum rate at which that replica may copy the log, in bytes per second. A rate of 0 means no limit.
-	Copying func() (moving bool, rate int64)
-	// Key is the cluster key, with which servers authenticate each other. It is nil if the cluster has no key.
-	Key *clusterkey.Key
-	// Memory limits the memory for requests and responses. The broker shares this limit with the other roles of the
-	// process, such as the name server. If Memory is nil, each port gets its own limit.
-	Memory *budget.Budget
-
-	// Metadata is this server's copy of the cluster's metadata, such as the definitions of topics and consumer groups.
-	// If it is nil, the broker starts with empty metadata that it keeps only in memory.
-	Metadata *metadata.Store
-	// Pinned holds the names of the settings that were given as flags or environment variables. Cluster-wide values
-	// do not override these settings.
-	Pinned []string
-	// InFile holds the names of the settings in the configuration file. A slave does not inherit these settings from
-	// its master.
-	InFile []string
-
-	// Gate performs the access control for requests. Gate.Key need not be set, because the broker fills it from
-	// Deps.Key.
-	Gate router.Gate
-	// Quotas provides the rate limits of consumer groups.
-	Quotas *quota.Limiter
-	// Users holds the user accounts of the cluster. It is required if access control is on, that is, if Gate.Guard is
-	// set.
-	Users *auth.Directory
-	// Archive stores the messages of tiered topics. If it is nil, the broker opens the archive at tieredStoreURL.
-	Archive *archive.Archive
-	// Mirror holds the state of mirroring, in which this cluster copies another cluster. It is nil if the broker group
-	// was never mirrored. Mirroring requires controllers.
-	Mirror *mirror.Site
-	// Routes holds request handlers that belong to other parts of this process. The broker serves them on its ports,
-	// together with its own handlers.
-	Routes []router.Route
-
-	// KeyValues returns the key-value settings of the name server in this process. The broker needs them only for
-	// mirroring, in which a second cluster keeps a copy of this one. The second cluster asks this broker for the users
-	// and settings to copy, including those of the name server.
-	KeyValues func() map[string]map[string]string
-
-	// Version is the version of the binary, which the broker reports in its runtime information.
-	Version string
-	// Timings holds the intervals and timeouts of failover. The zero value means role.DefaultTimings.
-	Timings role.Timings
-
-	// noTopicsFile is true if the data directory had no topics.json when the broker was opened.
-	noTopicsFile bool
-	// reopened is the reason why the process has closed the broker and is now opening it again. It is nil when the
-	// process opens the broker for the first time.
-	reopened *role.ReopenError
-	// started is the time from which the broker counts its uptime. It is zero if no [Server] runs the broker.
-	//
-	// A Server passes the same time again when it reopens its broker, for example to truncate the log. So reopening
-	// does not reset the uptime.
-	started time.Time
-
-	// ScrubParts adds checks to the broker's periodic scan for damaged data (see package scrub). These checks cover
-	// files outside the store, such as those of the controller and the name server. ScrubParts may be empty.
-	ScrubParts []scrub.Part
-}
-
-func (d *Deps) timings() role.Timings { return cmp.Or(d.Timings, role.DefaultTimings) }
-
 // Broker stores messages and delivers them to consumers. Create a Broker with New, call Serve and Run concurrently, and
 // stop it with Shutdown.
 type Broker struct {
-	shares *shares
+	shares *brokerconfig.Shares
 
 	cfg     *config.Live[Config]
 	log     *slog.Logger
-	metrics *metrics
+	metrics *brokermetrics.Metrics
 	// ip is the address that the broker advertises to clients. It is also part of message ids.
 	ip netip.Addr
 
@@ -184,7 +91,7 @@ type Broker struct {
 	retries      *retry.Owners
 	subgroups    *subgroup.Table
 	canary       *canary.Service
-	purges       purgeHandler
+	purges       admin.PurgeHandler
 	delay        *delay.Scheduler
 	timers       *timer.Scheduler
 	transactions *transaction.Manager
@@ -201,13 +108,13 @@ type Broker struct {
 
 	// The following parts hold the state of connected clients.
 	members      *group.Members
-	relays       relays
+	relays       clients.Relays
 	lite         *lite.Service
 	locks        *group.Locks
 	broadcast    *offset.Broadcast
 	broadcasts   *broadcast.Service
 	pendingPulls *longpoll.PendingPulls
-	longPolls    *longPolls
+	longPolls    *clients.LongPolls
 	rates        *grouprate.Limiter
 	pop          *pop.Service
 
@@ -219,17 +126,17 @@ type Broker struct {
 
 	sender      *produce.Sender
 	windows     *dedup.Windows
-	levels      *delayLevels
+	levels      *brokerconfig.DelayLevels
 	expressions *filter.Cache
 	stats       *stats.Set
 	view        *groupview.View
 	checker     *groupcheck.Checker
-	settings    *settingsHandler
-	sharing     *sharing
+	settings    *admin.SettingsHandler
+	sharing     *admin.Sharing
 	inherited   *datasettings.Settings[Config]
 	isolation   *isolation.Policy
 
-	pools *pools
+	pools *handler.Pools
 	ports *ports
 
 	background *background.Group
@@ -253,13 +160,13 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	b.gate.Namespaces = b.newNamespaceEdge()
 	var warning string
 	var err error
-	if b.ip, warning, err = cfg.Identity.advertise(d.Key, thisMachine); err != nil {
+	if b.ip, warning, err = cfg.Identity.Advertise(d.Key, brokerconfig.ThisMachine); err != nil {
 		return nil, err
 	}
 	if cfg.Replication.Controller { // the broker is a slave until the controller assigns a role
-		cfg.Identity.Role, cfg.Identity.ID = Slave, role.UnknownID
+		cfg.Identity.Role, cfg.Identity.ID = brokerconfig.Slave, role.UnknownID
 	}
-	for _, warning := range []string{warning, cfg.Identity.masterID()} {
+	for _, warning := range []string{warning, cfg.Identity.UseMasterID()} {
 		if warning != "" {
 			b.log.Warn(warning)
 		}
@@ -273,10 +180,10 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		return nil, errors.New("enableControllerMode=true needs controllerAddr, the addresses of the controllers")
 	}
 	b.cfg = config.NewLive(cfg)
-	if b.metrics, err = newMetrics(d.Metrics); err != nil {
+	if b.metrics, err = brokermetrics.New(d.Metrics); err != nil {
 		return nil, fmt.Errorf("register metrics: %w", err)
 	}
-	b.shares = newShares(b.cfg, d.Memory)
+	b.shares = brokerconfig.NewShares(b.cfg, d.Memory)
 	for _, step := range []func(context.Context, *Deps) error{
 		// Lock the directory before any file is opened, because another broker may be using it.
 		b.lockDirectory,
@@ -332,109 +239,13 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 	return b, nil
 }
 
-// createClientTables creates the tables that describe connected clients. These tables exist only in memory.
-func (b *Broker) createClientTables(context.Context, *Deps) error {
-	b.members = group.NewMembers(group.MembersOptions{
-		Logger:   b.log,
-		Expiry:   func() time.Duration { return b.cfg.Load().Clients.ChannelExpiry },
-		RealTime: func() bool { return b.cfg.Load().Groups.RealTimeNotify },
-		MaxSize:  func() int { return b.shares.part.Table(maxMembersSize) },
-	})
-	b.locks = group.NewLocks(func() time.Duration { return b.cfg.Load().Groups.LockLife })
-	b.longPolls = newLongPolls(b)
-	b.pendingPulls = longpoll.New(longpoll.Config{
-		Capacity:    func() int { return b.cfg.Load().Pools.PullCapacity },
-		Workers:     b.cfg.Load().Pools.PullWorkers,
-		SlowWorkers: max(runtime.GOMAXPROCS(0)/2, 1), // slow pulls evaluate filters, so they are CPU-bound
-	})
-	return nil
-}
-
 // resizeStore updates the store's memory limits. New calls it right after it has opened the store.
 //
 // Opening the store can take minutes after a crash. The brokers of a process divide its memory among themselves, and
 // this broker's share may have changed in that time.
 func (b *Broker) resizeStore(context.Context, *Deps) error {
-	b.shares.setStore(b.store)
-	return b.shares.configureStore()
-}
-
-// createRegistrar creates the clients that connect to name servers, controllers and other brokers, and the registrar
-// that registers this broker with the name servers.
-func (b *Broker) createRegistrar(_ context.Context, d *Deps) error {
-	rc := remoting.DefaultConfig()
-	rc.Logger = b.log
-	rc.Sign = router.Signer(b.gate.Guard.Credentials())
-	// Another Goddard server may shut down while a request of this broker is on its way. If the connection closed
-	// before the response, this broker would not know whether its request was executed.
-	//
-	// A stopping server avoids that for peers that it recognizes as Goddard: it asks them to send no new requests, and
-	// still answers those that are on their way (see remoting.Server.Shutdown). It recognizes them by LanguageGo
-	// together with the default rc.Version.
-	rc.Language = remoting.LanguageGo
-	b.client = remoting.NewClient(nil, d.Key.Dial, rc)
-	// With many topics, a registration can take a second. A heartbeat to a controller could time out if it had to wait
-	// for that. So registrations get their own client. They then never share a connection with heartbeats, even if one
-	// server is both a controller and a name server.
-	b.registrations = remoting.NewClient(nil, d.Key.Dial, rc)
-	addrs := route.Addresses{Fixed: b.cfg.Load().Names.Addrs}
-	b.nameServers = route.NewNameServers(addrs, route.AsServer(b.client), routeTimeout)
-	id := &b.cfg.Load().Identity
-	others := grouprate.Masters{Cluster: id.Cluster, Broker: id.Name, NameServers: b.nameServers, Client: b.client}
-	b.rates = grouprate.New(grouprate.Deps{Rate: d.Quotas.GroupRate, Others: others.Demands})
-	b.registrar = registration.New(registration.Options{
-		Logger:     b.log,
-		Client:     b.registrations,
-		Topics:     b.topics,
-		Config:     func() *registration.Config { return &b.cfg.Load().Names },
-		Broker:     func() registration.Broker { return b.role.Registration() },
-		Registered: func(addr, haAddr string) { b.role.MasterFound(addr, haAddr) },
-	})
-	return nil
-}
-
-// createRole creates b.role, which decides whether the broker is the master. The store needs some callbacks from
-// b.role, and createRole adds them to forStore. So createRole must run before the store is opened.
-func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
-	b.role, err = role.New(role.Deps{
-		Memory:  d.Memory,
-		Logger:  b.log,
-		FS:      d.FS,
-		Boot:    d.Boot,
-		Files:   b.cfg.Load().Store,
-		Format:  b.format,
-		Timings: d.timings(),
-		Server:  d.Server,
-		Groups:  d.Groups,
-		Copying: d.Copying,
-		Config:  func() *role.Config { return &b.cfg.Load().Replication },
-		Broker:  func() registration.Broker { return b.cfg.Load().registered() },
-		Identity: func() (running, configured role.Identity) {
-			return b.cfg.Load().Identity.role(), b.cfg.Configured().Identity.role()
-		},
-		Assign: func(to role.Identity) error {
-			return b.cfg.Update(func(c *Config) error {
-				c.Identity.Role, c.Identity.ID = to.Kind, to.ID
-				return nil
-			})
-		},
-		Key:          d.Key,
-		Slaves:       d.Slaves,
-		Client:       b.client,
-		Registrar:    b.registrar,
-		State:        b.state,
-		Inventory:    b.inventory,
-		Background:   b.background,
-		Isolated:     b.pendingPulls.WakeAll,
-		Subscription: b.subscriptionOf,
-		MemberID:     b.memberOn,
-		Reopened:     d.reopened,
-		Inherit:      b.inherited.Fetch,
-		ClockOffset:  d.ClockOffset,
-		Tier:         b.tier.Use,
-		Mirror:       b.mirror,
-	}, forStore)
-	return err
+	b.shares.SetStore(b.store)
+	return b.shares.ConfigureStore()
 }
 
 // createParts creates the parts of the broker that can be built only after the store and the tables (topics, offsets
@@ -501,18 +312,6 @@ func (b *Broker) storeHost() netip.AddrPort {
 	return netip.AddrPortFrom(b.ip, uint16(b.cfg.Load().Identity.Port))
 }
 
-// topicsChanged informs the other parts of the broker that topics were created, changed or deleted.
-func (b *Broker) topicsChanged(names []string) {
-	b.registrar.TopicsChanged(names)
-	b.sharing.changed(metadata.Topics, names...)
-	for _, name := range names {
-		b.windows.Changed(name)
-		if b.topics.Get(name) == nil {
-			b.wakeConsumers(name) // waiting consumers get the error that the topic does not exist
-		}
-	}
-}
-
 // storeTotals returns the counters of the store from which the statistics compute their rates.
 func (b *Broker) storeTotals() stats.Totals {
 	i := b.store.Info()
@@ -521,31 +320,32 @@ func (b *Broker) storeTotals() stats.Totals {
 
 // createServers creates the request handlers, the tables that map request codes to them, and a server for each port.
 func (b *Broker) createServers(_ context.Context, d *Deps) error {
-	b.pools = newPools(&b.cfg.Load().Pools)
-	if err := b.metrics.registerGauges(b); err != nil {
+	b.longPolls = clients.NewLongPolls(b.background, b.members, b.pendingPulls, b.pop)
+	b.pools = handler.NewPools(&b.cfg.Load().Pools)
+	if err := b.metrics.RegisterGauges(b.metricSources()); err != nil {
 		return fmt.Errorf("register metrics: %w", err)
 	}
-	b.settings = &settingsHandler{
-		inventory:    b.inventory,
-		sharing:      b.sharing,
-		inherited:    b.inherited,
-		cfg:          b.cfg,
-		gate:         b.Gate(),
-		log:          b.log,
-		apply:        b.applySettings,
-		registered:   b.WaitRegistered,
-		applyRole:    b.role.ApplyIdentity,
-		checkUpgrade: b.checkUpgradeFor,
-		clock:        d.Clock,
-		version:      protocol.NewDataVersion(d.Clock.Now()),
+	b.settings = &admin.SettingsHandler{
+		Inventory:    b.inventory,
+		Sharing:      b.sharing,
+		Inherited:    b.inherited,
+		Config:       b.cfg,
+		Gate:         b.Gate(),
+		Logger:       b.log,
+		Apply:        b.applySettings,
+		Registered:   b.WaitRegistered,
+		ApplyRole:    b.role.ApplyIdentity,
+		CheckUpgrade: b.checkUpgradeFor,
+		Clock:        d.Clock,
+		Version:      protocol.NewDataVersion(d.Clock.Now()),
 	}
 	main, fast := b.routes(d)
-	main, fast = b.cutover.AddTo(main, b.pools.admin), b.cutover.AddTo(fast, b.pools.admin)
+	main, fast = b.cutover.AddTo(main, b.pools.Admin), b.cutover.AddTo(fast, b.pools.Admin)
 	main, fast = b.withMirror(d, slices.Concat(main, d.Routes)), b.withMirror(d, slices.Concat(fast, d.Routes))
 	rc := router.Config{
 		Logger:    b.log,
 		Role:      "broker",
-		Observer:  b.metrics.requests,
+		Observer:  b.metrics.Requests,
 		Gate:      b.Gate(),
 		Forwarder: b.role.Forwarder(b.Gate()),
 	}
@@ -576,8 +376,8 @@ func (b *Broker) connectionConfig(d *Deps) remoting.Config {
 	c.EventLoopsFrom = eventLoopsFrom
 	c.ConnClosed = func(conn *remoting.Conn, _ error) {
 		b.pendingPulls.DropConn(conn.ID())
-		b.longPolls.disconnect(conn)
-		b.relays.disconnect(conn, b.members)
+		b.longPolls.Disconnect(conn)
+		b.relays.Disconnect(conn, b.members)
 	}
 	// Config.Validate has already checked the addresses, so there is no error.
 	c.ProxyProtocolFrom, _ = remoting.ParseAddresses(b.cfg.Load().Clients.ProxyProtocol)

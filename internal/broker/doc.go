@@ -3,37 +3,47 @@
 
 // Package broker implements the broker role: it stores messages and delivers them to consumers.
 //
-// routes.go maps request codes to handlers. Each kind of request has its own file, which begins with a list of its
-// request codes and of what is not supported. broker.go creates the parts of the broker. storage.go opens and closes
-// the files in the data directory. run.go runs the background tasks and stops the broker.
+// This package only connects the parts. broker.go lists the steps that create them, and the files parts_*.go have
+// those steps. routes.go maps request codes to handlers. storage.go opens and closes the data directory, and run.go
+// runs the background tasks and stops the broker.
 //
-// Most of the work happens in the packages below this one. Package "role" decides whether the broker is the master.
-// Package "state" keeps the tables (topics, consumer offsets and so on) equal on all brokers of a broker group. The
-// packages "produce" and "consume" store and read messages, so their handlers in this package only decode requests and
-// encode responses.
+// The parts form families, one in each folder. A family imports only those below it:
+//
+//	broker        assembly, start and stop, the table of routes
+//	  |
+//	handler       requests of clients, admin (tools) and replicas; rights
+//	  |
+//	view          groupview, groupcheck, search, brokermetrics
+//	  |
+//	brokerconfig  the settings
+//	  |
+//	replica       role, replication, mirror, cutover, takeover, datasettings,
+//	  |           metasync, registration, upgrade, backupsource, isolation
+//	upkeep        tier, compact, purge, scrub
+//	  |
+//	produce       sends; dedup
+//	  |
+//	consume       pulls; pop, lite, canary, broadcast, subgroup, longpoll, grouprate
+//	  |
+//	state         keeps the tables equal on all brokers of a broker group
+//	  |
+//	deferred      delay, timer, transaction, redelivery, relocate
+//	  |
+//	table         topic, group, offset, retry, stats, nametable, versioned
+//	  |
+//	background    tasks that end when the broker stops
+//
+// The tests that drive a whole broker through its port are in package brokertest.
 //
 // Terms:
 //
-//   - A lane is a pool of goroutines for one kind of request whose handler may block. If all its goroutines are busy,
-//     further requests wait in line. (The consumer lanes of canary releases, in package canary, are something else.)
+//   - A pool is a set of goroutines for one kind of request whose handler may block. If all of them are busy, further
+//     requests wait in line.
+//   - A lane is a consumer group that takes some messages of another group, for a canary release.
 //   - A held pull is a pull request that waits for new messages (long polling).
 //   - A send-back is the request of a consumer to deliver a message again later.
 //
-// The package corresponds to RocketMQ's class BrokerController and the classes in org.apache.rocketmq.broker.processor.
-//
-// # Rules for handlers
-//
-//   - Values of the types [sendWaiter], [laterReply] and produce.sending are reused through pools. Do not use a value
-//     after it has returned to its pool, not even in a log line. These methods return their receiver to the pool:
-//     sendWaiter.Flush, laterReply.Flush, laterReply.Answer and sending.done.
-//   - Settings can change while the broker runs. Get them with Broker.cfg.Load each time they are needed.
-//   - The broker's settings, topic.Config, group.Config and group.Consumers are immutable snapshots, so that a request
-//     sees the same state from beginning to end. To change one, make a copy.
-//   - After storing data for a connection, check Conn.Closed, and remove the data if the connection is closed. The
-//     cleanup of a closed connection (the callback ConnClosed) runs only once, and may have run already.
-//   - To decide whether a send waits for the disk, use store.Message.NoWait, never the message property WAIT. The
-//     broker's copy of a delayed or sent-back message can have WAIT=false, but the broker must still wait for the disk
-//     (see redelivery.Copy).
+// The package corresponds to RocketMQ's class BrokerController.
 //
 // # Lock order
 //

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package broker
-
 // This file prepares a planned stop of the broker. A master first hands its role over to another broker, if it can. It
 // then forwards requests to that new master, until the clients have had time to switch to it.
+
+package broker
 
 import (
 	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/handler/clients"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -39,7 +40,7 @@ func (s *Server) Drain() {
 	}
 	b.registrar.Stop()
 	// End the waiting long polls. New messages go to the new master, so these requests would wait in vain.
-	b.longPolls.endAll()
+	b.longPolls.EndAll()
 	if !s.HasSlowClients() {
 		return
 	}
@@ -74,7 +75,7 @@ func (s *Server) HasSlowClients() (found bool) {
 //   - Clients of the gRPC endpoint, or of a listener (an extra port that an operator has opened for clients). A Goddard
 //     server forwards their requests, and finds the new master at once.
 func isSlowClient(c group.Client) bool {
-	conn, classic := c.Conn.(connPeer)
+	conn, classic := c.Conn.(clients.ConnPeer)
 	if !classic || strings.HasPrefix(c.ID, protocol.ProxyClientPrefix) {
 		return false
 	}

@@ -1,22 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-package broker
-
 // The format of the data directory, and those of the other brokers of the group. See package dataformat.
+
+package broker
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/replica/upgrade"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/cluster/migration"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -52,7 +57,7 @@ func (b *Broker) openUpgrade(_ context.Context, d *Deps) error {
 	cfg := b.cfg.Load()
 	deps := upgrade.Deps{
 		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Format: b.format, LogEnd: b.store.LogEnd, Refusal: b.refusal,
-		New:     d.noTopicsFile && b.store.LogEnd() == 0 && cfg.Identity.Role != Slave,
+		New:     d.noTopicsFile && b.store.LogEnd() == 0 && cfg.Identity.Role != brokerconfig.Slave,
 		Config:  func() *upgrade.Config { return &b.cfg.Load().Upgrade },
 		Mirrors: b.mirrors,
 		Record: func(kind string, change []byte) error {
@@ -114,7 +119,7 @@ func (q *formatQuery) members() ([]dataformat.Member, error) {
 func (q *formatQuery) fromControllers() ([]dataformat.Member, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), formatTimeout)
 	defer cancel()
-	name, self, addrs := q.cfg.Identity.Name, q.cfg.Identity.registered().Addr, q.cfg.Replication.Controllers
+	name, self, addrs := q.cfg.Identity.Name, q.cfg.Identity.Registered().Addr, q.cfg.Replication.Controllers
 	req := &remoting.Command{Code: protocol.ControllerGetSyncStateData, Body: javajson.Marshal([]string{name}, javajson.Standard)}
 	if id := q.cfg.Replication.ControllerCluster; id != "" {
 		req.Fields.Add(protocol.ControllerClusterField, id)
@@ -178,7 +183,7 @@ func (q *formatQuery) registered() ([]string, error) {
 		return nil, nil
 	}
 	delete(g.BrokerAddrs, protocol.MasterID) // this broker, or its address before a restart
-	self := q.cfg.Identity.registered().Addr // it may still be listed as a slave
+	self := q.cfg.Identity.Registered().Addr // it may still be listed as a slave
 	return slices.DeleteFunc(slices.Collect(maps.Values(g.BrokerAddrs)), func(addr string) bool { return addr == self }), nil
 }
 
@@ -203,4 +208,13 @@ func decodeAnswer(resp *remoting.Command, err error, body any) error {
 		return &protocol.Error{Code: resp.Code, Remark: resp.Remark}
 	}
 	return javajson.Unmarshal(resp.Body, body)
+}
+
+// checkJavaStore refuses the store of a Java broker from which something would be lost, before anything in it is changed.
+func checkJavaStore(fsys vfs.FS, root string, log *slog.Logger) error {
+	found := migration.CheckStore(fsys, root)
+	for _, f := range found.With(migration.Warning) {
+		log.Warn("not everything of the Java broker carries over", "rule", f.Rule, "what", f.Text, "steps", strings.Join(f.Steps, "; "))
+	}
+	return found.Refusal(migration.InPlace, nil)
 }

@@ -6,6 +6,7 @@ package broker
 import (
 	"context"
 
+	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -19,7 +20,7 @@ func (s *Server) Guests() Guests { return Guests{s.Broker()} }
 // ServeCommand implements remoting.Handler. The broker does not close its store during the call.
 func (g Guests) ServeCommand(x *remoting.Exchange) {
 	if !g.b.background.Begin() {
-		x.ReplyTo().Queue(refusal(protocol.ServiceNotAvailable, "shutting down"))
+		x.ReplyTo().Queue(handler.Refusal(protocol.ServiceNotAvailable, "shutting down"))
 		return
 	}
 	defer g.b.background.Done()
@@ -43,7 +44,7 @@ func (g Guests) Disconnect(conn *remoting.Conn) {
 	if conn.Closed() {
 		g.b.pendingPulls.DropConn(conn.ID())
 	}
-	g.b.longPolls.disconnect(conn)
+	g.b.longPolls.Disconnect(conn)
 }
 
 // Serving ends when the broker begins to stop, or to open again.

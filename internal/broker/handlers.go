@@ -9,161 +9,166 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
+	"github.com/goddard-mq/goddard/internal/broker/handler/admin"
+	"github.com/goddard-mq/goddard/internal/broker/handler/clients"
+	"github.com/goddard-mq/goddard/internal/broker/handler/replicas"
+	"github.com/goddard-mq/goddard/internal/broker/handler/rights"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 )
 
 // handlers contains the handlers of all requests.
 type handlers struct {
-	send         *sendHandler
-	back         *sendBackHandler
-	reply        *replyHandler
-	pull         *pullHandler
+	send         *clients.SendHandler
+	back         *clients.SendBackHandler
+	reply        *clients.ReplyHandler
+	pull         *clients.PullHandler
 	rates        *grouprate.Limiter
-	query        *queryHandler
-	replicas     *replicaHandler
-	timers       *timerHandler
-	transactions *transactionHandler
-	heartbeat    *heartbeatHandler
-	members      *membersHandler
-	locks        *lockHandler
-	offsets      *offsetHandler
-	reset        *resetHandler
-	topics       *topicHandler
-	groups       *groupHandler
-	definitions  *definitionHandler
-	check        *groupCheckHandler
-	calls        *clientCallHandler
-	queues       *queueHandler
-	stats        *statsHandler
-	config       *settingsHandler
-	runtime      *runtimeHandler
-	assign       *assignHandler
+	query        *clients.QueryHandler
+	replicas     *replicas.ReplicaHandler
+	timers       *clients.TimerHandler
+	transactions *clients.TransactionHandler
+	heartbeat    *clients.HeartbeatHandler
+	members      *clients.MembersHandler
+	locks        *clients.LockHandler
+	offsets      *clients.OffsetHandler
+	reset        *admin.ResetHandler
+	topics       *admin.TopicHandler
+	groups       *admin.GroupHandler
+	definitions  *admin.DefinitionHandler
+	check        *admin.GroupCheckHandler
+	calls        *admin.ClientCallHandler
+	queues       *admin.QueueHandler
+	stats        *admin.StatsHandler
+	config       *admin.SettingsHandler
+	runtime      *admin.RuntimeHandler
+	assign       *clients.AssignHandler
 }
 
 func (b *Broker) newHandlers(d *Deps) *handlers {
-	send := &sendHandler{gate: b.gate, sender: b.sender}
+	send := &clients.SendHandler{Gate: b.gate, Sender: b.sender}
 	return &handlers{
 		send: send,
-		back: &sendBackHandler{sender: b.sender},
-		reply: &replyHandler{
-			clock:      d.Clock,
-			cfg:        b.cfg,
-			role:       b.role,
-			background: b.background,
-			sender:     b.sender,
-			producers:  b.members,
+		back: &clients.SendBackHandler{Sender: b.sender},
+		reply: &clients.ReplyHandler{
+			Clock:      d.Clock,
+			Config:     b.cfg,
+			Role:       b.role,
+			Background: b.background,
+			Sender:     b.sender,
+			Producers:  b.members,
 		},
-		pull:  b.newPullHandler(),
+		pull:  &clients.PullHandler{Reader: b.newReader()},
 		rates: b.rates,
-		query: &queryHandler{
-			locate: b.transactions.Locate,
-			cfg:    b.cfg,
-			gate:   b.gate,
-			topics: b.topics,
-			store:  b.store,
-			tier:   b.tier,
+		query: &clients.QueryHandler{
+			Locate: b.transactions.Locate,
+			Config: b.cfg,
+			Gate:   b.gate,
+			Topics: b.topics,
+			Store:  b.store,
+			Tier:   b.tier,
 		},
 		timers:       b.timerHandler(),
-		transactions: &transactionHandler{sender: b.sender, transactions: b.transactions},
-		replicas:     &replicaHandler{b.role, b.state},
-		heartbeat: &heartbeatHandler{
-			cfg:         b.cfg,
-			relays:      &b.relays,
-			role:        b.role,
-			log:         b.log,
-			topics:      b.topics,
-			groups:      b.groups,
-			members:     b.members,
-			filters:     b.filters,
-			expressions: b.expressions,
+		transactions: &clients.TransactionHandler{Sender: b.sender, Transactions: b.transactions},
+		replicas:     &replicas.ReplicaHandler{Role: b.role, State: b.state},
+		heartbeat: &clients.HeartbeatHandler{
+			Config:      b.cfg,
+			Relays:      &b.relays,
+			Role:        b.role,
+			Logger:      b.log,
+			Topics:      b.topics,
+			Groups:      b.groups,
+			Members:     b.members,
+			Filters:     b.filters,
+			Expressions: b.expressions,
 		},
-		members: &membersHandler{view: b.view, cfg: b.cfg, groups: b.groups, members: b.members, offsets: b.offsets},
-		locks: &lockHandler{
-			broker:  b.cfg.Load().Identity.Name,
-			topics:  b.topics,
-			groups:  b.groups,
-			members: b.members,
-			locks:   b.locks,
-			state:   b.state,
+		members: &clients.MembersHandler{View: b.view, Config: b.cfg, Groups: b.groups, Members: b.members, Offsets: b.offsets},
+		locks: &clients.LockHandler{
+			Broker:  b.cfg.Load().Identity.Name,
+			Topics:  b.topics,
+			Groups:  b.groups,
+			Members: b.members,
+			Locks:   b.locks,
+			State:   b.state,
 		},
-		offsets: &offsetHandler{
-			sides:   b.canary.Sides(),
-			cfg:     b.cfg,
-			tier:    b.tier,
-			topics:  b.topics,
-			groups:  b.groups,
-			offsets: b.offsets,
-			store:   b.store,
-			state:   b.state,
-			role:    b.role,
+		offsets: &clients.OffsetHandler{
+			Sides:   b.canary.Sides(),
+			Config:  b.cfg,
+			Tier:    b.tier,
+			Topics:  b.topics,
+			Groups:  b.groups,
+			Offsets: b.offsets,
+			Store:   b.store,
+			State:   b.state,
+			Role:    b.role,
 		},
-		reset: &resetHandler{
-			view:       b.view,
-			log:        b.log,
-			tier:       b.tier,
-			cfg:        b.cfg,
-			topics:     b.topics,
-			groups:     b.groups,
-			members:    b.members,
-			offsets:    b.offsets,
-			store:      b.store,
-			broadcasts: b.broadcasts,
-			wake:       b.wakeConsumers,
-			state:      b.state,
-			role:       b.role,
+		reset: &admin.ResetHandler{
+			View:       b.view,
+			Logger:     b.log,
+			Tier:       b.tier,
+			Config:     b.cfg,
+			Topics:     b.topics,
+			Groups:     b.groups,
+			Members:    b.members,
+			Offsets:    b.offsets,
+			Store:      b.store,
+			Broadcasts: b.broadcasts,
+			Wake:       b.wakeConsumers,
+			State:      b.state,
+			Role:       b.role,
 		},
 		topics: b.newTopicHandler(),
 		groups: b.newGroupHandler(),
-		definitions: &definitionHandler{
-			groups:   b.newGroupHandler(),
-			sharing:  b.sharing,
-			topics:   b.newTopicHandler(),
-			settings: b.settings,
+		definitions: &admin.DefinitionHandler{
+			Groups:   b.newGroupHandler(),
+			Sharing:  b.sharing,
+			Topics:   b.newTopicHandler(),
+			Settings: b.settings,
 		},
-		check: &groupCheckHandler{checker: b.checker, groups: b.groups, rates: b.rates, pop: b.pop, canary: b.canary},
-		calls: &clientCallHandler{
-			cfg:     b.cfg,
-			members: b.members,
-			topics:  b.topics,
-			groups:  b.groups,
-			store:   b.store,
+		check: &admin.GroupCheckHandler{Checker: b.checker, Groups: b.groups, Rates: b.rates, Pop: b.pop, Canary: b.canary},
+		calls: &admin.ClientCallHandler{
+			Config:  b.cfg,
+			Members: b.members,
+			Topics:  b.topics,
+			Groups:  b.groups,
+			Store:   b.store,
 		},
-		queues: &queueHandler{topics: b.topics, members: b.members, filters: b.filters, store: b.store},
-		stats: &statsHandler{
-			clock:    d.Clock,
-			progress: b.view,
-			cfg:      b.cfg,
-			topics:   b.topics,
-			groups:   b.groups,
-			store:    b.store,
-			stats:    b.stats,
-			windows:  b.windows,
+		queues: &admin.QueueHandler{Topics: b.topics, Members: b.members, Filters: b.filters, Store: b.store},
+		stats: &admin.StatsHandler{
+			Clock:    d.Clock,
+			Progress: b.view,
+			Config:   b.cfg,
+			Topics:   b.topics,
+			Groups:   b.groups,
+			Store:    b.store,
+			Stats:    b.stats,
+			Windows:  b.windows,
 		},
 		config: b.settings,
-		runtime: &runtimeHandler{
-			format:  b.format,
-			role:    b.role,
-			state:   b.state,
-			tier:    b.tier.Tier,
-			memory:  d.Memory,
-			access:  b.gate.Guard.Mode(),
-			cfg:     b.cfg,
-			store:   b.store,
-			stats:   b.stats,
-			delay:   b.delay,
-			levels:  b.levels.current,
-			pools:   b.pools,
-			started: cmp.Or(d.started, time.Now()),
-			version: d.Version,
+		runtime: &admin.RuntimeHandler{
+			Format:  b.format,
+			Role:    b.role,
+			State:   b.state,
+			Tier:    b.tier.Tier,
+			Memory:  d.Memory,
+			Access:  b.gate.Guard.Mode(),
+			Config:  b.cfg,
+			Store:   b.store,
+			Stats:   b.stats,
+			Delay:   b.delay,
+			Levels:  b.levels.Current,
+			Pools:   b.pools,
+			Started: cmp.Or(d.started, time.Now()),
+			Version: d.Version,
 		},
-		assign: &assignHandler{
-			cfg:     b.cfg,
-			topics:  b.topics,
-			groups:  b.groups,
-			members: b.members,
-			modes:   b.modes,
-			routes:  route.NewCache(route.Config{Logger: b.log, MaxTopics: maxRoutes}, b.nameServers),
+		assign: &clients.AssignHandler{
+			Config:  b.cfg,
+			Topics:  b.topics,
+			Groups:  b.groups,
+			Members: b.members,
+			Modes:   b.modes,
+			Routes:  route.NewCache(route.Config{Logger: b.log, MaxTopics: maxRoutes}, b.nameServers),
 		},
 	}
 }
@@ -171,7 +176,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 // applySettings passes changed settings to the parts of the broker that keep their own copy of a setting. The argument
 // lists the names of the changed settings.
 func (b *Broker) applySettings(keys []string) error {
-	if slices.Contains(keys, "brokerPermission") || slices.Contains(keys, namespace.Setting) || changesMappedAddress(keys) {
+	if slices.Contains(keys, "brokerPermission") || slices.Contains(keys, namespace.Setting) || brokerconfig.ChangesMappedAddress(keys) {
 		b.topics.Advance()
 		b.registrar.BrokerChanged()
 	}
@@ -185,5 +190,53 @@ func (b *Broker) applySettings(keys []string) error {
 	b.role.SettingsChanged()
 	b.upgrade.Wake()
 	b.inherited.Changed(keys)
-	return b.shares.configureStore()
+	return b.shares.ConfigureStore()
+}
+
+// enforcer returns the access control for the routes.
+func (b *Broker) enforcer() rights.Enforcer {
+	return rights.Enforcer{Gate: b.gate, Store: b.store, Groups: b.groups, Transactions: b.transactions}
+}
+
+// maxRoutes is the number of topics whose routes are cached for queue assignments.
+const maxRoutes = 10_000
+
+func (b *Broker) newLaneChanges() *admin.LaneChanges {
+	return &admin.LaneChanges{Canary: b.canary, Groups: b.groups, Gate: b.gate, Running: b.background.Context}
+}
+
+func (b *Broker) newGroupHandler() *admin.GroupHandler {
+	inUse := func(name string) bool { return b.members.Consumers(name) != nil || b.offsets.HasGroup(name) }
+	return &admin.GroupHandler{
+		Config:  b.cfg,
+		Groups:  b.groups,
+		Topics:  b.topics,
+		State:   b.state,
+		Role:    b.role,
+		Sharing: b.sharing,
+		InUse:   inUse,
+		Check:   b.checkGroups,
+		Lanes:   b.newLaneChanges(),
+		View:    b.view,
+	}
+}
+
+func (b *Broker) newLiteHandler() *clients.LiteHandler {
+	return &clients.LiteHandler{
+		Service:     b.lite,
+		Background:  b.background,
+		NameServers: b.nameServers,
+		Broker:      b.cfg.Load().Identity.Name,
+		LongPolls:   b.longPolls,
+	}
+}
+
+func (b *Broker) timerHandler() *clients.TimerHandler {
+	return &clients.TimerHandler{Config: b.cfg, Role: b.role, Sender: b.sender, Topics: b.topics, Timers: b.timers}
+}
+
+func (b *Broker) newTopicHandler() *admin.TopicHandler {
+	return &admin.TopicHandler{Config: b.cfg, Topics: b.topics, State: b.state, Role: b.role, Sharing: b.sharing, Registrar: b.registrar,
+		DeletesLater: func(topic string) bool { return b.canary.DeletesLater(topic) },
+		Resends:      &admin.ResendHandler{Broker: b.cfg.Load().Identity.Name, Sharing: b.sharing, Topics: b.topics, Store: b.store}}
 }

@@ -4,6 +4,7 @@
 package broker
 
 import (
+	"net"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/disk/faultfs"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
+	"github.com/goddard-mq/goddard/internal/testcluster/testport"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
@@ -45,7 +47,7 @@ func TestStopInterruptsTheReopening(t *testing.T) {
 					storeOpened.Store(true)
 				}
 			}}
-			cfg := testConfig(t)
+			cfg := smallConfig(t)
 			s, err := Open(t.Context(), cfg, Deps{FS: disk})
 			if err != nil {
 				t.Fatal(err)
@@ -79,7 +81,7 @@ func TestStopInterruptsTheReopening(t *testing.T) {
 // The stop arrives while the server waits for the earliest time of the next reopening.
 func TestStopBeforeReopeningEndsRun(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		s, err := Open(t.Context(), testConfig(t), Deps{FS: faultfs.NewDisk()})
+		s, err := Open(t.Context(), smallConfig(t), Deps{FS: faultfs.NewDisk()})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -97,4 +99,38 @@ func TestStopBeforeReopeningEndsRun(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// smallConfig returns the settings of a broker with small files.
+func smallConfig(t *testing.T) Config {
+	cfg := DefaultConfig()
+	cfg.Identity.Name = "broker-a"
+	cfg.Identity.Bind = "127.0.0.1"
+	cfg.Store.Root = t.TempDir()
+	cfg.Store.LogFileBytes = 8 << 20
+	cfg.Store.Index.Slots = 1000
+	cfg.Store.Index.Entries = 10_000
+	cfg.Store.Retention.DeleteWhen = ""
+	return cfg
+}
+
+// A port is used by one broker after the other. The first one may close it again when the next one uses it already.
+func TestHeldListenerIsClosedOnce(t *testing.T) {
+	t.Parallel()
+	port := testport.Listen(t)
+	defer port.Close()
+	old := newHeldListener(t.Context(), port)
+	_ = old.Close()
+	next := newHeldListener(t.Context(), port)
+	_ = old.Close()
+	conn, err := net.Dial("tcp", port.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	accepted, err := next.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = accepted.Close()
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/timer/timedsize"
+	"github.com/goddard-mq/goddard/internal/broker/handler/replicas"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -20,335 +21,335 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Code:   protocol.UpdateAndCreateTopic,
 			Name:   "update topic",
 			Access: router.Create.On(router.Topic).AtMaster(),
-			Handle: b.registered(h.topics.update),
+			Handle: b.registered(h.topics.Update),
 		},
 		{
 			Code:   protocol.UpdateAndCreateTopicList,
 			Name:   "update topics",
 			Access: router.Create.On(router.Topic).AtMaster(),
-			Handle: b.registered(h.topics.updateList),
+			Handle: b.registered(h.topics.UpdateList),
 		},
 		{
 			Code:   protocol.DeleteTopicInBroker,
 			Name:   "delete topic",
 			Access: router.Delete.On(router.Topic).AtMaster(),
-			Handle: h.topics.remove,
+			Handle: h.topics.Remove,
 		},
 		{
 			Code:   protocol.DeleteTopicInBrokerList,
 			Name:   "delete topics",
 			Access: router.Delete.On(router.Topic).AtMaster(),
-			Handle: h.topics.removeList,
+			Handle: h.topics.RemoveList,
 		},
 		{
 			Code:   protocol.PlanPurge,
 			Name:   "plan purge",
 			Access: router.Get.On(router.Topic).AtSettledMaster(),
-			Handle: b.purges.plan,
+			Handle: b.purges.Plan,
 		},
 		{
 			Code:   protocol.PurgeTopic,
 			Name:   "purge topic",
 			Access: router.Delete.On(router.Topic).AtSettledMaster(),
-			Handle: b.purges.purge,
+			Handle: b.purges.Purge,
 		},
 		{
 			Code:   protocol.GetAllTopicConfig,
 			Name:   "all topics",
 			Access: router.List.On(router.Topic),
-			Handle: h.topics.all,
+			Handle: h.topics.All,
 		},
 		{
 			Code:   protocol.GetSystemTopicListFromBroker,
 			Name:   "system topics",
 			Access: router.List.On(router.Topic),
-			Handle: h.topics.system,
+			Handle: h.topics.System,
 		},
-		{Code: protocol.GetTopicConfig, Name: "topic", Access: router.Get.On(router.Topic), Handle: h.topics.get},
+		{Code: protocol.GetTopicConfig, Name: "topic", Access: router.Get.On(router.Topic), Handle: h.topics.Get},
 
 		{
 			Code:   protocol.UpdateAndCreateSubscriptionGroup,
 			Name:   "update group",
 			Access: router.Create.On(router.Group).AtMaster(),
-			Handle: b.registered(h.groups.update),
+			Handle: b.registered(h.groups.Update),
 		},
 		{
 			Code:   protocol.UpdateAndCreateSubscriptionGroupList,
 			Name:   "update groups",
 			Access: router.Create.On(router.Group).AtMaster(),
-			Handle: b.registered(h.groups.updateList),
+			Handle: b.registered(h.groups.UpdateList),
 		},
 		{
 			Code:   protocol.DeleteSubscriptionGroup,
 			Name:   "delete group",
 			Access: router.Delete.On(router.Group).AtMaster(),
-			Handle: h.groups.remove,
+			Handle: h.groups.Remove,
 		},
 		{
 			Code:   protocol.DeleteSubscriptionGroupList,
 			Name:   "delete groups",
 			Access: router.Delete.On(router.Group).AtMaster(),
-			Handle: h.groups.removeList,
+			Handle: h.groups.RemoveList,
 		},
 		{
 			Code:   protocol.GetAllSubscriptionGroupConfig,
 			Name:   "all groups",
 			Access: router.List.On(router.Group),
-			Inline: h.groups.all,
-			Handle: h.groups.listLight,
-			Pool:   b.pools.stats,
+			Inline: h.groups.All,
+			Handle: h.groups.ListLight,
+			Pool:   b.pools.Stats,
 		},
 		{
 			Code:   protocol.GetSubscriptionGroupConfig,
 			Name:   "group",
 			Access: router.Get.On(router.Group),
-			Handle: h.groups.get,
+			Handle: h.groups.Get,
 		},
 		{
 			Code:   protocol.UpdateAndGetGroupForbidden,
 			Name:   "group forbidden",
 			Access: router.Update.On(router.Topic | router.Group).AtMaster(),
-			Handle: h.groups.forbidden,
+			Handle: h.groups.Forbidden,
 		},
 
 		{
 			Code:   protocol.CheckConsumerGroups,
 			Name:   "check groups",
 			Access: router.List.On(router.Group),
-			Handle: h.check.serve,
+			Handle: h.check.Serve,
 		},
 		{
 			Code:   protocol.GetConsumerConnectionList,
 			Name:   "consumer connections",
 			Access: router.Get.On(router.Group),
-			Handle: h.members.consumers,
+			Handle: h.members.Consumers,
 		},
 		{
 			Code:   protocol.GetProducerConnectionList,
 			Name:   "producer connections",
 			Access: router.Get.On(router.Cluster),
-			Handle: h.members.producers,
+			Handle: h.members.Producers,
 		},
 		{
 			Code:   protocol.GetAllProducerInfo,
 			Name:   "all producers",
 			Access: router.Get.On(router.Cluster),
-			Handle: h.members.allProducers,
+			Handle: h.members.AllProducers,
 		},
 		{
 			Code:   protocol.QueryTopicConsumeByWho,
 			Name:   "groups of topic",
 			Access: router.Get.On(router.Topic),
-			Handle: h.members.groupsOfTopic,
+			Handle: h.members.GroupsOfTopic,
 		},
 		{
 			Code:   protocol.QueryTopicsByConsumer,
 			Name:   "topics of group",
 			Access: router.Get.On(router.Group),
-			Handle: h.members.topicsOfGroup,
+			Handle: h.members.TopicsOfGroup,
 		},
 		{
 			Code:   protocol.QuerySubscriptionByConsumer,
 			Name:   "subscription",
 			Access: router.Get.On(router.Topic | router.Group),
-			Handle: h.members.subscription,
+			Handle: h.members.Subscription,
 		},
 
 		{
 			Code:   protocol.GetAllConsumerOffset,
 			Name:   "all offsets",
 			Access: router.Internal.On(router.Cluster),
-			Handle: h.offsets.all,
+			Handle: h.offsets.All,
 		},
 		{
 			Code:   protocol.GetAllDelayOffset,
 			Name:   "all delay offsets",
 			Access: router.Internal.On(router.Cluster),
-			Handle: h.replicas.delayOffsets,
+			Handle: h.replicas.DelayOffsets,
 		},
 		{
 			Code:   protocol.ResumeCheckHalfMessage,
 			Name:   "resume checks",
 			Access: router.Update.On(router.Message).AtSettledMaster(),
-			Handle: h.transactions.resume,
-			Pool:   b.pools.admin,
+			Handle: h.transactions.Resume,
+			Pool:   b.pools.Admin,
 		},
 		{
 			Code:   protocol.ListTransactions,
 			Name:   "list transactions",
 			Access: router.Get.On(router.Topic).AtMaster(),
-			Handle: h.transactions.list,
-			Pool:   b.pools.stats,
+			Handle: h.transactions.List,
+			Pool:   b.pools.Stats,
 		},
 		{
 			Code:   protocol.ListTimers,
 			Name:   "list timers",
 			Access: router.Get.On(router.Topic).AtMaster(),
-			Handle: h.timers.list,
-			Pool:   b.pools.stats,
+			Handle: h.timers.List,
+			Pool:   b.pools.Stats,
 		},
 		{
 			Code:   protocol.CancelTimer,
 			Name:   "cancel timer",
 			Access: router.Update.On(router.Topic).AtSettledMaster(),
-			Handle: h.timers.cancel,
-			Pool:   b.pools.query,
+			Handle: h.timers.Cancel,
+			Pool:   b.pools.Query,
 		},
 		{
 			Code:   protocol.InvokeBrokerToResetOffset,
 			Name:   "reset offset",
 			Access: router.Update.On(router.Topic | router.Group).AtMaster(),
-			Handle: h.reset.reset,
+			Handle: h.reset.Reset,
 		},
 		{
 			Code:   protocol.CloneGroupOffset,
 			Name:   "clone offset",
 			Access: router.Update.On(router.Topic | router.Group).AtMaster(),
-			Handle: h.reset.clone,
+			Handle: h.reset.Clone,
 		},
 		{
 			Code:   protocol.QueryCorrectionOffset,
 			Name:   "correction offset",
 			Access: router.Get.On(router.Topic),
-			Handle: h.reset.correction,
-			Pool:   b.pools.stats,
+			Handle: h.reset.Correction,
+			Pool:   b.pools.Stats,
 		},
 
 		{
 			Code:   protocol.GetConsumerRunningInfo,
 			Name:   "running info of consumer",
 			Access: router.Get.On(router.Group),
-			Handle: h.calls.runningInfo,
+			Handle: h.calls.RunningInfo,
 		},
 		{
 			Code:   protocol.ConsumeMessageDirectly,
 			Name:   "consume directly",
 			Access: router.Sub.On(router.Group | router.Message),
-			Handle: h.calls.consumeDirectly,
+			Handle: h.calls.ConsumeDirectly,
 		},
 		{
 			Code:   protocol.InvokeBrokerToGetConsumerStatus,
 			Name:   "status of consumers",
 			Access: router.Get.On(router.Topic | router.Group),
-			Handle: h.calls.status,
+			Handle: h.calls.Status,
 		},
 
 		{
 			Code:   protocol.QueryConsumeQueue,
 			Name:   "queue entries",
 			Access: router.Get.On(router.Topic),
-			Handle: h.queues.entries,
-			Pool:   b.pools.stats,
+			Handle: h.queues.Entries,
+			Pool:   b.pools.Stats,
 		},
 		{
 			Code:   protocol.CleanExpiredConsumeQueue,
 			Name:   "clean expired queues",
 			Access: router.Update.On(router.Cluster),
-			Handle: h.queues.cleanExpired,
+			Handle: h.queues.CleanExpired,
 		},
 		{
 			Code:   protocol.CleanUnusedTopic,
 			Name:   "clean unused topics",
 			Access: router.Update.On(router.Cluster),
-			Handle: h.queues.cleanUnused,
+			Handle: h.queues.CleanUnused,
 		},
 		{
 			Code:   protocol.DeleteExpiredCommitLog,
 			Name:   "delete expired log",
 			Access: router.Update.On(router.Cluster),
-			Handle: h.queues.cleanLog,
+			Handle: h.queues.CleanLog,
 		},
 
 		{
 			Code:   protocol.ReadCompacted,
 			Name:   "read compacted messages",
 			Access: router.Internal.On(router.Cluster),
-			Handle: compactedHandler{b.tier.Compactor}.read,
-			Pool:   b.pools.backup,
+			Handle: replicas.CompactedHandler{Compactor: b.tier.Compactor}.Read,
+			Pool:   b.pools.Backup,
 		},
 		{
 			Code:   protocol.GetTopicSize,
 			Name:   "topic size",
 			Access: router.Get.On(router.Topic),
-			Handle: h.stats.topicSize(b.tier, timedsize.New(b.store)),
-			Pool:   b.pools.stats,
+			Handle: h.stats.TopicSize(b.tier, timedsize.New(b.store)),
+			Pool:   b.pools.Stats,
 		},
 		{
 			Code:   protocol.GetTopicStatsInfo,
 			Name:   "topic stats",
 			Access: router.Get.On(router.Topic),
-			Handle: h.stats.topic,
-			Pool:   b.pools.stats,
+			Handle: h.stats.Topic,
+			Pool:   b.pools.Stats,
 		},
 		{
 			Code:   protocol.GetConsumeStats,
 			Name:   "consume stats",
 			Access: router.Get.On(router.Topic | router.Group),
-			Handle: h.stats.consume,
-			Pool:   b.pools.stats,
+			Handle: h.stats.Consume,
+			Pool:   b.pools.Stats,
 		},
 		{
 			Code:   protocol.QueryConsumeTimeSpan,
 			Name:   "consume time span",
 			Access: router.Get.On(router.Topic | router.Group),
-			Handle: h.stats.timeSpan,
-			Pool:   b.pools.stats,
+			Handle: h.stats.TimeSpan,
+			Pool:   b.pools.Stats,
 		},
 		{
 			Code:   protocol.ViewBrokerStatsData,
 			Name:   "broker stats",
 			Access: router.Get.On(router.Cluster),
-			Handle: h.stats.view,
+			Handle: h.stats.View,
 		},
 		{
 			Code:   protocol.GetBrokerConsumeStats,
 			Name:   "broker consume stats",
 			Access: router.List.On(router.Group),
-			Handle: h.stats.broker,
-			Pool:   b.pools.stats,
+			Handle: h.stats.Broker,
+			Pool:   b.pools.Stats,
 		},
 
 		{
 			Code:   protocol.GetBrokerConfig,
 			Name:   "broker config",
 			Access: router.Get.On(router.Cluster),
-			Handle: h.config.get,
+			Handle: h.config.Get,
 		},
 		{
 			Code:   protocol.UpdateBrokerConfig,
 			Name:   "update broker config",
 			Access: router.Update.On(router.Cluster),
-			Handle: h.config.update,
+			Handle: h.config.Update,
 		},
 		{
 			Code:   protocol.GetSharedSettings,
 			Name:   "shared settings",
 			Access: router.Get.On(router.Cluster),
-			Handle: h.definitions.sharedSettings,
+			Handle: h.definitions.SharedSettings,
 		},
 		{
 			Code:   protocol.ApplyDefinitions,
 			Name:   "apply definitions",
 			Access: router.Create.On(router.Topic | router.Group).AtMaster(),
-			Handle: h.definitions.apply,
+			Handle: h.definitions.Apply,
 		},
 		{
 			Code:   protocol.GetTopicDefinition,
 			Name:   "topic definition",
 			Access: router.Get.On(router.Topic),
-			Handle: h.definitions.topic,
+			Handle: h.definitions.Topic,
 		},
 		{
 			Code:   protocol.GetResends,
 			Name:   "resent dead letters",
 			Access: router.Get.On(router.Topic),
-			Handle: h.topics.resends.get,
+			Handle: h.topics.Resends.Get,
 		},
 		{
 			Code:   protocol.AddResends,
 			Name:   "mark dead letters as resent",
 			Access: router.Pub.On(router.Topic),
-			Handle: h.topics.resends.add,
+			Handle: h.topics.Resends.Add,
 		},
 		{
 			Code:   protocol.GetGroupDemand,
@@ -360,45 +361,45 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Code:   protocol.GetState,
 			Name:   "state",
 			Access: router.Internal.On(router.Cluster),
-			Handle: h.replicas.tablePage,
+			Handle: h.replicas.TablePage,
 		},
 		{
 			Code:   protocol.GetDamagedLog,
 			Name:   "damaged log",
 			Access: router.Internal.On(router.Cluster),
-			Handle: h.replicas.damagedLog,
+			Handle: h.replicas.DamagedLog,
 		},
-		{Code: protocol.GetLog, Name: "log", Access: router.Internal.On(router.Cluster), Handle: h.replicas.logPart},
+		{Code: protocol.GetLog, Name: "log", Access: router.Internal.On(router.Cluster), Handle: h.replicas.LogPart},
 		{
 			Code:   protocol.CheckTakeover,
 			Name:   "check takeover",
 			Access: router.Get.On(router.Cluster),
-			Handle: h.replicas.checkTakeover,
-			Pool:   b.pools.takeover,
+			Handle: h.replicas.CheckTakeover,
+			Pool:   b.pools.Takeover,
 		},
 		{
 			Code:   protocol.ActAsMaster,
 			Name:   "act as master",
 			Access: router.Internal.On(router.Cluster),
-			Handle: b.registered(h.replicas.actAsMaster),
+			Handle: b.registered(h.replicas.ActAsMaster),
 		},
 		{
 			Code:   protocol.GetBrokerHAStatus,
 			Name:   "replication status",
 			Access: router.Get.On(router.Cluster),
-			Handle: h.replicas.haStatus,
+			Handle: h.replicas.HAStatus,
 		},
 		{
 			Code:   protocol.ExchangeBrokerHAInfo,
 			Name:   "replication address",
 			Access: router.Internal.On(router.Cluster),
-			Handle: h.replicas.haInfo,
+			Handle: h.replicas.HAInfo,
 		},
 		{
 			Code:   protocol.GetBrokerEpochCache,
 			Name:   "epochs",
 			Access: router.Get.On(router.Cluster),
-			Handle: h.replicas.epochs,
+			Handle: h.replicas.Epochs,
 		},
 		{
 			Code:   protocol.NotifyBrokerRoleChanged,
@@ -410,37 +411,37 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Code:   protocol.GetBrokerRuntimeInfo,
 			Name:   "runtime info",
 			Access: router.Get.On(router.Cluster),
-			Handle: h.runtime.serve,
+			Handle: h.runtime.Serve,
 		},
 
 		{
 			Code:   protocol.SetMessageRequestMode,
 			Name:   "set request mode",
 			Access: router.Update.On(router.Topic | router.Group).AtMaster(),
-			Handle: h.assign.setMode,
+			Handle: h.assign.SetMode,
 		},
 		{
 			Code:   protocol.GetAllMessageRequestMode,
 			Name:   "all request modes",
 			Access: router.Internal.On(router.Cluster),
-			Handle: h.assign.allModes,
+			Handle: h.assign.AllModes,
 		},
 	}
 	for i := range routes {
 		if routes[i].Pool == nil {
-			routes[i].Pool = b.pools.admin
+			routes[i].Pool = b.pools.Admin
 		}
 	}
 	return routes
 }
 
-// registerWait limits how long the response to an admin request waits for the name servers to learn of the change, such
+// RegisterWait limits how long the response to an admin request waits for the name servers to learn of the change, such
 // as a new topic.
-const registerWait = time.Second
+const RegisterWait = time.Second
 
 // registered wraps a handler that changes what the broker registers with the name servers, such as its topics.
 //
-// The wrapper delays the response until all reachable name servers know the change, for at most registerWait. So a
+// The wrapper delays the response until all reachable name servers know the change, for at most RegisterWait. So a
 // client that has created a topic can ask for its route at once.
 func (b *Broker) registered(handle router.HandlerFunc) router.HandlerFunc {
 	return func(x *remoting.Exchange) (*remoting.Command, error) {
@@ -450,7 +451,7 @@ func (b *Broker) registered(handle router.HandlerFunc) router.HandlerFunc {
 			// does not respond would delay all admin requests.
 			reply := x.ReplyTo()
 			go func() {
-				ctx, cancel := context.WithTimeout(b.background.Context(), registerWait)
+				ctx, cancel := context.WithTimeout(b.background.Context(), RegisterWait)
 				defer cancel()
 				b.registrar.Wait(ctx)
 				reply.Send(resp)

@@ -5,6 +5,7 @@ package broker
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"time"
 
@@ -39,7 +40,7 @@ func (b *Broker) Run(ctx context.Context) error {
 		b.warnOfEarlyNamespaces,
 		b.scrubber.Run,
 		b.reopenForSettings,
-		func(ctx context.Context) error { return b.sharing.settings.Run(ctx, b.settings.setShared) },
+		func(ctx context.Context) error { return b.sharing.Settings.Run(ctx, b.settings.SetShared) },
 	)
 }
 
@@ -72,11 +73,11 @@ func (b *Broker) Leave() {
 	b.log.Info("asking clients to switch to other brokers", "max_wait", c.Wait)
 	b.registrar.Stop()
 	b.ports.goAway()
-	sends, last := b.metrics.requests.sends(), time.Now()
+	sends, last := b.metrics.Requests.Sends(), time.Now()
 	end := last.Add(c.Wait)
 	for time.Now().Before(end) && time.Since(last) < leaveQuiet && b.ports.hasOldClients() {
 		time.Sleep(min(leaveInterval, time.Until(end)))
-		if n := b.metrics.requests.sends(); n != sends {
+		if n := b.metrics.Requests.Sends(); n != sends {
 			sends, last = n, time.Now()
 		}
 	}
@@ -91,7 +92,7 @@ func (b *Broker) Shutdown(ctx context.Context) error {
 
 func (b *Broker) shutdown(ctx context.Context) error {
 	b.background.End()
-	b.longPolls.endAll()
+	b.longPolls.EndAll()
 	draining, drained := context.WithCancel(ctx)
 	var ending sync.WaitGroup
 	ending.Go(func() { b.role.EndForwardedPolls(draining) })
@@ -103,4 +104,19 @@ func (b *Broker) shutdown(ctx context.Context) error {
 	b.background.Stop()
 	b.ports.close()
 	return b.close()
+}
+
+// Unready returns the reasons why the broker cannot serve clients fully now. It returns none when the broker is ready.
+func (b *Broker) Unready() []string {
+	var reasons []string
+	if err := b.store.Writable(); err != nil {
+		reasons = append(reasons, "messages are refused: "+err.Error())
+	}
+	if failed, all := b.registrar.Unreachable(); all && len(failed) > 0 {
+		reasons = append(reasons, "cannot register at "+strings.Join(failed, ", "))
+	}
+	if reason := b.role.Unready(); reason != "" {
+		reasons = append(reasons, reason)
+	}
+	return reasons
 }

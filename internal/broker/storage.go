@@ -8,28 +8,21 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/goddard-mq/goddard/internal/broker/deferred/delay"
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/relocate"
-	"github.com/goddard-mq/goddard/internal/broker/produce"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
-	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
-	"github.com/goddard-mq/goddard/internal/broker/table/group"
-	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/broker/view/brokermetrics"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
-	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
-	"github.com/goddard-mq/goddard/internal/wire/filter"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // lockDirectory locks the data directory. It must run before any state file, such as topics.json, is opened. The broker
@@ -99,7 +92,7 @@ func (b *Broker) openTables(_ context.Context, d *Deps) error {
 		FS:           d.FS,
 		Dir:          dir,
 		Host:         b.storeHost(),
-		Replica:      cfg.Identity.Role == Slave,
+		Replica:      cfg.Identity.Role == brokerconfig.Slave,
 		CopyPause:    d.timings().Copy,
 		Topics:       b.topics,
 		Groups:       b.groups,
@@ -124,183 +117,15 @@ func (b *Broker) openTables(_ context.Context, d *Deps) error {
 	return nil
 }
 
-// openTopics opens the table with the settings of topics.
-func (b *Broker) openTopics(d *Deps, dir string) (err error) {
-	cfg := b.cfg.Load()
-	b.topics, err = topic.Open(topic.Options{
-		FS:      d.FS,
-		Path:    filepath.Join(dir, "topics.json"),
-		Now:     d.Clock.Now,
-		Logger:  b.log,
-		Cluster: cfg.Identity.Cluster,
-		Broker:  cfg.Identity.Name,
-		System: topic.System{
-			Template:       cfg.Topics.AutoCreate,
-			TemplateQueues: cfg.Topics.DefaultQueues,
-			ClusterTopic:   cfg.Topics.ClusterTopic,
-			BrokerTopic:    cfg.Topics.BrokerTopic,
-			TraceTopic:     cfg.Topics.traceTopic(),
-			ReviveQueues:   cfg.Topics.ReviveQueues,
-			TimerWheel:     cfg.Timer.Enable,
-		},
-		AutoCreate: func() bool { return b.cfg.Load().Topics.AutoCreate },
-		Limit:      func() int { return b.cfg.Load().Topics.AutoCreateLimit },
-		AllowMixed: func() bool { return b.cfg.Load().Topics.MixedMessageType },
-		Known: func(name string) (*protocol.TopicConfig, error) {
-			return b.sharing.master.KnownTopic(name, b.view.HasOrderlyGroup)
-		},
-		LMQ: cfg.Store.LMQ.Enable,
-	})
-	return err
-}
-
-// openGroups loads the data of consumer groups: their settings, their filters, and whether they consume by pull or by
-// POP. The topic table must be open already.
-func (b *Broker) openGroups(d *Deps, dir string) (err error) {
-	cfg := b.cfg.Load()
-	b.groups, err = group.Open(group.Options{
-		FS:           d.FS,
-		Path:         filepath.Join(dir, "subscriptionGroup.json"),
-		Now:          d.Clock.Now,
-		Logger:       b.log,
-		AutoCreate:   func() bool { return b.cfg.Load().Groups.AutoCreate },
-		Limit:        func() int { return b.cfg.Load().Groups.AutoCreateLimit },
-		Reserved:     b.reservedForLane,
-		CreateSystem: func() bool { return b.cfg.Load().Groups.CreateSystem },
-		LMQ:          cfg.Store.LMQ.Enable,
-		Record:       func(change []byte) { b.state.Record(statelog.Group, change) },
-		Committed:    func() error { return b.state.WaitCommitted() },
-		Replaced:     b.groupReplaced,
-		Changed: func(c *group.Config) {
-			b.sharing.changed(metadata.Groups, c.GroupName)
-			if b.role.IsMaster() { // a slave gets the retry topic from its master
-				state.EnsureRetryTopic(b.topics, c)
-				b.pop.GroupChanged(c.GroupName)
-				b.canary.GroupChanged(c)
-				b.lite.CheckBinding(c)
-			}
-		},
-	})
-	if err != nil {
-		return err
-	}
-	// Recovery of the log ignores messages whose topic does not exist. The log may hold retries for a retry topic that
-	// is missing from topics.json, so create the retry topics of all groups now, before recovery. A slave skips this
-	// step, because it gets its topics from the master.
-	if cfg.Identity.Role != Slave {
-		state.EnsureRetryTopics(b.topics, b.groups)
-	}
-	if b.modes, err = group.OpenModes(d.FS, filepath.Join(dir, "messageRequestMode.json"), b.log); err != nil {
-		return err
-	}
-	b.expressions = filter.NewCache(filter.DefaultCacheEntries, filter.DefaultCacheBytes)
-	b.filters = group.OpenFilters(group.FiltersOptions{
-		FS:        d.FS,
-		Path:      filepath.Join(dir, "consumerFilter.json"),
-		Now:       d.Clock.Now,
-		Logger:    b.log,
-		Compile:   b.expressions.Compile,
-		Consumers: b.members.Consumers,
-		Keep:      func() time.Duration { return b.cfg.Load().Filter.Keep },
-		Bloom:     filter.NewBloom(int(cfg.Filter.BloomErrors), int(cfg.Filter.BloomGroups)),
-		// b.store is still nil here. That is safe, because LogEnd is called only for the heartbeats of clients, which
-		// arrive after the store has been opened.
-		LogEnd: func() int64 { return b.store.Info().LogMax },
-	})
-	return nil
-}
-
-// openDelay opens the file that records how far each delay level has been delivered. The topic table must be open
-// already.
-func (b *Broker) openDelay(d *Deps, dir string) (err error) {
-	b.levels = &delayLevels{cfg: b.cfg, log: b.log}
-	b.delay, err = delay.Open(delay.Config{
-		FS:            d.FS,
-		Path:          filepath.Join(dir, "delayOffset.json"),
-		Now:           d.Clock.Now,
-		Levels:        b.levels.current,
-		Logger:        b.log,
-		FlushInterval: func() time.Duration { return b.cfg.Load().Offsets.DelayFlushInterval },
-		VersionStep:   func() int64 { return b.cfg.Load().Offsets.DelayVersionStep },
-		Delivered:     b.countDelayed,
-		Dropped:       b.metrics.droppedDelayed.Inc,
-		TopicExists:   b.topics.Existed,
-		QueueFor:      b.topics.QueueFor,
-	})
-	return err
-}
-
-// openOffsets opens the committed offsets of consumer groups in the config directory.
-func (b *Broker) openOffsets(d *Deps, dir string) (err error) {
-	lmq := b.cfg.Load().Store.LMQ.Enable
-	path, before := filepath.Join(dir, "consumerOffset.json"), filepath.Join(dir, "lmqConsumerOffset.json")
-	if lmq { // with LMQ enabled, use lmqConsumerOffset.json, as a Java broker does
-		path, before = before, path
-	}
-	b.offsets, err = offset.Open(offset.Options{
-		FS:           d.FS,
-		Path:         path,
-		Now:          d.Clock.Now,
-		Before:       before,
-		LMQ:          lmq,
-		Logger:       b.log,
-		Sync:         func() error { return b.state.Sync() },
-		Recorded:     func() bool { return b.state.Recording() },
-		LogOffset:    func() int64 { return b.state.LogOffset() },
-		Exists:       func(topic, group string) bool { return b.topics.Exists(topic) && b.hasProgress(group) },
-		AllowJournal: func() error { return b.state.AllowJournal() },
-		ReadsLite: func(group string) bool {
-			g := b.groups.Get(group)
-			return g != nil && g.LiteParent() != ""
-		},
-		Since: func(topic string) int64 {
-			if c := b.topics.Get(topic); c != nil {
-				return c.Since
-			}
-			return 0
-		},
-		FlushInterval: func() time.Duration { return b.cfg.Load().Offsets.FlushInterval },
-		VersionStep:   func() int64 { return b.cfg.Load().Offsets.VersionStep },
-	})
-	if err != nil {
-		return err
-	}
-	b.broadcast = offset.NewBroadcast(offset.BroadcastOptions{
-		Offsets:   b.offsets,
-		Online:    b.isMemberID,
-		Begin:     b.firstBroadcastOffset,
-		Expiry:    func() time.Duration { return b.cfg.Load().Offsets.BroadcastExpiry },
-		MaxExpiry: func() time.Duration { return b.cfg.Load().Offsets.BroadcastMaxExpiry },
-	})
-	return nil
-}
-
-// countDelayed updates the statistics after a delayed message has been delivered.
-func (b *Broker) countDelayed(level int, m *store.Message) {
-	if b.cfg.Load().Send.DelayStats {
-		b.stats.Delayed(protocol.GroupSchedule, protocol.TopicSchedule, int32(level-1), m.Topic, 1,
-			produce.RecordSize(m))
-	}
-}
-
-// traceTopic returns the name of the trace topic to create at the start, or "" if there is none to create.
-func (c *TopicConfig) traceTopic() string {
-	if c.TraceTopic {
-		return c.TraceTopicName
-	}
-	return ""
-}
-
 // addLocalTables registers callbacks with b.state for data that is not replicated to other brokers, such as the
 // statistics. For example, when a topic is deleted, b.state calls a callback that removes the topic's statistics.
 func (b *Broker) addLocalTables(context.Context, *Deps) error {
-	lost := &unconsumed{
-		logger: b.log,
-		count:  b.metrics.unconsumed,
-		lost:   map[consumption]*loss{},
-		groups: b.offsets.GroupsOf,
-		next:   b.offsets.Query,
-		delay:  b.delay.Offset,
+	lost := &brokermetrics.Unconsumed{
+		Logger: b.log,
+		Count:  b.metrics.Unconsumed,
+		Groups: b.offsets.GroupsOf,
+		Next:   b.offsets.Query,
+		Delay:  b.delay.Offset,
 	}
 	b.state.Add(state.Component{
 		Name: "held pulls",
@@ -320,19 +145,19 @@ func (b *Broker) addLocalTables(context.Context, *Deps) error {
 		},
 	}, state.Component{
 		Name:    "statistics",
-		Expired: lost.removed,
-		Cleaned: lost.report,
+		Expired: lost.Removed,
+		Cleaned: lost.Report,
 		RemoveTopic: func(name string) {
 			// Skip lite topics. A lite topic has no counters to remove, because its messages are counted under its
 			// parent topic. Trying to remove them anyway would search through all counters.
 			if stats.CountedAs(name) == name {
 				b.stats.RemoveTopic(name)
-				b.metrics.removeTopic(name)
+				b.metrics.RemoveTopic(name)
 			}
 		},
 		RemoveGroup: func(name string, _ bool) {
 			b.stats.RemoveGroup(name)
-			b.metrics.unconsumed.DeletePartialMatch(prometheus.Labels{"consumer_group": name})
+			b.metrics.Unconsumed.DeletePartialMatch(prometheus.Labels{"consumer_group": name})
 		},
 	})
 	return nil
@@ -351,7 +176,7 @@ func (b *Broker) openStore(ctx context.Context, d *Deps) (err error) {
 		Topics:     tables,
 		State:      tables,
 		Tier:       b.tier,
-		DelayOf:    b.levels.delayOf,
+		DelayOf:    b.levels.DelayOf,
 		FilterBits: b.filterBits,
 	}
 	if err := b.createRole(d, &deps); err != nil {
@@ -395,7 +220,7 @@ func (b *Broker) filterBits(dst []byte, topic string, properties []byte) []byte 
 // close saves the broker's state (topics, offsets and so on), and closes the store and the other components. It skips
 // components that were never opened. It releases the lock of the data directory last.
 func (b *Broker) close() error {
-	b.shares.close()
+	b.shares.Close()
 	b.background.Stop()
 	if pops := b.Pop(); pops != nil {
 		defer pops.Close()()

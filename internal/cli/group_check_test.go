@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/testcluster"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -31,7 +32,7 @@ func waitFor(t *testing.T, what string, ok func() bool) {
 func TestGroupCheck(t *testing.T) {
 	t.Parallel()
 	c := testcluster.Start(t, testcluster.Config{Broker: func(cfg *broker.Config) {
-		cfg.Groups.Check = broker.CheckConfig{Every: 5 * time.Millisecond, Unconsumed: time.Hour, Stuck: 20 * time.Millisecond}
+		cfg.Groups.Check = brokerconfig.CheckConfig{Every: 5 * time.Millisecond, Unconsumed: time.Hour, Stuck: 20 * time.Millisecond}
 	}})
 	must(t, c, "", "topic", "create", "jobs", "-q", "1")
 	must(t, c, "", "group", "create", "workers")

@@ -16,7 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -165,7 +165,7 @@ func (c *Config) copiesUsers() bool {
 		return false
 	}
 	if b := c.Broker; b != nil {
-		return b.Identity.Role == broker.Slave && !b.Replication.Controller
+		return b.Identity.Role == brokerconfig.Slave && !b.Replication.Controller
 	}
 	return c.Proxy != nil
 }

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/environ"
@@ -54,7 +54,7 @@ func RecoverCluster(ctx context.Context, env environ.Env, dir string, secure *tl
 // canGrow reports whether this process is a single server, which becomes the first server of a cluster when another one joins.
 func (n *node) canGrow() bool {
 	b := n.cfg.Broker
-	return n.cfg.Cluster == nil && n.cfg.ControllerDir != "" && n.cfg.NameServer != nil && b != nil && len(b.Names.Addrs) == 0 && b.Identity.Role != broker.Slave
+	return n.cfg.Cluster == nil && n.cfg.ControllerDir != "" && n.cfg.NameServer != nil && b != nil && len(b.Names.Addrs) == 0 && b.Identity.Role != brokerconfig.Slave
 }
 
 // growRoutes returns placeholders for the controller's routes, for a server that starts alone. Such a server starts its

@@ -24,7 +24,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/quota"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/backup/schedule"
-	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/budget/usage"
@@ -453,7 +453,7 @@ func (n *node) startPush() {
 	//
 	// Errors are ignored: if one of the two lookups fails, the other value is usually enough.
 	host, _ := os.Hostname()
-	addr, _, _ := broker.Advertised(n.cfg.Broker.Identity)
+	addr, _, _ := brokerconfig.Advertised(n.cfg.Broker.Identity)
 	instance := host + "/" + addr
 	ctx, cancel := context.WithCancel(context.Background())
 	n.serve("metrics", func() error {

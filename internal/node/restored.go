@@ -11,6 +11,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/backup"
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/replica/replication"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/controller"
@@ -31,7 +32,7 @@ func (n *node) joinOnlyItself() {
 	}
 	host := cmp.Or(c.Advertise, s.Listen.Bind)
 	if isUnspecified(host) { // servers that join later get this address
-		addr, _, _ := broker.Advertised(n.cfg.Broker.Identity)
+		addr, _, _ := brokerconfig.Advertised(n.cfg.Broker.Identity)
 		host, _, _ = net.SplitHostPort(addr)
 	}
 	c.Join = []string{hostPort(cmp.Or(host, "127.0.0.1"), s.Listen.Port)}

@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/nameserver"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/testcluster/testenv"
@@ -97,7 +98,7 @@ func (c *Cluster) startBroker(cfg *Config, group string, id int64) *Server {
 		return c.broker(s, root, func(b *broker.Config) {
 			b.Identity.Name, b.Identity.ID = group, id
 			if id > 0 {
-				b.Identity.Role = broker.Slave
+				b.Identity.Role = brokerconfig.Slave
 			}
 			if cfg.Broker != nil {
 				cfg.Broker(b)

@@ -50,6 +50,7 @@ var brokerFamilies = []string{
 	"broker",
 	"broker/handler/...",
 	"broker/view/...",
+	"broker/brokerconfig",
 	"broker/replica/...",
 	"broker/upkeep/...",
 	"broker/produce/...",

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
@@ -178,7 +178,7 @@ func (d *diagnosis) checkCluster(ctx context.Context) {
 }
 
 func (d *diagnosis) checkAddress() {
-	addr, warning, err := broker.Advertised(d.cfg.Broker.Identity)
+	addr, warning, err := brokerconfig.Advertised(d.cfg.Broker.Identity)
 	switch {
 	case err != nil:
 		d.add("address for clients", Failure, "set it with --advertise (brokerIP1)", "%v", err)

@@ -1,0 +1,309 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// Progress that administrators change: INVOKE_BROKER_TO_RESET_OFFSET (222), which in its old form sends
+// RESET_CONSUMER_CLIENT_OFFSET (220) to the members, CLONE_GROUP_OFFSET (314), QUERY_CORRECTION_OFFSET (308).
+
+package admin
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
+	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
+	"github.com/goddard-mq/goddard/internal/broker/handler"
+	"github.com/goddard-mq/goddard/internal/broker/handler/clients"
+	"github.com/goddard-mq/goddard/internal/broker/replica/role"
+	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/compact"
+	"github.com/goddard-mq/goddard/internal/broker/view/groupview"
+	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// ResetHandler serves 222, 314 and 308 on the admin pool.
+type ResetHandler struct {
+	View    *groupview.View
+	Logger  *slog.Logger
+	Config  *config.Live[brokerconfig.Config]
+	Topics  *topic.Table
+	Groups  *group.Table
+	Members *group.Members
+	Offsets *offset.Table
+	Store   *store.Store
+	Tier    compact.Tiers
+	Wake    func(topic string) // resumes held pulls
+	State   *state.State
+	Role    *role.Role
+
+	Broadcasts *broadcast.Service
+}
+
+// Reset serves protocol.InvokeBrokerToResetOffset.
+func (h *ResetHandler) Reset(x *remoting.Exchange) (*remoting.Command, error) {
+	var req protocol.ResetOffsetHeader
+	if err := header.Decode(x.Request.Fields, &req); err != nil {
+		return nil, err
+	}
+	cfg := h.Config.Load()
+	if !h.Role.IsMaster() {
+		return nil, protocol.Errorf(protocol.SystemError, "Can not reset offset in slave broker")
+	}
+	if handler.IsBrokerGroup(req.Group) {
+		return nil, handler.ErrBrokerGroup
+	}
+	t := h.Topics.Get(req.Topic)
+	if t == nil {
+		return nil, protocol.Errorf(protocol.TopicNotExist, "Topic %s does not exist", req.Topic)
+	}
+	var table map[protocol.MessageQueue]int64
+	var err error
+	switch lite := h.View.IsLite(req.Group, req.Topic); {
+	case lite && req.QueueID != nil && *req.QueueID >= 0:
+		err = protocol.Errorf(protocol.InvalidParameter, "group %s reads the lite topics of %s, not its queues: reset it without a queue", req.Group, req.Topic)
+	case lite:
+		table, err = h.moveLite(x.Context(), &protocol.LiteMoveHeader{Topic: req.Topic, Group: req.Group, Timestamp: req.Timestamp})
+	case cfg.Groups.ServerSideReset || h.View.Pops(req.Group, req.Topic): // members that pop have no offsets
+		table, err = h.resetHere(x.Context(), cfg, t, &req)
+	default:
+		table, err = h.resetInMembers(x.Context(), cfg, t, &req)
+	}
+	if err != nil {
+		return nil, err
+	}
+	h.Logger.Info("consumer offsets reset by request", "group", req.Group, "topic", req.Topic, "queues", len(table), "addr", x.Conn.RemoteAddr())
+	return handler.JSON(protocol.ResetOffsetBody{OffsetTable: table}), nil
+}
+
+// resetHere sets the offsets of the group on the broker. Members receive them with their next pull of each queue.
+func (h *ResetHandler) resetHere(ctx context.Context, cfg *brokerconfig.Config, t *topic.Config, req *protocol.ResetOffsetHeader) (map[protocol.MessageQueue]int64, error) {
+	if h.Groups.Get(req.Group) == nil {
+		return nil, protocol.Errorf(protocol.SubscriptionGroupNotExist, "Group %s does not exist", req.Group)
+	}
+	offsets := map[int32]int64{}
+	var err error
+	switch {
+	case req.QueueID == nil || *req.QueueID < 0:
+		for q := range handler.QueueIDs(ctx, t.ReadQueueNums) {
+			if offsets[q], err = h.offsetAt(ctx, req.Topic, q, req.Timestamp); err != nil {
+				return nil, err
+			}
+		}
+		if len(offsets) == 0 {
+			return nil, protocol.Errorf(protocol.SystemError, "No queues to reset.")
+		}
+	case req.Offset == nil || *req.Offset == -1:
+		if offsets[*req.QueueID], err = h.offsetAt(ctx, req.Topic, *req.QueueID, req.Timestamp); err != nil {
+			return nil, err
+		}
+	default:
+		first, end := h.Store.QueueRange(req.Topic, *req.QueueID)
+		if *req.Offset < first || *req.Offset > end+1 {
+			return nil, protocol.Errorf(protocol.SystemError, "Target offset %d not in consume queue range [%d-%d]", *req.Offset, first, end)
+		}
+		offsets[*req.QueueID] = *req.Offset
+	}
+	if ctx.Err() != nil {
+		return nil, handler.ErrClientGone // some queues may be missing
+	}
+	toAll := h.Groups.Get(req.Group).DeliversToAll()
+	if toAll {
+		if err := h.Broadcasts.Reset(req.Group, req.Topic, offsets); err != nil {
+			return nil, err
+		}
+	}
+	table := make(map[protocol.MessageQueue]int64, len(offsets))
+	h.State.NewGeneration(req.Topic, req.Group)
+	for q, offset := range offsets {
+		h.Offsets.Reset(req.Topic, req.Group, q, offset)
+		table[protocol.MessageQueue{BrokerName: cfg.Identity.Name, QueueID: q, Topic: req.Topic}] = offset
+	}
+	err = h.State.SaveOffsets()
+	if c := h.Members.Consumers(req.Group); req.Notify && !toAll && c != nil && c.Model != protocol.Broadcasting {
+		_ = sendOffsets(c, req, table) // a member that is too old for the request gets the offsets with a pull
+	}
+	h.Wake(req.Topic) // so that members receive the reset now, not when their pulls time out
+	return table, err
+}
+
+// moveLite sets the offsets of a lite group in all its lite topics, and returns their sum.
+func (h *ResetHandler) moveLite(ctx context.Context, req *protocol.LiteMoveHeader) (map[protocol.MessageQueue]int64, error) {
+	offsets, effect, err := h.View.PlanLiteMove(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	h.State.NewGeneration(req.Topic, req.Group)
+	for queue, offset := range offsets {
+		h.Offsets.Reset(queue, req.Group, 0, offset)
+	}
+	err = h.State.SaveOffsets()
+	for queue := range offsets {
+		h.Wake(queue)
+	}
+	return map[protocol.MessageQueue]int64{{BrokerName: h.Config.Load().Identity.Name, QueueID: protocol.AllLiteTopics, Topic: req.Topic}: effect.To}, err
+}
+
+// offsetAt returns the first offset of a queue at or after a time. For negative times it returns the end of the queue.
+func (h *ResetHandler) offsetAt(ctx context.Context, topic string, queue int32, ms int64) (int64, error) {
+	if ms < 0 {
+		_, end := h.Store.QueueRange(topic, queue)
+		return end, nil
+	}
+	return h.Tier.OffsetByTime(ctx, topic, queue, ms, false)
+}
+
+// resetInMembers sends the new offsets to the connected members, which commit them. It is used if useServerSideResetOffset
+// is false, as in 4.x.
+func (h *ResetHandler) resetInMembers(ctx context.Context, cfg *brokerconfig.Config, t *topic.Config, req *protocol.ResetOffsetHeader) (map[protocol.MessageQueue]int64, error) {
+	table := map[protocol.MessageQueue]int64{}
+	for q := range handler.QueueIDs(ctx, t.WriteQueueNums) {
+		committed, ok := h.Offsets.Query(req.Topic, req.Group, q)
+		if !ok {
+			return nil, protocol.Errorf(protocol.SystemError, "THe consumer group <%s> not exist", req.Group) // sic
+		}
+		target, err := h.offsetAt(ctx, req.Topic, q, req.Timestamp)
+		if err != nil {
+			return nil, err
+		}
+		if target = max(target, 0); !req.IsForce {
+			target = min(target, committed)
+		}
+		table[protocol.MessageQueue{BrokerName: cfg.Identity.Name, QueueID: q, Topic: req.Topic}] = target
+	}
+	if ctx.Err() != nil {
+		return nil, handler.ErrClientGone
+	}
+	consumers := h.Members.Consumers(req.Group)
+	if consumers == nil {
+		return nil, protocol.Errorf(protocol.ConsumerNotOnline,
+			"Consumer not online, so can not reset offset, Group: %s Topic: %s Timestamp: %d", req.Group, req.Topic, req.Timestamp)
+	}
+	h.State.NewGeneration(req.Topic, req.Group)
+	return table, sendOffsets(consumers, req, table)
+}
+
+// sendOffsets sends new offsets to the members of a group.
+func sendOffsets(consumers *group.Consumers, req *protocol.ResetOffsetHeader, table map[protocol.MessageQueue]int64) error {
+	all := int32(-1)
+	fields := header.Of(protocol.ResetOffsetHeader{
+		Topic: req.Topic, Group: req.Group, Timestamp: req.Timestamp, IsForce: req.IsForce, QueueID: &all,
+	})
+	for _, m := range consumers.Members {
+		if m.Version < protocol.V3_0_7Snapshot {
+			return tooOld(m.Version)
+		}
+		// A member that cannot be written to is on its way out: its successor reads what the others commit.
+		_ = clients.TellClient(m.Conn, &remoting.Command{Code: protocol.ResetConsumerClientOffset, Header: fields, Body: resetBody(m.Language, table)})
+	}
+	return nil
+}
+
+func tooOld(version int32) error {
+	return protocol.Errorf(protocol.SystemError, "the client does not support this feature. version=%d", version)
+}
+
+// resetBody returns the offsets in the format of the receiver: C++ clients can only read a list.
+func resetBody(language string, table map[protocol.MessageQueue]int64) []byte {
+	if language != remoting.LanguageCPP.String() {
+		return javajson.Marshal(protocol.ResetOffsetBody{OffsetTable: table}, javajson.Bare)
+	}
+	list := make([]protocol.QueueOffset, 0, len(table))
+	for q, offset := range table {
+		list = append(list, protocol.QueueOffset{BrokerName: q.BrokerName, Offset: offset, QueueID: q.QueueID, Topic: q.Topic})
+	}
+	slices.SortFunc(list, func(a, b protocol.QueueOffset) int { return int(a.QueueID) - int(b.QueueID) })
+	return javajson.Marshal(protocol.ResetOffsetList{OffsetTable: list}, javajson.Bare)
+}
+
+// Clone copies the offsets of a group in a topic to another group. Without a topic it does nothing, as in RocketMQ. The
+// other group is created if groups are created by use; RocketMQ stores offsets also for groups that do not exist.
+func (h *ResetHandler) Clone(x *remoting.Exchange) (*remoting.Command, error) {
+	var req protocol.CloneOffsetHeader
+	if err := header.Decode(x.Request.Fields, &req); err != nil {
+		return nil, err
+	}
+	if handler.IsBrokerGroup(req.DestGroup) {
+		return nil, handler.ErrBrokerGroup
+	}
+	if h.Groups.Get(req.DestGroup).DeliversToAll() {
+		return nil, handler.ErrSharedOffsets(req.DestGroup)
+	}
+	if h.Topics.Get(req.Topic) == nil {
+		return handler.OK, nil
+	}
+	if req.SrcGroup != "" && h.View.IsLite(req.DestGroup, req.Topic) {
+		_, err := h.moveLite(x.Context(), &protocol.LiteMoveHeader{Topic: req.Topic, Group: req.DestGroup, Source: req.SrcGroup})
+		return handler.OK, err
+	}
+	if !req.Offline {
+		if c := h.Members.Consumers(req.SrcGroup); c != nil && len(c.Subscriptions) > 0 && c.Subscriptions[req.Topic] == nil {
+			return handler.OK, nil
+		}
+	}
+	if len(h.Offsets.Offsets(req.Topic, req.SrcGroup)) == 0 {
+		return handler.OK, nil
+	}
+	if h.Groups.Find(req.DestGroup) == nil {
+		if err := protocol.CheckGroup(req.DestGroup); err != nil {
+			return nil, err
+		}
+		return nil, protocol.Errorf(protocol.SubscriptionGroupNotExist, "Group %s does not exist", req.DestGroup)
+	}
+	if maps.Equal(h.Offsets.Offsets(req.Topic, req.SrcGroup), h.Offsets.Offsets(req.Topic, req.DestGroup)) {
+		return handler.OK, nil // nothing is to be written
+	}
+	h.State.NewGeneration(req.Topic, req.DestGroup)
+	h.Offsets.Clone(req.Topic, req.SrcGroup, req.DestGroup)
+	if err := h.State.SaveOffsets(); err != nil {
+		return nil, err
+	}
+	return handler.OK, nil
+}
+
+// Correction returns the smallest offset of all groups in each queue of a topic, or the largest number if compareGroup has
+// a smaller one. Filtered groups are ignored; RocketMQ deletes their offsets instead.
+func (h *ResetHandler) Correction(x *remoting.Exchange) (*remoting.Command, error) {
+	var req protocol.CorrectionOffsetHeader
+	if err := header.Decode(x.Request.Fields, &req); err != nil {
+		return nil, err
+	}
+	leftOut := map[string]bool{}
+	for g := range strings.SplitSeq(req.FilterGroups, ",") {
+		leftOut[g] = true
+	}
+	ctx := x.Context()
+	smallest := map[int32]int64{}
+	for _, g := range h.Offsets.GroupsOf(req.Topic) {
+		if leftOut[g] {
+			continue
+		}
+		if ctx.Err() != nil {
+			return nil, handler.ErrClientGone
+		}
+		for q, offset := range h.Offsets.Offsets(req.Topic, g) {
+			if first, _ := h.Store.QueueRange(req.Topic, q); offset < first {
+				continue
+			}
+			if known, ok := smallest[q]; !ok || offset < known {
+				smallest[q] = offset
+			}
+		}
+	}
+	for q, offset := range h.Offsets.Offsets(req.Topic, req.CompareGroup) {
+		if known, ok := smallest[q]; ok && known > offset {
+			smallest[q] = 1<<63 - 1
+		}
+	}
+	return handler.JSON(protocol.CorrectionOffsets{CorrectionOffsets: smallest}), nil
+}

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// Which dead letters were sent again: GET_RESENDS (900113) and ADD_RESENDS (900114), both Goddard only. The lists are in the metadata, so
+// every console and tool sees the same ones.
+
+package admin
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/goddard-mq/goddard/internal/broker/handler"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// ResendHandler serves the requests listed above, on the admin pool.
+type ResendHandler struct {
+	Broker  string
+	Sharing *Sharing
+	Topics  *topic.Table
+	Store   *store.Store
+}
+
+// resent is the value of an entry of the kind metadata.Resends.
+type resent struct {
+	Since int64 `json:"since"` // of the topic: a new one with the same name has the same offsets
+	protocol.Resends
+}
+
+func (h *ResendHandler) key(topic string) string { return h.Broker + "/" + topic }
+
+// read returns the list of a topic, and the revision of its entry.
+func (h *ResendHandler) read(x *remoting.Exchange) (name string, r resent, revision int64, err error) {
+	var req protocol.ResendsHeader
+	if err := header.Decode(x.Request.Fields, &req); err != nil {
+		return "", r, 0, err
+	}
+	c := h.Topics.Get(req.Topic)
+	if c == nil || !protocol.IsDeadLetterTopic(req.Topic) && req.Topic != protocol.TopicTransCheckMax {
+		return "", r, 0, protocol.Errorf(protocol.TopicNotExist, "this broker has no dead-letter topic %.200s", req.Topic)
+	}
+	e, exists := h.Sharing.Store.Get(metadata.Resends, h.key(req.Topic))
+	if !exists || e.Decode(&r) != nil || r.Since != c.Since {
+		r = resent{Since: c.Since}
+	}
+	return req.Topic, r, e.Revision, nil
+}
+
+// Get serves protocol.GetResends.
+func (h *ResendHandler) Get(x *remoting.Exchange) (*remoting.Command, error) {
+	_, r, _, err := h.read(x)
+	return handler.JSON(r.Resends), err
+}
+
+// Add serves protocol.AddResends.
+func (h *ResendHandler) Add(x *remoting.Exchange) (*remoting.Command, error) {
+	var added protocol.Resends
+	if err := handler.DecodeBody(x, &added); err != nil {
+		return nil, err
+	}
+	if len(added.Ranges) > protocol.MaxResentRanges {
+		return nil, protocol.Errorf(protocol.InvalidParameter, "%d ranges are too many, at most %d are accepted", len(added.Ranges), protocol.MaxResentRanges)
+	}
+	ctx, cancel := context.WithTimeout(h.Sharing.Running(), decideTimeout)
+	defer cancel()
+	for {
+		name, r, revision, err := h.read(x)
+		if err != nil {
+			return nil, err
+		}
+		for _, one := range added.Ranges {
+			one.End = min(one.End, h.Store.NextOffset(name, one.QueueID))
+			r.Add(one)
+		}
+		r.Ranges = slices.DeleteFunc(r.Ranges, func(one protocol.ResentRange) bool {
+			low, _ := h.Store.QueueRange(name, one.QueueID)
+			return one.End <= low
+		})
+		r.Limit()
+		switch _, err := h.Sharing.Store.Change(ctx, metadata.Put(metadata.Resends, h.key(name), r).If(revision)); {
+		case err == nil:
+			return handler.JSON(r.Resends), nil
+		case !errors.Is(err, metadata.ErrConflict):
+			return nil, protocol.Errorf(protocol.SystemError, "%v", err)
+		}
+	}
+}
+
+// forget removes the lists of deleted topics. If that fails, Since tells a list from that of a new topic.
+func (h *ResendHandler) forget(names []string) {
+	var ops []metadata.Op
+	for _, name := range names {
+		if _, exists := h.Sharing.Store.Get(metadata.Resends, h.key(name)); exists {
+			ops = append(ops, metadata.Drop(metadata.Resends, h.key(name)))
+		}
+	}
+	if len(ops) > 0 {
+		ctx, cancel := context.WithTimeout(h.Sharing.Running(), decideTimeout)
+		defer cancel()
+		_, _ = h.Sharing.Store.Change(ctx, ops...)
+	}
+}

@@ -1,0 +1,234 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// Topics as administrators and slaves see them: UPDATE_AND_CREATE_TOPIC (17), UPDATE_AND_CREATE_TOPIC_LIST (18),
+// GET_ALL_TOPIC_CONFIG (21), DELETE_TOPIC_IN_BROKER (215), GET_SYSTEM_TOPIC_LIST_FROM_BROKER (305), GET_TOPIC_CONFIG (351).
+//
+// Not done: static topics (513, mappings are always empty).
+
+package admin
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
+	"github.com/goddard-mq/goddard/internal/broker/handler"
+	"github.com/goddard-mq/goddard/internal/broker/replica/registration"
+	"github.com/goddard-mq/goddard/internal/broker/replica/role"
+	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// TopicHandler serves the requests listed above on the admin pool, because changes wait for the disk.
+type TopicHandler struct {
+	// DeletesLater reports whether a topic holds the retries of a deleted lane. See canary.Service.DeletesLater.
+	DeletesLater func(topic string) bool
+
+	Config *config.Live[brokerconfig.Config]
+	Topics *topic.Table
+	State  *state.State
+	Role   *role.Role
+
+	Sharing   *Sharing
+	Resends   *ResendHandler
+	Registrar *registration.Registrar
+}
+
+// refuseOnSlave returns an error on a slave, whose settings are replaced by those of the master.
+func refuseOnSlave(r *role.Role) error {
+	if !r.IsMaster() {
+		return protocol.Errorf(protocol.SystemError, "Can't modify topic or subscription group from slave broker, please execute it from master broker.")
+	}
+	return nil
+}
+
+// Update serves protocol.UpdateAndCreateTopic.
+func (h *TopicHandler) Update(x *remoting.Exchange) (*remoting.Command, error) {
+	var req protocol.CreateTopicHeader
+	if err := header.Decode(x.Request.Fields, &req); err != nil {
+		return nil, err
+	}
+	changes, err := topic.ParseChanges(req.Attributes)
+	if err != nil {
+		return nil, protocol.Errorf(protocol.SystemError, "%v", err)
+	}
+	c := &protocol.TopicConfig{
+		TopicName: req.Topic, ReadQueueNums: req.ReadQueueNums, WriteQueueNums: req.WriteQueueNums, Perm: req.Perm,
+		TopicFilterType: protocol.TopicFilterType(req.TopicFilterType), Order: req.Order,
+	}
+	if req.TopicSysFlag != nil {
+		c.TopicSysFlag = *req.TopicSysFlag
+	}
+	if err := cmp.Or(refuseOnSlave(h.Role), h.check(c.TopicName), checkFilterType(c)); err != nil {
+		return nil, err
+	}
+	preview := func(before *protocol.TopicConfig) (*protocol.TopicConfig, error) {
+		if req.New && before != nil {
+			return h.Topics.Preview(before, topic.KeepReadable(before, c), changes)
+		}
+		return h.Topics.Preview(before, c, changes)
+	}
+	return h.Sharing.serve(x, h.Sharing.define(metadata.Topics, c.TopicName, editTopic(c.TopicName, preview), func() error {
+		if req.New {
+			return h.createLocally(c, changes)
+		}
+		_, err := h.Topics.Update(c, changes)
+		return err
+	}))
+}
+
+// createLocally creates a topic at this broker, without a decision of the controllers.
+func (h *TopicHandler) createLocally(c *protocol.TopicConfig, changes topic.Changes) error {
+	ctx, cancel := context.WithTimeout(h.Sharing.Running(), awaitTimeout)
+	defer cancel()
+	if err := h.Sharing.Master.PrepareNewTopic(ctx, c.TopicName); err != nil {
+		return protocol.Errorf(protocol.SystemError, "%v", err)
+	}
+	return h.Topics.Define(c, changes)
+}
+
+// UpdateList creates or changes several topics. All names are checked before any topic is changed. A topic without changes
+// does not end the list, as it does in RocketMQ.
+func (h *TopicHandler) UpdateList(x *remoting.Exchange) (*remoting.Command, error) {
+	var req protocol.CreateTopicListBody
+	if err := handler.DecodeBody(x, &req); err != nil {
+		return nil, err
+	}
+	for _, c := range req.TopicConfigList {
+		if c == nil {
+			return nil, protocol.Errorf(protocol.InvalidParameter, "The specified topic is blank.")
+		}
+		if err := h.check(c.TopicName); err != nil {
+			return nil, err
+		}
+	}
+	if err := refuseOnSlave(h.Role); err != nil {
+		return nil, err
+	}
+	for _, c := range req.TopicConfigList {
+		if err := checkFilterType(c); err != nil {
+			return nil, err
+		}
+	}
+	return h.Sharing.reported(h.Topics.UpdateList(req.TopicConfigList))
+}
+
+// check returns an error for names that administrators cannot use.
+func (h *TopicHandler) check(name string) error {
+	if err := protocol.CheckTopic(name); err != nil {
+		return err
+	}
+	if h.Config.Load().Topics.ValidateSystem && h.Topics.IsSystem(name) {
+		return protocol.SystemTopicConflict(name)
+	}
+	return nil
+}
+
+// checkFilterType returns an error for unknown types, and sets the default.
+func checkFilterType(c *protocol.TopicConfig) error {
+	switch c.TopicFilterType {
+	case "":
+		c.TopicFilterType = protocol.SingleTag
+	case protocol.SingleTag, protocol.MultiTag:
+	default:
+		return protocol.Errorf(protocol.SystemError, "topicFilterType = [%s] value invalid", c.TopicFilterType)
+	}
+	return nil
+}
+
+// checkDelete returns an error if this broker must not delete a topic. Existing topics may have characters that new ones
+// cannot have, because they may come from a Java broker. LMQ topics have no settings.
+func (h *TopicHandler) checkDelete(name string) error {
+	if err := refuseOnSlave(h.Role); err != nil {
+		return err
+	}
+	exists := h.Topics.Get(name) != nil || (protocol.IsLMQ(name) && nametable.ValidTopic(name))
+	if err := protocol.CheckTopic(name); err != nil && !exists {
+		return err
+	}
+	if h.Config.Load().Topics.ValidateSystem && h.Topics.IsSystem(name) {
+		return protocol.SystemTopicConflict(name)
+	}
+	return nil
+}
+
+// Remove deletes a topic with its queues and the progress of groups. If clearRetryTopicWhenDeleteTopic is set, it also
+// deletes the POP retry topics of groups that have read it. The retry topics of other consumers belong to the groups and
+// stay.
+func (h *TopicHandler) Remove(x *remoting.Exchange) (*remoting.Command, error) {
+	var req struct {
+		Topic string `header:"topic"`
+	}
+	if err := header.Decode(x.Request.Fields, &req); err != nil {
+		return nil, err
+	}
+	if err := h.checkDelete(req.Topic); err != nil {
+		return nil, err
+	}
+	if h.DeletesLater(req.Topic) {
+		return handler.OK, nil
+	}
+	return h.Sharing.serve(x, h.Sharing.deletion(metadata.Topics, req.Topic, false, func() error { return h.RemoveAll(req.Topic) }))
+}
+
+// RemoveAll deletes topics at this broker, see remove.
+func (h *TopicHandler) RemoveAll(topics ...string) error {
+	defer h.Resends.forget(topics)
+	return h.State.RemoveTopics(topics...)
+}
+
+// Get serves protocol.GetTopicConfig.
+func (h *TopicHandler) Get(x *remoting.Exchange) (*remoting.Command, error) {
+	var req protocol.TopicHeader
+	if err := header.Decode(x.Request.Fields, &req); err != nil {
+		return nil, err
+	}
+	c := h.Topics.Get(req.Topic)
+	if c == nil {
+		return nil, protocol.Errorf(protocol.TopicNotExist, "No topic in this broker. topic: %s", req.Topic)
+	}
+	return handler.JSON(protocol.TopicConfigAndMapping{TopicConfig: c.TopicConfig}), nil
+}
+
+// System serves protocol.GetSystemTopicListFromBroker.
+func (h *TopicHandler) System(*remoting.Exchange) (*remoting.Command, error) {
+	return handler.JSON(protocol.TopicList{TopicList: h.Topics.SystemNames()}), nil
+}
+
+// All serves protocol.GetAllTopicConfig.
+func (h *TopicHandler) All(x *remoting.Exchange) (*remoting.Command, error) {
+	var req protocol.AllTopicConfigHeader
+	if err := header.Decode(x.Request.Fields, &req); err != nil {
+		return nil, err
+	}
+	page, err := pageOf(&h.Config.Load().Topics, req.TopicSeq, req.MaxTopicNum, req.DataVersion, req.After)
+	if err != nil {
+		return nil, err
+	}
+	version, part, total, next := readPage(h.Topics.View, page, req.After)
+	body := protocol.TopicConfigWrapper{
+		DataVersion: version, MappingDataVersion: new(protocol.DataVersion),
+		TopicConfigTable:           make(map[string]*protocol.TopicConfig, len(part)),
+		TopicQueueMappingDetailMap: map[string]*protocol.TopicQueueMappingDetail{},
+		TopicQueueMappingInfoMap:   map[string]*protocol.TopicQueueMappingInfo{},
+	}
+	if req.CreatedAt != nil && *req.CreatedAt {
+		body.CreatedAt = make(map[string]int64, len(part))
+	}
+	for _, c := range part {
+		body.TopicConfigTable[c.TopicName] = &c.TopicConfig
+		if body.CreatedAt != nil {
+			body.CreatedAt[c.TopicName] = c.Since
+		}
+	}
+	answer := handler.JSON(body)
+	answer.Header = header.Of(protocol.AllTopicConfigResponse{TotalTopicNum: int32(total), Next: next})
+	return answer, nil
+}

@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// RECALL_MESSAGE (370), LIST_TIMERS (900003), CANCEL_TIMER (900004).
+
+package clients
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
+	"github.com/goddard-mq/goddard/internal/broker/deferred/timer"
+	"github.com/goddard-mq/goddard/internal/broker/handler"
+	"github.com/goddard-mq/goddard/internal/broker/produce"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/broker/view/brokermetrics"
+	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// TimerHandler serves requests about timed messages, on the query pool: they read messages and wait for the disk.
+type TimerHandler struct {
+	Config *config.Live[brokerconfig.Config]
+	Role   produce.Role
+	Sender *produce.Sender
+	Topics *topic.Table
+	Timers *timer.Scheduler
+}
+
+// Recall cancels a timed message for a client.
+func (h *TimerHandler) Recall(x *remoting.Exchange) (*remoting.Command, error) {
+	return cancelTimer(x, h.Sender.Recall)
+}
+
+// Cancel cancels a timed message for an administrator.
+func (h *TimerHandler) Cancel(x *remoting.Exchange) (*remoting.Command, error) {
+	return cancelTimer(x, h.Sender.CancelTimer)
+}
+
+type cancelFunc func(context.Context, *protocol.RecallMessageHeader, produce.Origin) (*protocol.RecallMessageResponse, error)
+
+func cancelTimer(x *remoting.Exchange, cancel cancelFunc) (*remoting.Command, error) {
+	var req protocol.RecallMessageHeader
+	if err := header.Decode(x.Request.Fields, &req); err != nil {
+		return nil, err
+	}
+	ctx, done := handler.WhileConnected(x.Conn)
+	defer done()
+	resp, err := cancel(ctx, &req, originOf(x, false))
+	if err != nil {
+		return nil, err
+	}
+	return &remoting.Command{Code: protocol.Success, Header: header.Of(resp)}, nil
+}
+
+// maxTimers is the most timed messages in a response.
+const maxTimers = 10_000
+
+// List returns timed messages that are not delivered yet.
+func (h *TimerHandler) List(x *remoting.Exchange) (*remoting.Command, error) {
+	var req protocol.ListTimersHeader
+	if err := header.Decode(x.Request.Fields, &req); err != nil {
+		return nil, err
+	}
+	if !h.Role.IsMaster() {
+		return nil, protocol.Errorf(protocol.SlaveNotAvailable, "a slave does not deliver timed messages; send the request to the master")
+	}
+	ctx, done := handler.WhileConnected(x.Conn)
+	defer done()
+	most := min(cmp.Or(max(int(req.Max), 0), 1000), maxTimers)
+	found, more, err := h.Timers.List(ctx, req.Topic, req.From, req.FromOffset, most)
+	if err != nil {
+		return nil, fmt.Errorf("list timed messages: %w", err)
+	}
+	body := protocol.TimerList{Topics: map[string]int64{}, Timers: make([]protocol.PendingTimer, len(found)), More: more}
+	for _, p := range found {
+		if h.Topics.Get(p.Topic) != nil {
+			body.Topics[p.Topic]++
+		}
+	}
+	for topic, n := range brokermetrics.PendingTimers(h.Timers, h.Topics) {
+		body.Topics[topic] = max(body.Topics[topic], n) // the list is exact, and a count may be too low
+	}
+	for _, n := range body.Topics {
+		body.Total += n
+	}
+	broker := h.Config.Load().Identity.Name
+	for i, p := range found {
+		body.Timers[i] = protocol.PendingTimer{
+			Topic: p.Topic, UniqueID: p.UniqueID, Keys: p.Keys, DeliverAt: p.Due, StoreTimestamp: p.StoreTimestamp, PhysicalOffset: p.PhysicalOffset,
+			RecallHandle: protocol.RecallHandle{Topic: p.Topic, Broker: broker, DeliverAt: produce.RecallTime(p.Slot), ID: p.UniqueID}.String(),
+		}
+	}
+	return &remoting.Command{Code: protocol.Success, Body: javajson.Marshal(&body, javajson.Bare)}, nil
+}

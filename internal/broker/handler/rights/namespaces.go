@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// Package namespace translates the names in a request. A request that refers to a stored message by its offset has no
+// name to translate, so this file checks the namespace of the message.
+
+package rights
+
+import (
+	"errors"
+
+	"github.com/goddard-mq/goddard/internal/access/namespace"
+	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// withinNamespace returns a handler that calls handle, unless the request names a namespace and refers to a stored
+// message outside of it.
+func (c *storedCheck) withinNamespace(handle router.HandlerFunc, inline bool) router.HandlerFunc {
+	if handle == nil {
+		return nil
+	}
+	return func(x *remoting.Exchange) (*remoting.Command, error) {
+		if name := namespace.Of(x); name != "" {
+			if err := c.checkNamespace(x, name, inline); err != nil {
+				return nil, err
+			}
+		}
+		return handle(x)
+	}
+}
+
+// checkNamespace returns an error if the request refers to no message of the namespace. The error for a message of
+// another namespace is the same as that for a missing message.
+func (c *storedCheck) checkNamespace(x *remoting.Exchange, name string, inline bool) error {
+	offset, err := c.offset(x.Request.Fields)
+	if err != nil {
+		return err
+	}
+	offset = c.locate(offset)
+	if inline && !c.store.RecordInMemory(offset) {
+		return router.ErrWouldBlock
+	}
+	encoded, err := c.store.View(offset)
+	var record message.Record
+	if err == nil {
+		_, err = message.DecodeRecord(encoded, &record, false)
+	}
+	logBegin, _ := c.store.LogRange()
+	switch {
+	case err == nil && namespace.Holds(name, &record):
+		return nil
+	case err != nil && offset >= 0 && offset < logBegin && !errors.Is(err, store.ErrNoMessage):
+		return protocol.Errorf(protocol.SystemError,
+			"cannot read the message at the offset %d from the tiered store now, try again", offset)
+	}
+	return protocol.Errorf(protocol.SystemError, "can not find message by the offset, %d", offset)
+}

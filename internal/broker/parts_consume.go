@@ -1,0 +1,265 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// This file creates the parts of the family consume, except POP (see parts_pop.go).
+
+package broker
+
+import (
+	"bytes"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
+	"github.com/goddard-mq/goddard/internal/broker/consume"
+	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
+	"github.com/goddard-mq/goddard/internal/broker/consume/canary"
+	"github.com/goddard-mq/goddard/internal/broker/consume/lite"
+	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
+	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// createBroadcasts creates the service for the members of groups with deliver.to=all.
+func (b *Broker) createBroadcasts(_ context.Context, d *Deps) error {
+	now := d.Clock.Now
+	s := broadcast.New(broadcast.Deps{
+		Logger:      b.log,
+		Groups:      b.groups,
+		Clients:     b.members,
+		Offsets:     b.offsets,
+		Subgroups:   b.subgroups,
+		Store:       b.store,
+		Now:         func() int64 { return now().UnixMilli() },
+		SaveOffsets: b.state.SaveOffsets,
+	})
+	b.broadcasts = s
+	b.state.Add(state.Component{
+		Name: "members of broadcasting groups",
+		Lead: s.Lead,
+		Run:  s.Run,
+		RemoveGroup: func(name string, _ bool) {
+			if protocol.IsMemberGroup(name) {
+				b.pop.RemoveMember(name)
+			} else {
+				s.GroupRemoved(name)
+			}
+		},
+	})
+	return nil
+}
+
+// hasProgress reports whether a name is that of a consumer group or of a deleted lane that still returns messages, or
+// the internal name of a member. It does not block.
+func (b *Broker) hasProgress(name string) bool {
+	if protocol.IsMemberGroup(name) {
+		return b.broadcasts != nil && b.broadcasts.Label(name) != ""
+	}
+	return b.groups.Exists(name) || (b.canary != nil && b.canary.Sides().IsLane(name))
+}
+
+// openCanary opens the service for consumer lanes.
+func (b *Broker) openCanary(context.Context, *Deps) error {
+	b.canary = canary.Open(canary.Deps{
+		Logger:        b.log,
+		State:         b.state,
+		Store:         b.store,
+		Subgroups:     b.subgroups,
+		Topics:        b.topics,
+		Groups:        b.groups,
+		Members:       b.members,
+		Locks:         b.locks,
+		Offsets:       b.offsets,
+		Retries:       b.retries,
+		Delay:         b.delay,
+		Timers:        b.timers,
+		Pop:           b.Pop,
+		Compile:       b.expressions.Compile,
+		StoreHost:     b.storeHost,
+		PropertyLimit: func() int { return b.cfg.Load().Store.PropertyLimit() },
+		Refusal:       b.refusal,
+		Returned:      func(messages int) { b.metrics.LaneReturns.Add(float64(messages)) },
+	})
+	return nil
+}
+
+// reservedForLane reports whether a group must not be auto-created, because its name belongs to a lane. That can be a
+// deleted lane, or a lane that the cluster has defined and this broker does not have yet. As an ordinary group, it would
+// get all messages.
+func (b *Broker) reservedForLane(name string) bool {
+	definition, defined := b.sharing.Store.Get(metadata.Groups, name)
+	if defined && bytes.Contains(definition.Value, []byte(`"`+protocol.AttrLaneOf+`"`)) {
+		return true
+	}
+	return b.canary != nil && b.canary.Reserved(name)
+}
+
+// createLite creates the service for lite topics.
+func (b *Broker) createLite(context.Context, *Deps) error {
+	lmq := b.cfg.Load().Store.LMQ
+	s := lite.New(lite.Deps{
+		Logger: b.log, Topics: b.topics, Groups: b.groups, Offsets: b.offsets, Store: b.store, Enabled: lmq.Enable && lmq.Dispatch,
+		Pop: b.popHere, Leads: b.role.Leads, Remove: b.state.RemoveTopics, Limit: b.shares.Part.Table,
+		Progress: func(group, queue string) lite.Progress { return b.view.LiteProgress(group, queue) },
+	})
+	b.Pop().OnAvailable(s.Available)
+	b.offsets.OnLiteChange(s.Progressed)
+	b.lite = s
+	b.state.Add(state.Component{Name: "lite topics", Arrived: s.Arrived, Expired: s.Expired, QueuesRemoved: s.QueuesRemoved, RemoveGroup: s.RemoveGroup})
+	return nil
+}
+
+// groupReplaced makes the members of a consumer group rebalance their queues if the list of paused members has changed.
+// It is called with the old and the new settings of a group. For a new group, the old settings are nil. It does not
+// block.
+func (b *Broker) groupReplaced(before, after *group.Config) {
+	if paused := after.PausedMembers(); !slices.Equal(before.PausedMembers(), paused) {
+		b.log.Info("the paused members of a consumer group have changed", "group", after.GroupName, "paused", paused)
+		b.members.Notify(after.GroupName)
+	}
+}
+
+// memberOn returns the client id of the member of a group that has sent heartbeats on a connection, or "".
+func (b *Broker) memberOn(conn uint64, group string) string {
+	return b.members.Consumers(group).OnConn(conn)
+}
+
+func (b *Broker) newReader() *consume.Reader {
+	return consume.New(consume.Deps{
+		Refusal:      b.stall.refusal.Load,
+		Settings:     brokerconfig.Derived(b.cfg, pullSettings),
+		Role:         b.role,
+		Topics:       b.topics,
+		Groups:       b.groups,
+		Members:      b.members,
+		Offsets:      b.offsets,
+		Store:        b.store,
+		PendingPulls: b.pendingPulls,
+		Filters:      b.newReadFilters(),
+		Stats:        b.stats,
+		Rates:        b.rates,
+		Broadcast:    b.broadcast,
+		Sides:        b.canary.Sides(),
+		KeepStart:    b.state.KeepStart,
+	})
+}
+
+// newReadFilters returns the consume.Filters of the broker, which turn the subscriptions of consumers into message
+// filters.
+func (b *Broker) newReadFilters() *consume.Filters {
+	return consume.NewFilters(consume.FilterDeps{
+		Settings:    brokerconfig.Derived(b.cfg, pullSettings),
+		Registered:  b.filters,
+		Expressions: b.expressions,
+		Logger:      b.log,
+		Fault:       b.metrics.FilterFaults.Inc,
+	})
+}
+
+func pullSettings(c *Config) consume.Settings {
+	return consume.Settings{
+		Broker:           c.Identity.Name,
+		IP:               c.Identity.IP,
+		Perm:             c.Identity.Perm,
+		LongPolling:      c.Pull.LongPolling,
+		ShortPolling:     c.Pull.ShortPolling,
+		LitePull:         c.Pull.LitePull,
+		SlaveRead:        c.Pull.SlaveRead,
+		InPlace:          !c.Pull.ByHeap,
+		RejectPull:       c.Groups.RejectPull,
+		Broadcast:        c.Offsets.Broadcast,
+		CheckOffsets:     c.Replication.CheckOffsets,
+		FilterProperties: c.Filter.Properties,
+		FilterRetry:      c.Filter.Retry,
+	}
+}
+
+// firstBroadcastOffset returns the offset at which a new client in broadcasting mode starts to read a queue. That is 0
+// if the queue is new, and otherwise the end of the queue.
+func (b *Broker) firstBroadcastOffset(topic string, queue int32) int64 {
+	first, end := b.store.QueueRange(topic, queue)
+	// A queue is new if it still has message 0, and little has been written to the log since that message. For example,
+	// with 10 GB of memory and accessMessageInMemoryMaxRatio=40, the message must be within the last 4 GB of the log.
+	if first <= 0 && b.store.Recent(topic, queue, 0) {
+		return 0
+	}
+	return max(end, 0)
+}
+
+// isMemberID reports whether the client with the given id is a connected member of a consumer group.
+func (b *Broker) isMemberID(group, client string) bool {
+	c := b.members.Consumers(group)
+	if c == nil {
+		return false
+	}
+	_, found := c.Find(client)
+	return found
+}
+
+// subscriptionOf returns the subscription to a topic that a consumer group has sent in its heartbeats. If the group's
+// members have different subscriptions, it returns that of the member on the connection conn. The result is nil if
+// there is no such subscription, or if the group must not read the topic.
+func (b *Broker) subscriptionOf(conn uint64, group, topic string) *protocol.SubscriptionData {
+	consumers := b.members.Consumers(group)
+	if consumers == nil || !b.groups.Readable([]byte(group), []byte(topic)) {
+		return nil
+	}
+	if own, differ := consumers.OwnSubscription(conn, topic); differ {
+		return own
+	}
+	return consumers.Subscriptions[topic]
+}
+
+// openSubgroups opens the table of the parts of consumer groups that have their own progress.
+func (b *Broker) openSubgroups(_ context.Context, d *Deps) (err error) {
+	b.subgroups, err = subgroup.Open(subgroup.Deps{
+		Logger:      b.log,
+		FS:          d.FS,
+		Root:        b.cfg.Load().Store.Root,
+		Format:      b.format,
+		State:       b.state,
+		Store:       b.store,
+		GroupExists: b.groups.Exists,
+		Refusal:     b.refusal,
+	})
+	return err
+}
+
+// checkGroups returns why the broker refuses new settings of consumer groups, or nil. Each request that creates or
+// changes groups calls it before the change is decided. It may block.
+func (b *Broker) checkGroups(list ...*group.Config) error {
+	if err := b.groups.CheckRetryDelays(list...); err != nil {
+		return err
+	}
+	for _, c := range list {
+		if err := checkAttributeFormats(b.format, c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkAttributeFormats returns an error if the settings of a group set an attribute that needs a higher data format
+// than the broker may use. An older release would ignore the attribute, and deliver messages to the wrong consumers.
+func checkAttributeFormats(format *dataformat.Gate, c *group.Config) error {
+	if c == nil {
+		return nil
+	}
+	for _, change := range slices.Sorted(maps.Keys(c.Attributes)) {
+		if strings.HasPrefix(change, "-") {
+			continue
+		}
+		key := group.AttributeKey(change)
+		if err := format.Require(attr.Group[key].Format); err != nil {
+			return protocol.Errorf(protocol.SystemError, "group %.255s cannot have the attribute %s yet: %v",
+				c.GroupName, key, err)
+		}
+	}
+	return nil
+}

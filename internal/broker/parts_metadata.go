@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// This file creates the parts that follow the metadata of the cluster and the settings of the master.
+
+package broker
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
+	"github.com/goddard-mq/goddard/internal/broker/handler/admin"
+	"github.com/goddard-mq/goddard/internal/broker/replica/datasettings"
+	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
+	"github.com/goddard-mq/goddard/internal/broker/replica/role"
+	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+)
+
+// inheritSettings applies the settings that are saved with the data, before anything uses them.
+func (b *Broker) inheritSettings(_ context.Context, d *Deps) error {
+	cfg := b.cfg.Load()
+	deps := datasettings.Deps[Config]{
+		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Config: b.cfg, Defaults: new(DefaultConfig()),
+		Chosen: slices.Concat(d.Pinned, d.InFile), Reopened: d.reopened != nil, Decides: cfg.Identity.Role != brokerconfig.Slave,
+		Apply: b.applySettings, Mirrors: b.mirrors, Leads: func() bool { return b.state.Leads() },
+		Announce: func(kind string) {
+			b.state.OptionalRecorder(kind)(nil)
+			b.store.Commit()
+		},
+		Members: func() (calls []datasettings.Call, err error) {
+			members, err := b.otherMembers()
+			for _, m := range members {
+				calls = append(calls, func(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error) {
+					return b.client.Download(ctx, m.Addr, req, timeout)
+				})
+			}
+			return calls, err
+		},
+	}
+	if d.Mirror != nil {
+		deps.Seed = d.Mirror.Settings
+	}
+	if path := cfg.Identity.ChangesPath; path != "" {
+		changes, _ := config.LoadChanges(d.FS, path) // whoever has loaded the settings has reported a damaged file
+		for _, change := range changes.Settings {
+			deps.Chosen = append(deps.Chosen, change.Key)
+		}
+	}
+	b.inherited = datasettings.Open(deps)
+	return nil
+}
+
+// reopenForSettings returns a *role.ReopenError when an inherited setting needs that, or nil when ctx ends.
+func (b *Broker) reopenForSettings(ctx context.Context) error {
+	if key := b.inherited.AwaitReopen(ctx); key != "" {
+		return &role.ReopenError{Reason: "it inherits " + key + " from its master"}
+	}
+	return nil
+}
+
+// ChangeSettings changes settings of the running broker that its configuration file or environment changed. Those that are read at the
+// start take effect after a restart.
+func (b *Broker) ChangeSettings(changes []config.KV) error {
+	return b.settings.Change(changes, "local")
+}
+
+// followSettings applies the shared settings that have changed while the broker did not run, before anything uses them.
+func (b *Broker) followSettings(_ context.Context, d *Deps) error {
+	cfg := b.cfg.Load()
+	b.sharing = &admin.Sharing{Group: cfg.Identity.Name, Store: d.Metadata, Running: b.background.Context, Settings: metasync.NewSettings(metasync.SettingsDeps{
+		Logger: b.log, Store: d.Metadata, Cluster: cfg.Identity.Cluster, Group: cfg.Identity.Name, Controlled: cfg.Replication.Controller,
+		FS: d.FS, ChangesPath: cfg.Identity.ChangesPath, Pinned: d.Pinned, Refused: func(key string) bool { return admin.CheckSetting(b.cfg, key) != nil },
+	})}
+	err := b.sharing.Settings.Follow(func(changes []config.KV) []string {
+		return admin.SetEach(changes, func(kv config.KV) error {
+			return b.cfg.Update(func(c *Config) error {
+				_, err := config.Set(c, kv.Key, kv.Value)
+				return err
+			})
+		})
+	})
+	if err != nil {
+		b.log.Error("cannot save the settings of the cluster, retrying", "err", err)
+	}
+	return nil
+}
+
+// openAgreements adds the replicated table whose task compares the topics and groups of a master with the metadata.
+func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
+	cfg := b.cfg.Load()
+	const file = "agreed.json"
+	agreed := metasync.OpenAgreements(d.FS, filepath.Join(cfg.Store.Root, "config", file), b.log, b.state.AllowJournal)
+	b.sharing.Master = metasync.NewMaster(metasync.Deps{
+		Logger: b.log, Store: d.Metadata, Cluster: cfg.Identity.Cluster, Group: cfg.Identity.Name, Controlled: cfg.Replication.Controller,
+		Topics: b.topics, Groups: b.groups, Agreements: agreed, Log: metasyncLog{b.store, b.state}, Record: b.state.OptionalRecorder(metasync.Kind), Import: b.sharing.Settings.Import,
+		Save: func() error {
+			if !b.state.Replayed() {
+				return errors.Join(b.topics.Flush(), b.groups.Flush(), agreed.Flush())
+			}
+			if b.state.WaitCommitted() == nil {
+				return nil
+			}
+			committed := make(chan error, 1) // the slaves may have been late only
+			b.state.Barrier(func(err error) { committed <- err })
+			return <-committed
+		},
+		RemoveTopics: func(names []string) error { return b.newTopicHandler().RemoveAll(names...) },
+		RemoveGroup:  func(name string, offsets bool) error { return b.canary.RemoveGroup(name, offsets) },
+	})
+	b.state.Add(state.Component{
+		Name: "agreements with the controllers", Files: []string{file}, Journaled: true, Close: agreed.Close,
+		Backup: func(to *state.Backup) {
+			if content := agreed.File(); content != nil {
+				to.Files[file] = content
+			}
+		},
+		Kind: metasync.Kind, Apply: agreed.Apply, Page: agreed.Page, Restore: agreed.Restore, Flush: agreed.Flush, Lead: b.sharing.Master.Lead, Run: b.sharing.Master.Run,
+	}, b.inherited.Table())
+	return nil
+}
+
+// metasyncLog implements metasync.Log.
+type metasyncLog struct {
+	*store.Store
+	state *state.State
+}
+
+// HideBefore also reaches the messages that tables keep outside the log.
+func (l metasyncLog) HideBefore(topic string, physicalOffset int64) {
+	l.Store.HideBefore(topic, physicalOffset)
+	l.state.RemoveBefore(topic, physicalOffset)
+}

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// This file creates the parts of the family upkeep.
+
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path"
+	"path/filepath"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/compact"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/purge"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
+	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/store/compactfile"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// createCompactor adds the compacted topics to the list of tables.
+func (b *Broker) createCompactor(_ context.Context, d *Deps) error {
+	c := compact.New(compact.Deps{
+		Logger: b.log, Files: compactfile.Files{FS: d.FS, Root: b.cfg.Load().Store.Root}, Topics: b.topics, CopyAgain: b.state.CopyAgain,
+		Config: func() *compact.Config { return &b.shares.Load().Compaction },
+		Others: b.otherCompactors,
+	})
+	b.tier.Compactor = c
+	b.state.Add(state.Component{
+		Name: protocol.PendingCompacted, Files: []string{compactfile.CatalogName},
+		Kind: compactedKind, Apply: func([]byte, int64) error { return nil }, Run: b.raiseFormatForCompaction,
+		Open: func() error { return c.Open(b.store) }, Flush: c.Flush, Close: c.Flush, Lead: c.Lead, RemoveTopic: c.RemoveTopic, RemoveBefore: c.RemoveBefore,
+		CaughtUp: func(ctx context.Context, m state.Master) error { return c.Fetch(ctx, m) }, Incomplete: c.Incomplete,
+		Pending: c.Messages, // they never expire, so the removal of the group would lose them
+		Rebuild: func() error { return errors.New("the compacted messages that this catalog lacks would be deleted") },
+		Backup: func(to *state.Backup) {
+			if catalog := c.Snapshot(); catalog != nil {
+				to.Files[compactfile.CatalogName] = catalog
+			}
+		},
+		FreesSpace: func(kind string) bool { return kind == statelog.Topic && c.Keeping() }, // the topic may be deleted
+	})
+	return nil
+}
+
+// otherCompactors returns the other brokers of the group.
+func (b *Broker) otherCompactors(ctx context.Context) ([]compact.Master, error) {
+	peers, err := b.role.Peers(ctx)
+	others := make([]compact.Master, len(peers))
+	for i, peer := range peers {
+		others[i] = peer
+	}
+	return others, err
+}
+
+// compactedKind is a state record without content. Slaves raise their format when they copy it.
+const compactedKind = "compacted"
+
+// raiseFormatForCompaction raises the data format of the group once it has a compacted topic, because the retention of an older release would
+// delete last values. Compaction itself does not wait for that: a Java slave would pin the log.
+func (b *Broker) raiseFormatForCompaction(ctx context.Context) error {
+	var older faultlog.Fault
+	for pause := time.Second; ctx.Err() == nil; background.Wait(ctx, pause, nil) {
+		topics := b.topics.Compacted()
+		if len(topics) == 0 {
+			continue
+		}
+		if err := b.format.Require(dataformat.V4); err != nil {
+			older.Failed(b.log, slog.LevelWarn, "another broker of the group may not keep the last values of compacted topics: do not make it the master",
+				"topic", topics[0], "err", err)
+			pause = 10 * time.Second
+			continue
+		}
+		b.state.Record(compactedKind, []byte("{}"))
+		b.store.Commit()
+		<-ctx.Done()
+	}
+	return nil
+}
+
+// openPurges opens the table of purged topics.
+func (b *Broker) openPurges(_ context.Context, d *Deps) (err error) {
+	b.purges.Service, err = purge.Open(purge.Deps{
+		Logger:  b.log,
+		FS:      d.FS,
+		Root:    b.cfg.Load().Store.Root,
+		Format:  b.format,
+		State:   b.state,
+		Store:   b.store,
+		Topics:  b.topics,
+		Retries: b.retries,
+		Pop:     b.pop,
+		Refusal: b.refusal,
+	})
+	return err
+}
+
+// openScrubber creates the part that checks all data at intervals.
+func (b *Broker) openScrubber(_ context.Context, d *Deps) error {
+	files := &b.cfg.Load().Store
+	b.scrubber = scrub.Open(scrub.Deps{
+		Logger:    b.log,
+		FS:        d.FS,
+		Path:      filepath.Join(files.Root, "scrub.json"),
+		Config:    func() *scrub.Config { return &b.cfg.Load().Scrub },
+		Log:       b.store.LogChecker(),
+		FileSize:  files.LogFileBytes,
+		OtherLogs: b.role.OtherLogs,
+		Parts:     b.scrubParts(d),
+	})
+	return nil
+}
+
+// scrubParts returns what a pass checks after the log, in that order.
+func (b *Broker) scrubParts(d *Deps) []scrub.Part {
+	derived := b.store.DerivedChecker()
+	parts := []scrub.Part{
+		scrub.SmallFile("checkpoint file", b.store.LogChecker().CheckCheckpoint),
+		scrub.SmallFile("epoch file", b.role.CheckEpochs),
+		{Name: "state files", Check: func(ctx context.Context, p *scrub.Progress) error { return b.inventory.Scrub(ctx, p) }},
+		partOf("consume queues", derived.CheckQueues),
+		partOf("key index", derived.CheckIndex),
+		partOf("timer files", b.timers.Check),
+		partOf("compacted topics", b.tier.Compactor.Check),
+	}
+	return append(parts, d.ScrubParts...)
+}
+
+// partOf returns the part of a pass that a function checks.
+func partOf(name string, check func(context.Context, store.CheckProgress) error) scrub.Part {
+	return scrub.Part{Name: name, Check: func(ctx context.Context, p *scrub.Progress) error { return check(ctx, p) }}
+}
+
+// openTier opens the catalog of tiered topics.
+func (b *Broker) openTier(_ context.Context, d *Deps) (err error) {
+	cfg, a := b.cfg.Load(), d.Archive
+	if a == nil {
+		if a, err = cfg.Tier.Open(os.Getenv); err != nil {
+			return fmt.Errorf("tieredStoreURL: %w", err)
+		}
+	}
+	deps := tier.Deps{
+		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Group: cfg.Identity.Name, Archive: a, Topics: b.topics, Log: tierLog{b.state, b.format, b.offsets},
+		Config: func() *tier.Config { return &b.shares.Load().Tier }, AllowJournal: b.state.AllowJournal,
+	}
+	if d.Mirror != nil {
+		deps.Site, deps.Mirrored = d.Mirror.ID, d.Mirror.Copied
+	}
+	t, err := tier.Open(deps)
+	if err != nil {
+		return err
+	}
+	b.tier.Tier = t
+	file := path.Base(protocol.BackupCatalogFile)
+	b.state.Add(state.Component{
+		Name: "archived messages of tiered topics", Files: []string{file}, Close: t.Close, SavedAtOnce: true, Journaled: true,
+		Rebuild: func() error {
+			return errors.New("the archived messages that this catalog lacks could not be read, and might be deleted")
+		},
+		Kind: tier.Kind, Apply: t.Apply, Page: t.Page, Restore: t.Restore, Flush: t.Flush, Lead: t.Lead, Run: t.Run, RemoveTopic: t.RemoveTopic,
+		LackKind: protocol.LackTiered, Lacks: t.CheckURL, Compare: func(ctx context.Context, _ state.Master) error { return t.CheckArchive(ctx) },
+		Backup: func(to *state.Backup) {
+			if catalog, objects := t.Snapshot(); catalog != nil {
+				to.Files[file], to.Contents.Objects = catalog, append(to.Contents.Objects, objects...)
+			}
+		},
+		FreesSpace: func(kind string) bool {
+			return kind == tier.Kind || kind == statelog.Topic && t.Keeping() // the topic may be deleted, or lose its attribute
+		},
+	})
+	return nil
+}
+
+// tierLog implements tier.Log.
+type tierLog struct {
+	state   *state.State
+	format  *dataformat.Gate
+	offsets *offset.Table // its file says which state records the tables contain
+}
+
+func (l tierLog) Allow() error { return l.format.Require(dataformat.Tier) }
+
+func (l tierLog) Record(change []byte) (wait func() error) {
+	if !l.state.Recording() {
+		return func() error { return nil }
+	}
+	return l.state.RecordAndWait(tier.Kind, change)
+}
+
+func (l tierLog) Save(end int64) bool { return l.offsets.FlushUpTo(end) }
