@@ -75,6 +75,7 @@ oidc:
   scopes: [] # in addition to openid. Default: profile and email
   audience: "" # of bearer tokens. Default: clientID
   sessionTime: "" # default: 8h
+  trustAddresses: false # accept email addresses and phone numbers that the provider has not verified
 
 # Scheduled backups, see docs/operate/backup.md.
 backup:

@@ -36,6 +36,8 @@ func (f *serverFlags) addSSO(flags *pflag.FlagSet) {
 	flags.StringSliceVar(&c.Operators, "oidc-operators", nil, "`values` of the roles claim that give the role operator")
 	flags.StringSliceVar(&c.Viewers, "oidc-viewers", nil, "`values` of the roles claim that give the role viewer")
 	flags.StringVar(&c.NameClaim, "oidc-name-claim", c.NameClaim, "`claim` with a person's name for the audit log")
+	flags.BoolVar(&c.TrustAddresses, "oidc-trust-addresses", false,
+		"accept unverified email addresses and phone numbers; safe only if people cannot change their own")
 	flags.StringSliceVar(&c.Scopes, "oidc-scopes", c.Scopes, "`scopes` to request in addition to openid")
 	flags.StringVar(&c.Audience, "oidc-audience", "",
 		"`audience` that bearer tokens for the API must have (default: the client ID)")

@@ -34,6 +34,7 @@ type Config struct {
 	NameClaim        string
 	RolesClaim       string
 	SessionTime      time.Duration
+	TrustAddresses   bool // accept email addresses and phone numbers that the provider has not verified
 
 	// These lists hold the values of RolesClaim that give each role.
 	Admins, Operators, Viewers []string

@@ -10,7 +10,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -143,8 +142,7 @@ func (s *Service) redeem(ctx context.Context, code string, f flow) (claims, erro
 	if party, named := all["azp"]; named && party != s.cfg.ClientID {
 		return nil, errors.New("the ID token was issued to another client")
 	}
-	complete := all.find(s.cfg.NameClaim) != nil && all.find(s.cfg.RolesClaim) != nil
-	if complete || d.UserInfoEndpoint() == "" {
+	if s.cfg.isComplete(all) || d.UserInfoEndpoint() == "" {
 		return all, nil
 	}
 	// Many providers keep ID tokens small, and offer the other claims at their UserInfo endpoint.
@@ -152,12 +150,11 @@ func (s *Service) redeem(ctx context.Context, code string, f flow) (claims, erro
 	if err != nil {
 		return nil, s.provider.loginFailed(err)
 	}
-	merged := claims{}
-	if info.Subject == "" || info.Subject != id.Subject || info.Claims(&merged) != nil {
+	more := claims{}
+	if info.Subject == "" || info.Subject != id.Subject || info.Claims(&more) != nil {
 		return nil, errors.New("the provider's UserInfo does not describe the person of the ID token")
 	}
-	maps.Copy(merged, all)
-	return merged, nil
+	return merge(all, more), nil
 }
 
 // ProviderLogoutURL returns the page at which a person logs out of the provider, or "" if no such page is known. It

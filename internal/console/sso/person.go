@@ -4,7 +4,6 @@
 package sso
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -50,17 +49,25 @@ func (c claims) find(path string) any {
 	return nil
 }
 
-// hasAny reports whether a claim is one of the wanted strings, or is a list that contains one of them.
-func (c claims) hasAny(path string, wanted []string) bool {
-	value := c.find(path)
-	list, isList := value.([]any)
-	if !isList {
-		list = []any{value}
+// valuesOf returns the strings of a claim that is a string or a list.
+func valuesOf(claim any) (values []string) {
+	switch claim := claim.(type) {
+	case string:
+		return []string{claim}
+	case []any:
+		for _, item := range claim {
+			values = append(values, valuesOf(item)...)
+		}
 	}
-	return slices.ContainsFunc(list, func(item any) bool {
-		text, isText := item.(string)
-		return isText && slices.Contains(wanted, text)
-	})
+	return values
+}
+
+// isComplete reports whether the claims have everything that personOf uses.
+func (c *Config) isComplete(all claims) bool {
+	if isAddress(c.RolesClaim) && !c.TrustAddresses && all.verificationOf(c.RolesClaim) == unstated {
+		return false
+	}
+	return all.find(c.NameClaim) != nil && all.find(c.RolesClaim) != nil
 }
 
 // personOf returns the person that verified claims describe, with the highest role that they give.
@@ -72,24 +79,36 @@ func (c *Config) personOf(all claims) (Person, error) {
 	name, _ := all.find(c.NameClaim).(string)
 	if name == "" {
 		name = subject // the tokens of programs often have no name
-	} else if c.NameClaim == "email" && fmt.Sprint(all["email_verified"]) == "false" {
-		return Person{}, errors.New("the provider has not verified the email address")
+	} else if !c.TrustAddresses && all.verificationOf(c.NameClaim) == unverified {
+		return Person{}, notVerified(c.NameClaim)
 	}
 	if len(name) > maxNameBytes || strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return Person{}, fmt.Errorf("the name must have at most %d bytes, and only printable characters", maxNameBytes)
 	}
-	p := Person{Name: NamePrefix + name, Subject: subject}
-	switch {
-	case all.hasAny(c.RolesClaim, c.Admins):
-		p.Role = auth.Admin
-	case all.hasAny(c.RolesClaim, c.Operators):
-		p.Role = auth.Operator
-	case all.hasAny(c.RolesClaim, c.Viewers):
-		p.Role = auth.Viewer
-	case all.find(c.RolesClaim) == nil:
-		return p, fmt.Errorf("%w: the provider has not sent the claim %s", ErrNoRole, c.RolesClaim)
-	default:
-		return p, fmt.Errorf("%w: no value of the claim %s gives a role", ErrNoRole, c.RolesClaim)
+	role, err := c.roleOf(all)
+	if err != nil {
+		err = fmt.Errorf("%w: %w", ErrNoRole, err)
 	}
-	return p, nil
+	return Person{Name: NamePrefix + name, Subject: subject, Role: role}, err
+}
+
+// roleOf returns the highest role that the claims give, or the reason why they give none.
+func (c *Config) roleOf(all claims) (auth.Role, error) {
+	claim := all.find(c.RolesClaim)
+	if claim == nil {
+		return auth.NoRole, fmt.Errorf("the provider has not sent the claim %s", c.RolesClaim)
+	}
+	values := valuesOf(claim)
+	givenBy := map[auth.Role][]string{auth.Admin: c.Admins, auth.Operator: c.Operators, auth.Viewer: c.Viewers}
+	for _, role := range []auth.Role{auth.Admin, auth.Operator, auth.Viewer} {
+		i := slices.IndexFunc(values, func(value string) bool { return slices.Contains(givenBy[role], value) })
+		if i < 0 {
+			continue
+		}
+		if err := c.checkRoleAddress(all, values[i]); err != nil {
+			return auth.NoRole, err
+		}
+		return role, nil
+	}
+	return auth.NoRole, fmt.Errorf("no value of the claim %s gives a role", c.RolesClaim)
 }

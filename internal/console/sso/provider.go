@@ -142,6 +142,10 @@ func (p *provider) verify(ctx context.Context, raw, audience string) (*oidc.IDTo
 	if _, err := p.discovered(ctx); err != nil {
 		return nil, err
 	}
+	header, payload := decodeToken(raw)
+	if err := checkTokenType(header, payload); err != nil {
+		return nil, err
+	}
 	algorithms := []string{
 		oidc.RS256, oidc.RS384, oidc.RS512, oidc.PS256, oidc.PS384, oidc.PS512,
 		oidc.ES256, oidc.ES384, oidc.ES512, oidc.EdDSA,

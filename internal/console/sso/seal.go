@@ -31,6 +31,10 @@ func newSealer(c *Config) (sealer, error) {
 			"create a key with 'openssl rand -hex 32'", minSessionKeyBytes)
 	}
 	settings := []any{c.Issuer, c.ClientID, c.ConsoleURL, c.RolesClaim, c.Admins, c.Operators, c.Viewers}
+	if c.TrustAddresses || isAddress(c.RolesClaim) {
+		// This also ends the sessions of version 1.1, which gave roles to unverified addresses.
+		settings = append(settings, fmt.Sprint(c.TrustAddresses))
+	}
 	key, err := hkdf.Key(sha256.New, []byte(secret), nil, fmt.Sprintf("goddard cookies %q", settings), 32)
 	if err != nil {
 		return sealer{}, err

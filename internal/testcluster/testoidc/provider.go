@@ -112,7 +112,10 @@ func (p *Provider) ReplaceKey() {
 }
 
 // Token returns a signed token. By default, the token is valid for an hour, for alice of the group operators.
-func (p *Provider) Token(changes Claims) string {
+func (p *Provider) Token(changes Claims) string { return p.TokenOfType("JWT", changes) }
+
+// TokenOfType is like Token, and sets the field typ of the token's header.
+func (p *Provider) TokenOfType(typ string, changes Claims) string {
 	all := Claims{
 		"iss":                p.Config.Issuer,
 		"aud":                ClientID,
@@ -123,7 +126,8 @@ func (p *Provider) Token(changes Claims) string {
 	}
 	maps.Copy(all, changes)
 	maps.DeleteFunc(all, func(_ string, value any) bool { return value == nil })
-	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.EdDSA, Key: *p.key.Load()}, nil)
+	options := new(jose.SignerOptions).WithType(jose.ContentType(typ))
+	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.EdDSA, Key: *p.key.Load()}, options)
 	p.check(err)
 	token, err := jwt.Signed(signer).Claims(all).Serialize()
 	p.check(err)

@@ -18,7 +18,7 @@ GODDARD_OIDC_SESSION_KEY_FILE: /etc/goddard-oidc/session-key
 {{- if $oidc.caSecretName }}
 GODDARD_OIDC_CA_FILE: /etc/goddard-oidc-ca/ca.crt
 {{- end }}
-{{- range $key := list "issuer" "clientID" "consoleURL" "rolesClaim" "nameClaim" "audience" "sessionTime" }}
+{{- range $key := list "issuer" "clientID" "consoleURL" "rolesClaim" "nameClaim" "audience" "sessionTime" "trustAddresses" }}
 {{- with get $oidc $key }}
 GODDARD_OIDC_{{ snakecase $key | upper }}: {{ quote . }}
 {{- end }}
