@@ -28,6 +28,9 @@ type accessUser struct {
 	File     string      `json:"file,omitempty" doc:"ACL file that defines the user, who can be changed only in that file; absent for other users"`
 	Keys     []accessKey `json:"keys" doc:"dates of the user's valid secret keys, the newest key first; the keys themselves are not returned"`
 	Rights   []rightRow  `json:"rights" doc:"rights (ACL entries) of the user"`
+
+	Namespace     string `json:"namespace,omitempty" doc:"namespace to which the user is confined; absent if there is none"`
+	NamespaceRole string `json:"namespaceRole,omitempty" doc:"role of a confined user within its namespace"`
 }
 
 type accessKey struct {
@@ -37,6 +40,8 @@ type accessKey struct {
 
 func accessUserOf(u *auth.User) accessUser {
 	row := accessUser{Name: u.Name, Role: cmp.Or(string(u.Role), "none"), Disabled: u.Disabled, File: u.File, Keys: []accessKey{}, Rights: []rightRow{}}
+	confined, roleThere := u.Confinement()
+	row.Namespace, row.NamespaceRole = confined, string(roleThere)
 	for _, k := range u.Keys {
 		if k.Expires.IsZero() || k.Expires.After(time.Now()) {
 			row.Keys = append(row.Keys, accessKey{k.Created, k.Expires})
@@ -115,7 +120,7 @@ func showAccessUser(ctx context.Context, c *call, in *userQuery) (*accessUserPag
 	if err != nil {
 		return nil, err
 	}
-	return &accessUserPage{accessUserOf(u), c.sharesUsers() && hasRole(u)}, nil
+	return &accessUserPage{accessUserOf(u), c.sharesUsers() && u.HasRole()}, nil
 }
 
 // sharesUsers reports whether the users of the console are those of access control.
@@ -127,7 +132,13 @@ func (c *call) changeAccess(ctx context.Context, command auth.Command) (*done, e
 	if locksOut && command.Name == c.user.Name && c.sharesUsers() {
 		return nil, invalid("you would lock yourself out: log in as another administrator for this change")
 	}
-	if _, err := accessadmin.ChangeUser(ctx, c.admin, c.target, command); err != nil {
+	// Programs, which have no session, may rely on the API to end a confinement.
+	command.KeepConfined = c.session != ""
+	_, err := accessadmin.ChangeUser(ctx, c.admin, c.target, command)
+	if errors.Is(err, auth.ErrEndsConfinement) {
+		return nil, invalid("user %s is confined to a namespace, and this change would end the confinement", command.Name)
+	}
+	if err != nil {
 		return nil, explainAccess(err)
 	}
 	return &done{c.say("User %s was changed.", command.Name), pathTo("access", command.Name)}, nil
@@ -214,7 +225,7 @@ type loginInput struct {
 func setLogin(ctx context.Context, c *call, in *loginInput) (*done, error) {
 	if u, found := c.users.directory.Find(in.Name); !found {
 		return nil, missing("there is no user %s", in.Name)
-	} else if !hasRole(&u) {
+	} else if !u.HasRole() {
 		return nil, invalid("user %s needs a role to log in to the console", in.Name)
 	}
 	return &done{Message: c.say("User %s was changed.", in.Name)}, c.users.set(ctx, in.Name, "", in.Password)

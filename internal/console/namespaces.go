@@ -173,9 +173,3 @@ func (c *call) findJob(id string) (*jobState, error) {
 	}
 	return state, err
 }
-
-// hasRole reports whether a user has a role, as the console needs it: for the cluster, or within a namespace.
-func hasRole(u *auth.User) bool {
-	_, roleInNamespace := u.Confinement()
-	return u.Role != auth.NoRole || roleInNamespace != auth.NoRole
-}

@@ -212,7 +212,16 @@ func (u *users) usable(pending []fileUser) (list []fileUser) {
 			}
 			x.Role = role(r)
 		}
-		list = append(list, x)
+		stored, _ := u.directory.Find(x.Name)
+		if confined, roleThere := stored.Confinement(); confined != "" {
+			x.namespace = confined
+			if x.Reset || x.Role.may(role(roleThere)) {
+				x.Role = role(roleThere)
+			}
+		}
+		if x.Role != "" {
+			list = append(list, x)
+		}
 	}
 	return list
 }

@@ -68,3 +68,30 @@ func TestUsersOfSeveralServersAreMerged(t *testing.T) {
 		}
 	}
 }
+
+func TestResetPasswordOfAConfinedUser(t *testing.T) {
+	t.Parallel()
+	directory := auth.NewDirectory(auth.DirectoryConfig{Store: metadata.InMemory()})
+	entries := auth.ConfinedEntries("test", auth.Operator)
+	confine := &auth.Command{Op: auth.OpConfine, Name: "team", Secret: auth.NewSecret(), Entries: entries}
+	if _, err := directory.Do(t.Context(), auth.Change{}, confine); err != nil {
+		t.Fatal(err)
+	}
+	cfg := &Config{Dir: t.TempDir(), Users: directory, passwordRounds: 1}
+	u, _, err := openUsers(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	password, err := ResetPassword(cfg.Dir, "team")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, place := range []string{"file", "metadata"} {
+		if got, ok := u.verify("team", password); !ok || got.Role != operator || got.namespace != "test" {
+			t.Errorf("password in the %s: works=%t, as %q in %q", place, ok, got.Role, got.namespace)
+		}
+		if err := u.moveLocked(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -274,6 +274,9 @@ func (k *Check) deny(about Resource, actions Actions, r *rule) {
 	if r != nil {
 		why = "the decision is deny."
 	}
+	if name := k.account.namespace; name != "" {
+		why += fmt.Sprintf(" %s %s.", ErrConfined, name)
+	}
 	resource := strings.ToValidUTF8(about.String(), "?")
 	k.refuse(fmt.Sprintf("User:%s %s %s from %s, %s", k.account.Name, protocol.ErrNoRight, resource, k.login.Addr.Addr().Unmap(), why),
 		resource, strings.Join(actions.Names(), " or "))

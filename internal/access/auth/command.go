@@ -37,6 +37,8 @@ type Command struct {
 	Secret   string        `json:"secret,omitempty"`
 	Grace    time.Duration `json:"grace,omitempty"`
 	Entries  []Entry       `json:"entries,omitempty"`
+	// KeepConfined refuses a change that would end the user's confinement. Servers of version 1.1 ignore it.
+	KeepConfined bool `json:"keepConfined,omitempty"`
 }
 
 // Outcome is the response to CHANGE_USER.
@@ -62,6 +64,7 @@ func (d *Directory) Do(ctx context.Context, by Change, c *Command) (out Outcome,
 		err = d.Delete(ctx, by)
 		return Outcome{User: User{Name: c.Name}, Shared: d.Shared()}, err
 	}
+	by.keepConfined = c.KeepConfined
 	update := d.Update
 	if c.Op == OpImport { // it may replace a user of a file
 		update = d.update

@@ -14,6 +14,31 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
+// These causes are parts of remarks on the wire, so their texts must not change.
+const (
+	// ErrConfined marks the refusal of a confined user's request.
+	ErrConfined protocol.Cause = "The user is confined to the namespace"
+	// ErrEndsConfinement marks the refusal of a Command with KeepConfined.
+	ErrEndsConfinement protocol.Cause = "the change would end the confinement"
+)
+
+// endedConfinement returns the namespace from which a change releases a user, or "". A deletion releases nobody.
+func endedConfinement(before, after *User) string {
+	if name, _ := after.Confinement(); name != "" || after.Name == "" {
+		return ""
+	}
+	name, _ := before.Confinement()
+	return name
+}
+
+// HasRole reports whether the user has a role, for the cluster or within a namespace. The console requires a role.
+func (u *User) HasRole() bool { return u.Role != NoRole || u.isConfined() }
+
+func (u *User) isConfined() bool {
+	name, _ := u.Confinement()
+	return name != ""
+}
+
 // ConfinedEntries returns the entries that give a user a role within one namespace, and no right outside of it. An
 // admin of a namespace may also delete its topics and groups.
 func ConfinedEntries(name string, role Role) []Entry {

@@ -3,7 +3,11 @@
 
 package auth
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+)
 
 func TestConfinedUser(t *testing.T) {
 	t.Parallel()
@@ -108,4 +112,57 @@ func TestConfinedUserOnlyReadsAsTheToolsGroup(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestKeepConfined(t *testing.T) {
+	t.Parallel()
+	reading := func(kind Kind, name string) []Entry {
+		return []Entry{{Resource: Resource{Kind: kind, Name: name}, Actions: Sub | Get | List}}
+	}
+	for _, row := range []struct {
+		change Command
+		ends   bool
+	}{
+		{Command{Op: OpUpdate, Role: new(Viewer)}, true},
+		{Command{Op: OpCreate, Role: new(Viewer), Secret: NewSecret()}, true},
+		{Command{Op: OpImport, Entries: reading(Topic, "orders"), Secret: NewSecret()}, true},
+		{Command{Op: OpGrant, Entries: reading(Topic, "orders")}, true},
+		{Command{Op: OpRevoke, Entries: reading(Namespace, "test")}, true},
+		{Command{Op: OpGrant, Entries: reading(Topic, "test%orders")}, false},
+		{Command{Op: OpUpdate, Disabled: new(true)}, false},
+		{Command{Op: OpConfine, Entries: ConfinedEntries("prod", Admin)}, false},
+	} {
+		d := withConfinedTeam(t)
+		row.change.Name = "team"
+		for _, keep := range []bool{true, false} {
+			row.change.KeepConfined = keep
+			_, err := d.Do(t.Context(), Change{}, &row.change)
+			u, _ := d.Find("team")
+			if (err != nil) != (keep && row.ends) || u.isConfined() != (keep || !row.ends) {
+				t.Errorf("%s, keep %t: confined is %t, %v", row.change.describe(), keep, u.isConfined(), err)
+			}
+		}
+	}
+}
+
+func TestPasswordOfAServerKeepsAUserConfined(t *testing.T) {
+	t.Parallel()
+	d := withConfinedTeam(t)
+	err := d.AddPassword(t.Context(), Password{User: "team", Salt: []byte{1}, Limit: Admin})
+	if u, _ := d.Find("team"); err != nil || !u.isConfined() {
+		t.Errorf("role %q, %v", u.Role, err)
+	}
+}
+
+// withConfinedTeam returns a directory with the user team, who has no key and is a viewer of the namespace test.
+func withConfinedTeam(t *testing.T) *Directory {
+	d := NewDirectory(DirectoryConfig{Store: metadata.InMemory()})
+	err := d.Update(t.Context(), Change{Name: "team"}, func(u *User, _ bool) error {
+		u.Entries = ConfinedEntries("test", Viewer)
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d
 }

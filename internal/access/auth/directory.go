@@ -31,6 +31,8 @@ type Change struct {
 	OnBehalfOf string
 	// Audited is set if the author reports the change itself. OnChange is not called then.
 	Audited bool
+
+	keepConfined bool // see Command.KeepConfined
 }
 
 // DirectoryConfig is the configuration of a Directory.
@@ -216,7 +218,7 @@ func (d *Directory) apply(ctx context.Context, c Change, change func(u *User, ex
 			break
 		}
 		var changed bool
-		if changed, err = d.attempt(ctx, c.Name, change); errors.Is(err, metadata.ErrConflict) {
+		if changed, err = d.attempt(ctx, c, change); errors.Is(err, metadata.ErrConflict) {
 			continue
 		}
 		if d.refresh(); err == nil && changed {
@@ -230,7 +232,8 @@ func (d *Directory) apply(ctx context.Context, c Change, change func(u *User, ex
 	return err
 }
 
-func (d *Directory) attempt(ctx context.Context, name string, change func(u *User, exists bool) ([]metadata.Op, error)) (changed bool, err error) {
+func (d *Directory) attempt(ctx context.Context, c Change, change func(u *User, exists bool) ([]metadata.Op, error)) (changed bool, err error) {
+	name := c.Name
 	before, after, revision := User{Name: name}, User{Name: name}, int64(0)
 	e, exists := d.cfg.Store.Get(Users, name)
 	if exists {
@@ -255,7 +258,16 @@ func (d *Directory) attempt(ctx context.Context, name string, change func(u *Use
 	if before.administers() && !after.administers() && !d.hasAdministrator(name) {
 		return false, Invalid("%s is the last administrator with a key: give another user the role admin first", name)
 	}
+	left := endedConfinement(&before, &after)
+	if left != "" && c.keepConfined {
+		return false, Invalid("%w of user %s to the namespace %s: change its role there with 'goddard user confine', "+
+			"and allow only names that begin with %[3]s%%", ErrEndsConfinement, name, left)
+	}
 	_, err = d.cfg.Store.Change(ctx, append(ops, op.If(revision))...)
+	if left != "" && err == nil {
+		d.cfg.Logger.Warn("user is no longer confined to its namespace: 'goddard user confine' confines it again",
+			"user", name, "namespace", left, "change", c.What, "by", c.By)
+	}
 	return true, err
 }
 

@@ -68,7 +68,7 @@ func (d *Directory) SetPassword(ctx context.Context, c Change, p Password, chang
 
 // RoleAfterReset returns the role with which a user logs in when its password was reset on the machine of a server. Only a new user gets
 // the role initial: the rights of a user that exists, and so those of its keys, do not change. The error matches ErrInvalid, and says why the
-// user cannot log in.
+// user cannot log in. The role of a confined user is NoRole; see User.Confinement.
 func (d *Directory) RoleAfterReset(name string, initial Role) (Role, error) {
 	u, exists := d.Find(name)
 	return d.roleAfterReset(name, &u, exists, initial)
@@ -80,8 +80,10 @@ func (d *Directory) roleAfterReset(name string, u *User, exists bool, initial Ro
 		return initial, d.CheckNewLogin(name)
 	case u.Disabled:
 		return NoRole, Invalid("user %s is disabled: enable it with 'goddard user update %[1]s --enable', or choose a new name", name)
-	case u.Role == NoRole:
-		return NoRole, Invalid("user %s has no role, which the console needs: give it one with 'goddard user update %[1]s --role viewer', or choose a new name", name)
+	case !u.HasRole():
+		return NoRole, Invalid("user %s has no role, which the console needs: give it one in a single namespace with "+
+			"'goddard user confine', or for all topics with 'goddard user update %[1]s --role viewer', "+
+			"or choose a new name", name)
 	}
 	return u.Role, nil
 }
@@ -110,7 +112,8 @@ func (d *Directory) AddPassword(ctx context.Context, p Password) error {
 		if e, _ := d.cfg.Store.Get(Passwords, p.key()); e.Key != "" { // it may have been replaced since
 			return nil, errUnchanged
 		}
-		if len(u.Keys) == 0 && !u.Role.Includes(p.Limit) { // a key must not gain the role
+		// Neither a key nor a confined user may gain the role.
+		if len(u.Keys) == 0 && !u.isConfined() && !u.Role.Includes(p.Limit) {
 			u.Role = p.Limit
 		}
 		return []metadata.Op{metadata.Put(Passwords, p.key(), p)}, nil

@@ -148,6 +148,7 @@ func newACLGrant() *cobra.Command {
 		},
 	}
 	c.AddTo(cmd)
+	c.guard.addTo(cmd)
 	f.addTo(cmd)
 	cmd.Flags().StringArrayVar(&f.sources, "from", nil, "the entries apply only to clients at this `ADDRESS`, such as 10.0.0.0/8; can be repeated")
 	return cmd
@@ -186,6 +187,7 @@ func newACLRevoke() *cobra.Command {
 		},
 	}
 	c.AddTo(cmd)
+	c.guard.addTo(cmd)
 	f.addTo(cmd)
 	return cmd
 }

@@ -82,6 +82,7 @@ func (s *secretSource) read(cmd *cobra.Command) (string, error) {
 type userChange struct {
 	command.ClusterFlags
 	secret secretSource
+	guard  confinementGuard
 }
 
 // run prints done after the name of the user, and a generated secret key if it was set.
@@ -94,7 +95,7 @@ func (c *userChange) run(cmd *cobra.Command, commandLine auth.Command, done func
 		return err
 	}
 	defer closeAdmin()
-	out, err := accessadmin.ChangeUser(cmd.Context(), a, c.Target, commandLine)
+	out, err := c.guard.send(cmd, a, c.Target, commandLine)
 	if err != nil && out.User.Name == "" {
 		return c.Explain(err)
 	}
@@ -148,6 +149,7 @@ func newUserCreate() *cobra.Command {
 	}
 	c.AddTo(cmd)
 	c.secret.addTo(cmd)
+	c.guard.addTo(cmd)
 	cmd.Flags().Var(&role, "role", "predefined rights of the user (default none)")
 	return cmd
 }
@@ -157,9 +159,10 @@ func newUserUpdate() *cobra.Command {
 	var role roleFlag
 	var enable, disable bool
 	cmd := &cobra.Command{
-		Use:     "update NAME",
-		Short:   "Change the role of a user, or disable it",
-		Long:    "Change the role of a user, or disable it. Connections that use a right that the user loses are closed.",
+		Use:   "update NAME",
+		Short: "Change the role of a user, or disable it",
+		Long: "Change the role of a user, or disable it. Connections that use a right that the user loses are closed.\n\n" +
+			"The role applies to all namespaces. For a role within one namespace, use 'goddard user confine'.",
 		Example: "  goddard user update alice --role viewer\n  goddard user update billing --disable",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			commandLine := auth.Command{Op: auth.OpUpdate, Name: args[0], Role: role.role}
@@ -175,6 +178,7 @@ func newUserUpdate() *cobra.Command {
 		},
 	}
 	c.AddTo(cmd)
+	c.guard.addTo(cmd)
 	cmd.Flags().Var(&role, "role", "predefined rights of the user")
 	cmd.Flags().BoolVar(&disable, "disable", false, "refuse all requests and logins of the user")
 	cmd.Flags().BoolVar(&enable, "enable", false, "undo --disable")

@@ -4,6 +4,7 @@
 package accesscmd
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -11,6 +12,8 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/namespace"
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 )
 
@@ -46,6 +49,37 @@ func newUserConfine() *cobra.Command {
 	c.AddTo(cmd)
 	cmd.Flags().StringVar(&roleName, "role", roleName, "`role` within the namespace: viewer, operator or admin")
 	return cmd
+}
+
+// confinementGuard asks on a terminal before a change ends the confinement of a user. A script is only warned, unless
+// it sets --keep-confined, because released scripts may end a confinement on purpose.
+type confinementGuard struct {
+	confirm command.Confirmation
+	keep    bool
+}
+
+func (g *confinementGuard) addTo(cmd *cobra.Command) {
+	g.confirm.AddTo(cmd)
+	cmd.Flags().BoolVar(&g.keep, "keep-confined", false,
+		"fail if the change would end a user's confinement to a namespace (default: ask on a terminal)")
+}
+
+// send makes a change. The server decides whether the change ends a confinement.
+func (g *confinementGuard) send(
+	cmd *cobra.Command, a *admin.Conn, target admin.Target, change auth.Command,
+) (auth.Outcome, error) {
+	change.KeepConfined = g.keep || g.confirm.Needed(cmd)
+	out, err := accessadmin.ChangeUser(cmd.Context(), a, target, change)
+	if g.keep || !errors.Is(err, auth.ErrEndsConfinement) {
+		return out, err
+	}
+	question := "User " + change.Name + " is confined to a namespace, and would get rights outside of it. " +
+		"End the confinement?"
+	if declined := g.confirm.Ask(cmd, question); declined != nil {
+		return out, errors.Join(err, declined)
+	}
+	change.KeepConfined = false
+	return accessadmin.ChangeUser(cmd.Context(), a, target, change)
 }
 
 // warnIfUnconfined prints a warning if a user has the mark of a namespace, but also rights outside of it.

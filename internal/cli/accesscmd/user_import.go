@@ -36,6 +36,7 @@ type userImport struct {
 	source          admin.Target
 	file            string
 	replace, dryRun bool
+	guard           confinementGuard
 	note            func(text string) // to standard error
 }
 
@@ -79,6 +80,7 @@ func newUserImport() *cobra.Command {
 	flags.StringVar(&im.source.Cluster, "from-cluster", "", "`name` of the cluster to read, if its name servers have several")
 	flags.StringVar(&im.source.Broker, "from-broker", "", "`name` of the only broker to read")
 	flags.BoolVar(&im.replace, "replace", false, "replace the keys and rights of users that exist")
+	im.guard.addTo(cmd)
 	return cmd
 }
 
@@ -173,7 +175,7 @@ func (im *userImport) store(cmd *cobra.Command, users []auth.User) error {
 			im.note("user " + u.Name + " exists: --replace replaces its key and rights")
 		} else if im.dryRun {
 			result = "would be imported"
-		} else if _, err := accessadmin.ChangeUser(cmd.Context(), a, im.Target, auth.Command{
+		} else if _, err := im.guard.send(cmd, a, im.Target, auth.Command{
 			Op: auth.OpImport, Name: u.Name, Role: &u.Role, Disabled: &u.Disabled, Secret: u.Secret(), Entries: u.Entries,
 		}); err != nil {
 			errs = append(errs, fmt.Errorf("import user %s: %w", u.Name, im.Explain(err)))

@@ -23,7 +23,8 @@ func newUserReset() *cobra.Command {
 		Short: "Make a user an administrator with a new key, on the machine of a server",
 		Long: "Make a user, by default admin, an administrator with a new secret key, and print the key. This is\n" +
 			"for a lost key: the command needs no key, but writes to the data directory of a server. A running\n" +
-			"server applies the change within seconds, a stopped one at its next start.",
+			"server applies the change within seconds, a stopped one at its next start.\n\n" +
+			"An administrator has all rights in all namespaces. To only replace a key, use 'goddard user rotate'.",
 		Example: "  goddard user reset --data /var/lib/goddard",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := auth.FirstUser

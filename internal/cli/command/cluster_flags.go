@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/cli/render"
@@ -98,6 +99,9 @@ func (c *Connection) Explain(err error) error {
 	case errors.Is(err, signing.ErrIncomplete):
 		return fmt.Errorf("%w: set both %s and %s, or both keys in the context", signing.ErrIncomplete,
 			AccessKeyVariable, SecretKeyVariable)
+	case errors.Is(err, auth.ErrConfined): // the remedies below would end the confinement
+		return fmt.Errorf("%w Select that namespace with --namespace, or run the command as another user. "+
+			"An administrator can change the role within the namespace with 'goddard user confine'", err)
 	case errors.Is(err, protocol.ErrNeedsAdmin):
 		return fmt.Errorf("%w An administrator can give it with 'goddard user update --role admin'", err)
 	case errors.Is(err, protocol.ErrNoRight) && strings.Contains(err.Error(), "Group:"+protocol.GroupTools):

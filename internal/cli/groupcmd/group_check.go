@@ -80,7 +80,7 @@ offsets, and only the first three faults are detected. The exit code is 1 if the
 			for broker, c := range all {
 				counts[broker] = len(c.Groups)
 			}
-			return errors.Join(printCheck(cmd, f.Output.Value, group, checks, counts, readDelays(cmd.Context(), a, checks)), withRights(f.Explain(err), CheckRights))
+			return errors.Join(printCheck(cmd, f.Output.Value, group, checks, counts, readDelays(cmd.Context(), a, checks)), command.WithRights(f.Explain(err), CheckRights))
 		},
 	}
 	f.AddTo(cmd)

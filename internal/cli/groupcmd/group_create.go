@@ -44,7 +44,7 @@ func newGroupCreate() *cobra.Command {
 			for _, group := range groups {
 				errs = append(errs, f.Explain(createGroup(cmd, a, &f, &s, group, ifNotExists)))
 			}
-			return withRights(errors.Join(errs...), ChangeRights)
+			return command.WithRights(errors.Join(errs...), ChangeRights)
 		},
 	}
 	f.AddTo(cmd)

@@ -50,7 +50,7 @@ func newGroupDelete() *cobra.Command {
 				brokers, err := groupadmin.DeleteGroup(cmd.Context(), a, f.Target, group, !keepOffsets)
 				errs = append(errs, command.ReportDone(cmd, f.Output.Value, "deleted", group, brokers, ""), f.Explain(err))
 			}
-			return withRights(errors.Join(errs...), DeleteRights)
+			return command.WithRights(errors.Join(errs...), DeleteRights)
 		},
 	}
 	f.AddTo(cmd)

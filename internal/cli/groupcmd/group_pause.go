@@ -75,7 +75,7 @@ func withPauseRun(cmd *cobra.Command, done string, change pauseChange) *cobra.Co
 		}
 		defer closeConn()
 		result, err := change(cmd.Context(), a, f.Target, args[0], member)
-		err = withRights(f.Explain(err), PauseRights)
+		err = command.WithRights(f.Explain(err), PauseRights)
 		if result == nil {
 			return err
 		}

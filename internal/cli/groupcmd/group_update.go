@@ -34,7 +34,7 @@ func newGroupUpdate() *cobra.Command {
 				return err
 			}
 			defer done()
-			return withRights(f.Explain(updateGroup(cmd, a, &f, &s, args[0], dryRun)), ChangeRights)
+			return command.WithRights(f.Explain(updateGroup(cmd, a, &f, &s, args[0], dryRun)), ChangeRights)
 		},
 	}
 	f.AddTo(cmd)

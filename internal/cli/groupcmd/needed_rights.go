@@ -3,13 +3,6 @@
 
 package groupcmd
 
-import (
-	"errors"
-	"fmt"
-
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
-)
-
 // What commands need under access control.
 const (
 	CheckRights  = "the role viewer, or Get on the group (on Group:* to check all groups)"
@@ -20,11 +13,3 @@ const (
 		"a lane also needs Create on its base"
 	OffsetRights = "the role operator, or Get on Cluster:*, List on Group:*, and Get and Update on the group and the topic; a dead letter also needs Sub on the topic"
 )
-
-// withRights adds the rights that a command needs to a refusal. The broker's text is that of RocketMQ, which names only the resource.
-func withRights(err error, rights string) error {
-	if !errors.Is(err, protocol.ErrNoRight) {
-		return err
-	}
-	return fmt.Errorf("%w. This command needs %s", err, rights)
-}

@@ -50,7 +50,7 @@ func (f *offsetFlags) run(cmd *cobra.Command, plan func(a *admin.Conn) (*groupad
 	defer done()
 	p, err := plan(a)
 	if err != nil {
-		return withRights(f.Explain(err), OffsetRights)
+		return command.WithRights(f.Explain(err), OffsetRights)
 	}
 	again, skipped := effectOf(p)
 	// Unless it is a preview, the effect is printed after the change, which may be refused.
@@ -73,7 +73,7 @@ func (f *offsetFlags) run(cmd *cobra.Command, plan func(a *admin.Conn) (*groupad
 		}
 		brokers, err := groupadmin.SetOffsets(cmd.Context(), a, p)
 		if err != nil {
-			return withRights(f.Explain(err), OffsetRights)
+			return command.WithRights(f.Explain(err), OffsetRights)
 		}
 		if !asks {
 			if err := f.printEffect(cmd, p); err != nil {

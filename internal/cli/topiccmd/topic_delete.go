@@ -5,7 +5,6 @@ package topiccmd
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -15,7 +14,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // deleteRights is what the command needs under access control.
@@ -53,10 +51,7 @@ func newTopicDelete() *cobra.Command {
 				errs = append(errs, command.ReportDone(cmd, f.Output.Value, "deleted", topic, brokers, ""), f.Explain(err))
 			}
 			err = errors.Join(errs...)
-			if errors.Is(err, protocol.ErrNoRight) { // the broker's text is RocketMQ's, which names only the resource
-				return fmt.Errorf("%w. This command needs %s", err, deleteRights)
-			}
-			return err
+			return command.WithRights(err, deleteRights)
 		},
 	}
 	f.AddTo(cmd)

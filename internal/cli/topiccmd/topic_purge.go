@@ -15,7 +15,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 type purgeFlags struct {
@@ -38,10 +37,7 @@ func newTopicPurge() *cobra.Command {
 		Example: "  goddard topic purge orders\n  goddard topic purge orders --before 2d --dry-run",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			err := f.run(cmd, args[0])
-			if errors.Is(err, protocol.ErrNoRight) { // the broker's text names only the resource
-				return fmt.Errorf("%w. This command needs the role admin, or the right Delete on the topic", err)
-			}
-			return err
+			return command.WithRights(err, "the role admin, or the right Delete on the topic")
 		},
 	}
 	f.AddTo(cmd)
