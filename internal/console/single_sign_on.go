@@ -116,7 +116,8 @@ func signOnRefusal(err error) error {
 		return refused(http.StatusServiceUnavailable,
 			"The identity provider is not available. Try again later, or log in as a local user.")
 	case errors.Is(err, sso.ErrNoRole):
-		return refused(http.StatusForbidden, "Your account has no role in this console. Ask an administrator for a role.")
+		return refused(http.StatusForbidden,
+			"Your account has no role in this console. Ask an administrator for a role. (%v)", err)
 	case errors.Is(err, sso.ErrNoFlow):
 		return invalid("This login has expired, or was begun in another browser. Log in again.")
 	}
@@ -160,7 +161,8 @@ func (s *signOn) addRoutes(mux *http.ServeMux, pages *pages) {
 func (s *signOn) serveLogout(w http.ResponseWriter, r *http.Request, pages *pages, p sso.Person) {
 	err := s.LogOut(context.WithoutCancel(r.Context()), p)
 	s.record(r, logOut, p, err)
-	pages.showLogin(w, r, http.StatusOK, loginPage{PartialLogout: err != nil, ProviderLogoutURL: s.ProviderLogoutURL()})
+	page := loginPage{PartialLogout: err != nil, ProviderLogoutURL: s.ProviderLogoutURL(w, r, p)}
+	pages.showLogin(w, r, http.StatusOK, page)
 }
 
 // record adds a login or a logout to the audit log. p is the zero value if nobody was authenticated.

@@ -121,6 +121,7 @@ func TestSignOnTokenSendsAndReceives(t *testing.T) {
 
 	with(testoidc.Claims{"groups": "viewers"}).expect(send, body, 403, "needs the role operator")
 	with(testoidc.Claims{"groups": "sales"}).expect("GET /api/v1/topics", "", 403, "no role")
+	with(testoidc.Claims{"groups": nil}).expect("GET /api/v1/topics", "", 403, "--oidc-roles-claim")
 	with(testoidc.Claims{"aud": "wiki"}).expect(send, body, 401, "audience")
 }
 

@@ -68,8 +68,7 @@ func (c *Config) checkRoleAddress(all claims, value string) error {
 	}
 	// A provider may copy the address into another claim, such as preferred_username.
 	for path := range verifiedBy {
-		address, _ := all[path].(string)
-		if strings.EqualFold(address, value) && all.verificationOf(path) == unverified {
+		if strings.EqualFold(all.text(path), value) && all.verificationOf(path) == unverified {
 			return notVerified(path)
 		}
 	}

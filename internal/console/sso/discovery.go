@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
@@ -116,6 +117,10 @@ func newClient(caFile string) (*http.Client, error) {
 	}, nil
 }
 
+// errAccessTokenRefused means that the UserInfo endpoint has answered with status 401 or 403. The transport returns
+// this error, because package oidc reports a status only as text.
+var errAccessTokenRefused = errors.New("the provider has refused its own access token")
+
 // strictTransport refuses to send unencrypted requests over the network, and limits the size of responses.
 type strictTransport struct{ *http.Transport }
 
@@ -125,8 +130,14 @@ func (t strictTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, errors.New("the provider's endpoints must be https:// URLs")
 	}
 	resp, err := t.Transport.RoundTrip(req)
-	if err == nil {
-		resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponseBytes)
+	if err != nil {
+		return nil, err
 	}
-	return resp, err
+	refused := resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusForbidden
+	if refused && strings.HasPrefix(req.Header.Get("Authorization"), "Bearer ") {
+		_ = resp.Body.Close()
+		return nil, errAccessTokenRefused
+	}
+	resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponseBytes)
+	return resp, nil
 }

@@ -55,7 +55,12 @@ func (s *Service) Begin(w http.ResponseWriter, r *http.Request, next string) (st
 	}
 	state := rand.Text()
 	name := flowPrefix + state
-	f := flow{Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(), Next: next, Expires: s.now().Add(flowTime)}
+	f := flow{
+		Nonce:    noncePrefix + rand.Text(),
+		Verifier: oauth2.GenerateVerifier(),
+		Next:     next,
+		Expires:  s.now().Add(flowTime),
+	}
 	value := s.sealer.seal(name, f)
 	if len(value) > maxCookieBytes {
 		f.Next = "/"
@@ -67,11 +72,16 @@ func (s *Service) Begin(w http.ResponseWriter, r *http.Request, next string) (st
 
 // setFlowCookie sets the cookie of a flow, or deletes the cookie if the value is empty.
 func (s *Service) setFlowCookie(w http.ResponseWriter, name, value string) {
+	s.setCookie(w, name, value, BeginPath, flowTime)
+}
+
+// setCookie sets a cookie for a path of the console, or deletes the cookie if the value is empty.
+func (s *Service) setCookie(w http.ResponseWriter, name, value, path string, lifetime time.Duration) {
 	cookie := &http.Cookie{
 		Name:     name,
 		Value:    value,
-		Path:     s.console.EscapedPath() + BeginPath,
-		MaxAge:   int(flowTime.Seconds()),
+		Path:     s.console.EscapedPath() + path,
+		MaxAge:   int(lifetime.Seconds()),
 		HttpOnly: true,
 		Secure:   s.UsesTLS(),
 		SameSite: http.SameSiteLaxMode,
@@ -104,30 +114,45 @@ func (s *Service) Finish(w http.ResponseWriter, r *http.Request) (p Person, next
 		return Person{}, "", ErrNoFlow
 	}
 	s.setFlowCookie(w, cookie.Name, "")
-	if code := query.Get("error"); code != "" {
-		return Person{}, f.Next, fmt.Errorf("the provider has refused the login with %.60q", code)
+	p, idToken, err := s.redeem(r.Context(), query, f)
+	if err == nil {
+		s.keepLogoutHint(w, p, idToken, f)
+	} else if !errors.Is(err, ErrUnavailable) { // the cause of that error is in the log already
+		s.provider.failures.warn("single sign-on failed", "user", p.Name, "err", err)
 	}
-	ctx, cancel := context.WithTimeout(oidc.ClientContext(r.Context(), s.provider.client), providerTimeout)
-	defer cancel()
-	all, err := s.redeem(ctx, query.Get("code"), f)
-	if err != nil {
-		return Person{}, f.Next, err
-	}
-	p, err = s.cfg.personOf(all)
 	return p, f.Next, err
 }
 
-// redeem exchanges an authorization code for an ID token, and returns the verified claims.
-func (s *Service) redeem(ctx context.Context, code string, f flow) (claims, error) {
+// redeem exchanges the authorization code in the query of a callback for an ID token, and returns its person.
+func (s *Service) redeem(ctx context.Context, query url.Values, f flow) (p Person, idToken string, err error) {
+	if code := query.Get("error"); code != "" {
+		reason := strings.TrimSuffix(code+": "+query.Get("error_description"), ": ")
+		return p, "", fmt.Errorf("the provider has refused the login with %.400q", reason)
+	}
+	ctx, cancel := context.WithTimeout(oidc.ClientContext(ctx, s.provider.client), providerTimeout)
+	defer cancel()
 	d, err := s.provider.discovered(ctx)
 	if err != nil {
-		return nil, err
+		return p, "", err
 	}
-	tokens, err := s.oauthConfig(d).Exchange(ctx, code, oauth2.VerifierOption(f.Verifier))
+	tokens, err := s.oauthConfig(d).Exchange(ctx, query.Get("code"), oauth2.VerifierOption(f.Verifier))
 	if err != nil {
-		return nil, s.provider.loginFailed(err)
+		return p, "", s.provider.loginFailed(err)
 	}
-	raw, _ := tokens.Extra("id_token").(string)
+	idToken, _ = tokens.Extra("id_token").(string)
+	all, err := s.verifyIDToken(ctx, idToken, f)
+	if err == nil && !s.cfg.isComplete(all) && d.UserInfoEndpoint() != "" {
+		all, err = s.addUserInfo(ctx, d, tokens, all)
+	}
+	if err != nil {
+		return p, "", err
+	}
+	p, err = s.cfg.personOf(all)
+	return p, idToken, err
+}
+
+// verifyIDToken returns the claims of an ID token, if the token is valid and belongs to the flow.
+func (s *Service) verifyIDToken(ctx context.Context, raw string, f flow) (claims, error) {
 	id, err := s.provider.verify(ctx, raw, s.cfg.ClientID)
 	if err != nil {
 		return nil, err
@@ -142,31 +167,24 @@ func (s *Service) redeem(ctx context.Context, code string, f flow) (claims, erro
 	if party, named := all["azp"]; named && party != s.cfg.ClientID {
 		return nil, errors.New("the ID token was issued to another client")
 	}
-	if s.cfg.isComplete(all) || d.UserInfoEndpoint() == "" {
+	return all, nil
+}
+
+// addUserInfo completes the claims of an ID token. Many providers keep that token small, and offer the other claims at
+// their UserInfo endpoint.
+func (s *Service) addUserInfo(ctx context.Context, d *discovery, tokens *oauth2.Token, all claims) (claims, error) {
+	info, err := d.UserInfo(ctx, oauth2.StaticTokenSource(tokens))
+	if errors.Is(err, errAccessTokenRefused) { // AD FS does this, although it is available
+		s.provider.failures.warn("identity provider refused the UserInfo request, using only the ID token: "+
+			"check --oidc-name-claim and --oidc-roles-claim", "claims", excerpt(all.names()))
 		return all, nil
 	}
-	// Many providers keep ID tokens small, and offer the other claims at their UserInfo endpoint.
-	info, err := d.UserInfo(ctx, oauth2.StaticTokenSource(tokens))
 	if err != nil {
 		return nil, s.provider.loginFailed(err)
 	}
 	more := claims{}
-	if info.Subject == "" || info.Subject != id.Subject || info.Claims(&more) != nil {
+	if info.Subject == "" || info.Subject != all.text("sub") || info.Claims(&more) != nil {
 		return nil, errors.New("the provider's UserInfo does not describe the person of the ID token")
 	}
 	return merge(all, more), nil
-}
-
-// ProviderLogoutURL returns the page at which a person logs out of the provider, or "" if no such page is known. It
-// does not block.
-func (s *Service) ProviderLogoutURL() string {
-	d := s.provider.latest.Load()
-	if d == nil || !isProtected(d.logoutURL) {
-		return ""
-	}
-	u, _ := url.Parse(d.logoutURL) // isProtected has parsed the URL
-	query := u.Query()
-	query.Set("client_id", s.cfg.ClientID)
-	u.RawQuery = query.Encode()
-	return u.String()
 }

@@ -30,38 +30,6 @@ type Person struct {
 	Expires time.Time `json:"expires"` // when the session or the token expires
 }
 
-// claims holds the decoded JSON of a token.
-type claims map[string]any
-
-// find returns the value of a claim, or nil. Dots in the path lead into nested objects, as in "realm_access.roles".
-// A key may itself contain dots, as in "https://example.com/roles".
-func (c claims) find(path string) any {
-	if value, found := c[path]; found {
-		return value
-	}
-	for i, r := range path {
-		if nested, ok := c[path[:i]].(map[string]any); ok && r == '.' {
-			if value := claims(nested).find(path[i+1:]); value != nil {
-				return value
-			}
-		}
-	}
-	return nil
-}
-
-// valuesOf returns the strings of a claim that is a string or a list.
-func valuesOf(claim any) (values []string) {
-	switch claim := claim.(type) {
-	case string:
-		return []string{claim}
-	case []any:
-		for _, item := range claim {
-			values = append(values, valuesOf(item)...)
-		}
-	}
-	return values
-}
-
 // isComplete reports whether the claims have everything that personOf uses.
 func (c *Config) isComplete(all claims) bool {
 	if isAddress(c.RolesClaim) && !c.TrustAddresses && all.verificationOf(c.RolesClaim) == unstated {
@@ -76,14 +44,15 @@ func (c *Config) personOf(all claims) (Person, error) {
 	if subject == "" || len(subject) > maxSubjectBytes {
 		return Person{}, fmt.Errorf("the claim sub must have 1 to %d bytes", maxSubjectBytes)
 	}
-	name, _ := all.find(c.NameClaim).(string)
+	name := all.text(c.NameClaim)
 	if name == "" {
 		name = subject // the tokens of programs often have no name
 	} else if !c.TrustAddresses && all.verificationOf(c.NameClaim) == unverified {
 		return Person{}, notVerified(c.NameClaim)
 	}
-	if len(name) > maxNameBytes || strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }) {
-		return Person{}, fmt.Errorf("the name must have at most %d bytes, and only printable characters", maxNameBytes)
+	if len(name) > maxNameBytes || strings.ContainsFunc(name, isUnprintable) {
+		return Person{}, fmt.Errorf("the name must have at most %d bytes, and only printable characters: "+
+			"choose another --oidc-name-claim; received %.60q", maxNameBytes, name)
 	}
 	role, err := c.roleOf(all)
 	if err != nil {
@@ -92,11 +61,15 @@ func (c *Config) personOf(all claims) (Person, error) {
 	return Person{Name: NamePrefix + name, Subject: subject, Role: role}, err
 }
 
+// isUnprintable reports whether a name must not contain r. Names may contain all kinds of spaces, and the joiners that
+// Persian and Indic scripts need. They must not break a line of the audit log, or change its direction.
+func isUnprintable(r rune) bool { return !unicode.IsGraphic(r) && !unicode.Is(unicode.Join_Control, r) }
+
 // roleOf returns the highest role that the claims give, or the reason why they give none.
 func (c *Config) roleOf(all claims) (auth.Role, error) {
 	claim := all.find(c.RolesClaim)
 	if claim == nil {
-		return auth.NoRole, fmt.Errorf("the provider has not sent the claim %s", c.RolesClaim)
+		return auth.NoRole, c.missingRolesClaim(all)
 	}
 	values := valuesOf(claim)
 	givenBy := map[auth.Role][]string{auth.Admin: c.Admins, auth.Operator: c.Operators, auth.Viewer: c.Viewers}
@@ -110,5 +83,6 @@ func (c *Config) roleOf(all claims) (auth.Role, error) {
 		}
 		return role, nil
 	}
-	return auth.NoRole, fmt.Errorf("no value of the claim %s gives a role", c.RolesClaim)
+	return auth.NoRole, fmt.Errorf("no value of the claim %s gives a role: "+
+		"check --oidc-admins, --oidc-operators and --oidc-viewers; received %s", c.RolesClaim, excerpt(claim))
 }

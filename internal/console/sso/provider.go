@@ -5,10 +5,12 @@ package sso
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -29,15 +31,16 @@ const (
 // It takes the place of oidc.RemoteKeySet, which asks the provider once for every invalid token, and which keeps
 // trusting a withdrawn key until a token with an unknown key arrives.
 type provider struct {
-	issuer string
-	secret string // the client secret
-	client *http.Client
-	now    func() time.Time
-	log    *slog.Logger
+	issuer   string
+	secret   string            // the client secret
+	redactor *strings.Replacer // removes the secret, in each form in which it is sent
+	client   *http.Client
+	now      func() time.Time
+	log      *slog.Logger
+	failures failureLog
 
 	latest    atomic.Pointer[discovery] // nil until the first refresh has succeeded
 	failing   atomic.Bool               // true if the last refresh has failed
-	warnedAt  atomic.Int64              // when a failed login was last logged, in Unix minutes
 	attempted chan struct{}             // closed when the first refresh has ended
 	wake      chan struct{}             // asks run for a refresh
 
@@ -54,13 +57,18 @@ func newProvider(c *Config, d Deps) (*provider, error) {
 	if err != nil {
 		return nil, err
 	}
+	log := d.Logger.With("issuer", c.Issuer)
+	escaped := url.QueryEscape(secret)
+	basic := base64.RawStdEncoding.EncodeToString([]byte(url.QueryEscape(c.ClientID) + ":" + escaped))
 	first := make(chan struct{})
 	return &provider{
 		issuer:    c.Issuer,
 		secret:    secret,
+		redactor:  strings.NewReplacer(basic, "***", escaped, "***", secret, "***"),
 		client:    client,
 		now:       d.Now,
-		log:       d.Logger.With("issuer", c.Issuer),
+		log:       log,
+		failures:  failureLog{log: log, now: d.Now},
 		attempted: first,
 		wake:      make(chan struct{}, 1),
 		next:      first,
@@ -151,7 +159,11 @@ func (p *provider) verify(ctx context.Context, raw, audience string) (*oidc.IDTo
 		oidc.ES256, oidc.ES384, oidc.ES512, oidc.EdDSA,
 	}
 	cfg := &oidc.Config{ClientID: audience, SupportedSigningAlgs: algorithms, Now: p.now}
-	return oidc.NewVerifier(p.issuer, p, cfg).Verify(ctx, raw)
+	token, err := oidc.NewVerifier(p.issuer, p, cfg).Verify(ctx, raw)
+	if err != nil {
+		return nil, p.withRemedy(err, header, payload, audience)
+	}
+	return token, nil
 }
 
 // VerifySignature implements oidc.KeySet. If no cached key fits, the provider may have a new key. VerifySignature then
@@ -174,23 +186,24 @@ func (p *provider) VerifySignature(ctx context.Context, raw string) ([]byte, err
 }
 
 // loginFailed returns the error to show for a request to the provider that has failed during a login. It logs the
-// cause of ErrUnavailable, at most once a minute.
+// details, which the person must not see.
 func (p *provider) loginFailed(err error) error {
 	cause := err.Error()
 	// Leave out the body of the token endpoint's response, which may repeat the request with the client secret.
 	if response, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
 		if response.ErrorCode != "" {
-			return fmt.Errorf("the provider has refused to issue a token, with %.60q", p.loggable(response.ErrorCode))
+			code := p.loggable(response.ErrorCode)
+			p.failures.warn("identity provider refused to issue a token",
+				"err", code, "description", p.loggable(response.ErrorDescription))
+			return fmt.Errorf("the provider has refused to issue a token, with %.60q: see the server's log", code)
 		}
 		cause = fmt.Sprintf("the token endpoint has answered with status %d", response.Response.StatusCode)
 	}
-	if minute := p.now().Unix() / 60; p.warnedAt.Swap(minute) != minute {
-		p.log.Warn("request to the identity provider failed during a login", "err", p.loggable(cause))
-	}
+	p.failures.warn("request to the identity provider failed during a login", "err", p.loggable(cause))
 	return ErrUnavailable
 }
 
 // loggable returns the beginning of a text from the provider, without the client secret.
 func (p *provider) loggable(text string) string {
-	return fmt.Sprintf("%.400s", strings.ReplaceAll(text, p.secret, "***"))
+	return fmt.Sprintf("%.400s", p.redactor.Replace(text))
 }

@@ -85,6 +85,9 @@ func (s *Service) VerifyBearer(ctx context.Context, raw string) (Person, error) 
 	if err != nil {
 		return Person{}, err
 	}
+	if strings.HasPrefix(token.Nonce, noncePrefix) {
+		return Person{}, errors.New("the token belongs to a login to the console: send an access token")
+	}
 	var c claims
 	if err := token.Claims(&c); err != nil {
 		return Person{}, fmt.Errorf("decode the claims: %w", err)

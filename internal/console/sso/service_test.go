@@ -169,6 +169,13 @@ func TestRolesComeFromTheClaim(t *testing.T) {
 		{"access.mq.test.roles", claims{"access": claims{"mq.test": claims{"roles": "admins"}}}, auth.Admin},
 		{"https://mq.test/role", claims{"https://mq.test/role": "operators"}, auth.Operator},
 		{"realm_access.roles", claims{"realm_access": "admins"}, auth.NoRole},
+		{"roles", claims{"roles": claims{"admins": claims{"1": "example.test"}}}, auth.Admin},
+		{"roles", claims{"roles": []claims{{"admins": claims{"1": "example.test"}}}}, auth.Admin},
+		{"roles", claims{"roles": claims{"admins": false, "operators": claims{}, "viewers": true}}, auth.Viewer},
+		{"roles", claims{"roles": []claims{{"owner": "admins", "name": "viewers", "admins": true}}}, auth.Viewer},
+		{"roles.name", claims{"roles": []claims{{"name": "sales"}, {"name": "admins"}}}, auth.Admin},
+		{"roles", claims{"roles": []claims{{"name": "admins", "isEnabled": false}}}, auth.NoRole},
+		{"roles.name", claims{"roles": []claims{{"name": "admins", "isEnabled": false}}}, auth.NoRole},
 	} {
 		p.Config.RolesClaim = row.path
 		person, err := start(t, p.Config, deps(0)).VerifyBearer(t.Context(), p.Token(row.claims))
