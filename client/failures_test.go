@@ -18,7 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/testcluster"
 )
 
-// The rows of the failure table in docs/develop/client.md. Two groups have a master and a replica each.
+// The rows of the failure table in docs/develop/sending.md. Two groups have a master and a replica each.
 func TestFailures(t *testing.T) {
 	t.Parallel()
 	var (

@@ -49,7 +49,7 @@ var (
 	ruleOnlyTiered   = newRule("first message only tiered", "develop/duplicates.md", "forgets the messages in that file, even if the tiered store still has them")
 	ruleResent       = newRule("resent dead letter", "develop/duplicates.md", "are always stored")
 	ruleNoAck        = newRule("no ack in time", "develop/duplicates.md", "a POP message is not acknowledged in time")
-	ruleNoCommit     = newRule("offset not committed", "develop/client.md", "the messages again that the crashed member finished after that commit")
+	ruleNoCommit     = newRule("offset not committed", "develop/consumer-groups.md", "the messages again that the crashed member finished after that commit")
 	ruleQueueMoved   = newRule("queue moved to another member", "develop/duplicates.md", "a queue moves to another member, which starts at the committed offset")
 	ruleForcedSite   = newRule("election after a forced promotion", "operate/disaster-drill.md", "If a new master is elected during the 72 hours, the group again goes back to its committed offsets")
 	ruleReset        = newRule("reset", "develop/pop.md", "including those that the group has already acknowledged")
