@@ -19,6 +19,12 @@ var javaBuilds sync.Map
 // JavaClient returns the command that runs interop.Main, in the directory java, with a version of the client: v4 or v5.
 func JavaClient(t *testing.T, version string, args ...string) *exec.Cmd {
 	t.Helper()
+	return JavaProgram(t, version, "interop.Main", args...)
+}
+
+// JavaProgram is like JavaClient, but runs main, which is the name of a class or the path of a source file.
+func JavaProgram(t *testing.T, version, main string, args ...string) *exec.Cmd {
+	t.Helper()
 	build, _ := javaBuilds.LoadOrStore(version, sync.OnceValues(func() (string, error) { return buildJava(version) }))
 	dir, err := build.(func() (string, error))()
 	if err != nil {
@@ -28,7 +34,7 @@ func JavaClient(t *testing.T, version string, args ...string) *exec.Cmd {
 	return exec.Command("java", append([]string{"-Xmx512m", "-XX:TieredStopAtLevel=1", "-Djava.security.manager=allow", "-Duser.home=" + home,
 		"-Drocketmq.client.logUseSlf4j=false", "-Drocketmq.home.dir=" + rocketmqHome(t, home),
 		"--add-exports=java.base/jdk.internal.ref=ALL-UNNAMED", "--add-opens=java.base/java.nio=ALL-UNNAMED", "--add-opens=java.base/sun.nio.ch=ALL-UNNAMED",
-		"-cp", filepath.Join(dir, "classes") + ":" + filepath.Join(dir, "lib", "*"), "interop.Main"}, args...)...)
+		"-cp", filepath.Join(dir, "classes") + ":" + filepath.Join(dir, "lib", "*"), main}, args...)...)
 }
 
 // buildJava compiles interop.Main and returns the directory with the result.
