@@ -6,6 +6,10 @@ package console
 import (
 	"encoding/csv"
 	"io"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode/utf8"
 )
 
 // csvOptions are the parameters of all exports as CSV.
@@ -19,4 +23,29 @@ func (o csvOptions) table(w io.Writer) *csv.Writer {
 		_, _ = io.WriteString(w, "\uFEFF")
 	}
 	return csv.NewWriter(w)
+}
+
+const formulaSigns = "-+=@＝＋－＠"
+
+// innerFormula matches a separator inside a text, and the start of a formula after it. A program that splits lines at
+// semicolons or tabs does not see the double quotes around the text as such, so it also splits at line breaks.
+var innerFormula = regexp.MustCompile(`([;\t\r\n])(["\x00]*[` + formulaSigns + `])`)
+
+// cells returns texts for a table that a spreadsheet program opens. It puts a single quote before all that the program
+// may take for a formula, as OWASP recommends. A text that is only a number with a sign stays a number.
+func cells(texts ...string) []string {
+	for i, text := range texts {
+		first, _ := utf8.DecodeRuneInString(text)
+		if text != "" && strings.ContainsRune(formulaSigns+"\t\r\n\x00", first) && !isNumber(text) {
+			text = "'" + text
+		}
+		texts[i] = innerFormula.ReplaceAllString(text, "$1'$2")
+	}
+	return texts
+}
+
+// isNumber reports whether a text is a decimal number, such as -1.5e3.
+func isNumber(text string) bool {
+	_, err := strconv.ParseFloat(text, 64)
+	return err == nil && strings.Trim(text, "+-.0123456789eE") == "" // not -Inf or -0x1p1
 }

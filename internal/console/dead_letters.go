@@ -11,10 +11,8 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
@@ -405,24 +403,6 @@ func exportOf(m *messageadmin.Stored) *exported {
 		e.Base64, e.GBK = base64.StdEncoding.EncodeToString(body), string(fromGBK(body))
 	}
 	return e
-}
-
-// cells returns texts for a table that a spreadsheet program opens. A text that the program may take for a formula gets a quote before it,
-// as OWASP recommends. Numbers with a sign stay numbers.
-func cells(texts ...string) []string {
-	for i, text := range texts {
-		first, _ := utf8.DecodeRuneInString(text)
-		if text != "" && strings.ContainsRune("=+-@\t\r\n\x00＝＋－＠", first) && !isNumber(text) {
-			texts[i] = "'" + text
-		}
-	}
-	return texts
-}
-
-// isNumber reports whether a text is a decimal number, such as -1.5e3.
-func isNumber(text string) bool {
-	_, err := strconv.ParseFloat(text, 64)
-	return err == nil && strings.Trim(text, "+-.0123456789eE") == "" // not -Inf or -0x1p1
 }
 
 func clearDeadLetters(ctx context.Context, c *call, in *groupName) (*done, error) {
