@@ -193,6 +193,7 @@ func TestDeadLettersAreChosen(t *testing.T) {
 	g.bury(1, "b00", nil)
 	d := g.dead(71)
 	middle := g.all("%DLQ%G")[35]
+	isEven := func(p topicadmin.Place) bool { return p.Offset%2 == 0 }
 	for _, test := range []struct {
 		situation   string
 		sel         messageadmin.Selection
@@ -208,6 +209,10 @@ func TestDeadLettersAreChosen(t *testing.T) {
 		{"by the id of its place", messageadmin.Selection{ID: middle.OffsetID()}, "a35", "a35", 1, ""},
 		{"by the id of its first place", messageadmin.Selection{ID: "origin-8"}, "a08", "a08", 1, ""},
 		{"by an id that is not there", messageadmin.Selection{ID: "x"}, "", "", 0, ""},
+		{"by text", messageadmin.Selection{Text: "00"}, "a00", "b00", 2, ""},
+		{"by reason and text", messageadmin.Selection{Reason: "customer", Text: "a1"}, "a10", "a19", 10, ""},
+		{"by another reason", messageadmin.Selection{Reason: "timeout"}, "", "", 0, ""},
+		{"not skipped", messageadmin.Selection{Skip: isEven}, "a01", "a69", 35, ""},
 		{"since long ago", messageadmin.Selection{Since: middle.StoredAt().Add(-time.Hour)}, "a00", "b00", 71, ""},
 		{"since tomorrow", messageadmin.Selection{Since: middle.StoredAt().Add(24 * time.Hour)}, "", "", 0, ""},
 		{"until an hour ago", messageadmin.Selection{Until: middle.StoredAt().Add(-time.Hour)}, "", "", 0, ""},
@@ -228,13 +233,22 @@ func TestDeadLettersAreChosen(t *testing.T) {
 				t.Fatal(err)
 			}
 			var found []*messageadmin.Stored
-			for _, s := range spans {
-				for m, err := range messageadmin.Chosen(t.Context(), g.Conn, s, &test.sel) {
-					if err != nil {
-						t.Fatal(err)
-					}
-					found = append(found, m)
+			for m, err := range test.sel.Messages(t.Context(), g.Conn, spans, nil) {
+				if err != nil {
+					t.Fatal(err)
 				}
+				found = append(found, m)
+			}
+			parts, err := test.sel.Exact(t.Context(), g.Conn, spans, nil)
+			var places []topicadmin.Place
+			for _, part := range parts {
+				for offset := part.First; offset < part.End; offset++ {
+					places = append(places, part.At(offset))
+				}
+			}
+			isAt := func(m *messageadmin.Stored, p topicadmin.Place) bool { return m.Place() == p }
+			if err != nil || !slices.EqualFunc(found, places, isAt) {
+				t.Errorf("the exact spans have %v: %v", places, err)
 			}
 			got := contents(found)
 			if len(got) != test.count || test.count > 0 && (got[0] != test.first || got[len(got)-1] != test.last) {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messagesearch"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/text/errorpattern"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -69,13 +70,10 @@ type letterFilter struct {
 // Active reports whether the filter excludes anything.
 func (f letterFilter) Active() bool { return f != letterFilter{} }
 
-func (f letterFilter) matches(m *messageadmin.Stored) bool {
-	return errorpattern.Matches(m.FailureReason(), f.Reason) && (f.Text == "" || bodyContains(m, f.Text))
-}
-
-func bodyContains(m *messageadmin.Stored, text string) bool {
-	body, err := m.Content()
-	return err == nil && (strings.Contains(string(body), text) || strings.Contains(string(fromGBK(body)), text))
+// selectLetters returns the selection for the filters of a request.
+func (c *call) selectLetters(group string, f letterFilter, state resentFilter) *messageadmin.Selection {
+	skip := func(p topicadmin.Place) bool { return !state.matchesTime(c.jobs.resentAt(group, p)) }
+	return &messageadmin.Selection{Reason: f.Reason, Text: f.Text, Decode: fromGBK, Skip: skip}
 }
 
 // resentFilter selects dead letters by whether they were resent.
@@ -180,20 +178,22 @@ func showDeadLetters(ctx context.Context, c *call, in *deadLettersQuery) (*deadL
 		return nil, err
 	}
 	defer end()
-	found, _, _, err := newest(ctx, c.admin, letters.Spans, examined, c.cfg.maxRead, func(m *messageadmin.Stored) (row, bool) {
+	sel := c.selectLetters(in.Group, in.letterFilter, resentFilter{}) // the counts below need both states
+	query := messagesearch.PageQuery{Count: examined, MaxRead: c.cfg.maxRead}
+	found, err := messagesearch.ReadPage(ctx, c.admin, letters.Spans, query, func(m *messageadmin.Stored) (row, bool) {
 		return row{
 			deadLetter{messageRow: rowOf(m), Origin: m.Origin(), Resent: c.jobs.resentAt(in.Group, m.Place())},
-			in.matches(m),
+			sel.Matches(m),
 		}, true
 	})
 	if err != nil {
 		return nil, err
 	}
-	p.Examined = len(found)
+	p.Examined = len(found.Rows)
 	counts := map[string]int64{}
 	var rows []deadLetter
 	toResend := in.toResend()
-	for _, m := range found {
+	for _, m := range found.Rows {
 		if m.matches && toResend.matchesTime(m.Resent) {
 			p.ToResend++
 		}
@@ -249,7 +249,8 @@ func resendDeadLetters(ctx context.Context, c *call, in *resendInput) (_ *done, 
 	if err := c.jobs.load(ctx, c.admin, in.Group, letters.Spans); err != nil {
 		return nil, err
 	}
-	sel := &messageadmin.Selection{}
+	state := resentFilter{cmp.Or(in.State, "open")}
+	sel := c.selectLetters(in.Group, in.letterFilter, state)
 	for _, text := range in.Places {
 		place, err := parsePlace(text)
 		if err != nil {
@@ -261,9 +262,8 @@ func resendDeadLetters(ctx context.Context, c *call, in *resendInput) (_ *done, 
 	if err != nil {
 		return nil, err
 	}
-	state := resentFilter{cmp.Or(in.State, "open")}
 	if len(in.Places) == 0 && (in.Active() || state.State == "resent" || state.State == "open" && c.jobs.hasResent(in.Group)) {
-		if spans, err = c.choose(ctx, in, state, spans); err != nil {
+		if spans, err = sel.Exact(ctx, c.admin, spans, c.reads); err != nil {
 			return nil, err
 		}
 	}
@@ -288,29 +288,6 @@ func resendDeadLetters(ctx context.Context, c *call, in *resendInput) (_ *done, 
 	})
 	c.note("messages", total)
 	return &done{c.say("Resending dead letters: %d.", total), "/jobs/" + id}, nil
-}
-
-// choose returns spans with the dead letters that match both filters.
-func (c *call) choose(ctx context.Context, in *resendInput, state resentFilter, spans []topicadmin.QueueSpan) ([]topicadmin.QueueSpan, error) {
-	var chosen []topicadmin.QueueSpan
-	for _, s := range spans {
-		for m, err := range messageadmin.MessagesWithin(ctx, c.admin, s, c.reads) {
-			if err != nil {
-				return nil, err
-			}
-			if !in.matches(m) || !state.matchesTime(c.jobs.resentAt(in.Group, m.Place())) {
-				continue
-			}
-			if n := len(chosen); n > 0 && chosen[n-1].Broker == s.Broker && chosen[n-1].QueueID == s.QueueID && chosen[n-1].End == m.QueueOffset {
-				chosen[n-1].End++
-				continue
-			}
-			one := s
-			one.First, one.End = m.QueueOffset, m.QueueOffset+1
-			chosen = append(chosen, one)
-		}
-	}
-	return chosen, nil
 }
 
 type exportQuery struct {
@@ -353,6 +330,7 @@ func exportDeadLetters(ctx context.Context, c *call, in *exportQuery) (*download
 		d.kind = kindCSV + "; charset=utf-8"
 	}
 	_ = c.jobs.load(ctx, c.admin, in.Group, letters.Spans) // the file has what is known
+	sel := c.selectLetters(in.Group, in.letterFilter, in.resentFilter)
 	d.content = func(ctx context.Context, w http.ResponseWriter) error {
 		put := json.NewEncoder(w).Encode
 		if format == "csv" {
@@ -370,17 +348,12 @@ func exportDeadLetters(ctx context.Context, c *call, in *exportQuery) (*download
 				return table.Write(cells(e.ID, e.Topic, e.Place, e.Stored.Format(time.RFC3339), e.Reason, e.Tag, e.Keys, cmp.Or(e.Body, e.Base64), encoding, e.GBK))
 			}
 		}
-		for _, s := range letters.Spans {
-			for m, err := range messageadmin.MessagesWithin(ctx, c.admin, s, c.reads) {
-				if err != nil {
-					return err
-				}
-				if !in.matches(m) || !in.matchesTime(c.jobs.resentAt(in.Group, m.Place())) {
-					continue
-				}
-				if err := put(exportOf(m)); err != nil {
-					return err
-				}
+		for m, err := range sel.Messages(ctx, c.admin, letters.Spans, c.reads) {
+			if err != nil {
+				return err
+			}
+			if err := put(exportOf(m)); err != nil {
+				return err
 			}
 		}
 		return nil

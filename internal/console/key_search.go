@@ -72,11 +72,12 @@ func (c *call) findKey(ctx context.Context, list *messageList) error {
 func (c *call) keyHits(ctx context.Context, list *messageList, query messageadmin.KeyQuery) (hits []keyHit, err error) {
 	var mu sync.Mutex // guards hits and gap
 	gap := ""
+	sel := messageadmin.Selection{Text: list.Query.Text, Decode: fromGBK}
 	query.Each = func(m *messageadmin.Stored) {
 		if !namespace.Holds(c.namespace, &m.Record) {
 			return
 		}
-		h := keyHit{rowOf(m), !isCancellation(m) && (list.Query.Text == "" || bodyContains(m, list.Query.Text)), m.IsWaiting()}
+		h := keyHit{rowOf(m), !isCancellation(m) && sel.Matches(m), m.IsWaiting()}
 		mu.Lock()
 		defer mu.Unlock()
 		hits = append(hits, h)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messagesearch"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/budget/metered"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -21,7 +22,7 @@ import (
 // Brokers do not tell the size of messages in advance, so reads reserve enough for bodies of 4 MiB, the default limit.
 const (
 	messageMemory = 12 << 20 // one message at a time: as stored, decompressed, and as text
-	searchMemory  = searchQueues * 4 << 20
+	searchMemory  = messagesearch.PageReaders * 4 << 20
 	bodyCopies    = 3                // of a request: as read, in the JSON decoder, and as a message
 	memoryWait    = 20 * time.Second // shorter than the server's limit for reading a request
 )

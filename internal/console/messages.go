@@ -8,7 +8,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"net/http"
 	"net/url"
 	"slices"
@@ -18,8 +17,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
+	"github.com/goddard-mq/goddard/internal/admin/messagesearch"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -143,10 +142,9 @@ func findMessages(ctx context.Context, c *call, in *messagesQuery) (*messageList
 
 // Limits of searches. They share one connection to each broker, where requests would time out behind the responses of many others.
 const (
-	searchTime   = 5 * time.Second  // of a search in all topics that needs a request for each
-	maxSearches  = 2                // at the same time; others wait in the order of their arrival
-	searchQueues = 8                // that one search reads at the same time
-	searchWait   = 50 * time.Second // for a turn; proxies commonly give up after a minute
+	searchTime  = 5 * time.Second  // of a search in all topics that needs a request for each
+	maxSearches = 2                // at the same time; others wait in the order of their arrival
+	searchWait  = 50 * time.Second // for a turn; proxies commonly give up after a minute
 )
 
 // beginSearch waits for the turn and the memory of a search. Unless there is an error, the caller must call end.
@@ -204,8 +202,6 @@ func (s *snapshot) searchOrder() []string {
 	return topics
 }
 
-const readTime = 5 * time.Second
-
 // defaultMaxRead is the number of messages that one search for a text reads.
 const defaultMaxRead = 50_000
 
@@ -216,11 +212,10 @@ func (c *call) browse(ctx context.Context, list *messageList) error {
 	if err = c.partial(err); err != nil {
 		return err
 	}
-	if spans, err = c.within(ctx, spans, in.Since, in.Until); err != nil {
-		return err
-	}
-	found, read, older, err := newest(ctx, c.admin, spans, shownMessages, c.cfg.maxRead, func(m *messageadmin.Stored) (messageRow, bool) {
-		if in.Text != "" && !bodyContains(m, in.Text) {
+	query := messagesearch.PageQuery{Since: in.Since, Until: in.Until, Count: shownMessages, MaxRead: c.cfg.maxRead}
+	sel := messageadmin.Selection{Text: in.Text, Decode: fromGBK}
+	page, err := messagesearch.ReadPage(ctx, c.admin, spans, query, func(m *messageadmin.Stored) (messageRow, bool) {
+		if !sel.Matches(m) {
 			return messageRow{}, false
 		}
 		return rowOf(m), true
@@ -228,126 +223,14 @@ func (c *call) browse(ctx context.Context, list *messageList) error {
 	if err != nil {
 		return err
 	}
-	c.setDelivery(ctx, found)
-	list.Messages = append(list.Messages, found...)
+	c.setDelivery(ctx, page.Rows)
+	list.Messages = append(list.Messages, page.Rows...)
 	if in.Text != "" {
-		list.Read = read
+		list.Read = page.Read
 	}
-	list.Older = older
+	list.Older = page.Older
 	return nil
 }
-
-// within limits spans to the messages that were stored in a time.
-func (c *call) within(ctx context.Context, spans []topicadmin.QueueSpan, since, until time.Time) ([]topicadmin.QueueSpan, error) {
-	all := &groupadmin.DeadLetters{Spans: spans} // Narrow works for the queues of any topic
-	if !until.IsZero() {
-		after, err := messageadmin.Narrow(ctx, c.admin, all, &messageadmin.Selection{Since: until})
-		if err != nil {
-			return nil, err
-		}
-		spans = slices.Clone(spans)
-		for i := range spans {
-			spans[i].End = min(after[i].First, spans[i].End)
-		}
-		all = &groupadmin.DeadLetters{Spans: spans}
-	}
-	return messageadmin.Narrow(ctx, c.admin, all, &messageadmin.Selection{Since: since})
-}
-
-// newest returns what keep returns for the newest n messages of several queues and for all others of the same millisecond, the newest
-// first. It reads each queue backwards in parts. older is a time; all messages that were stored then or later were read. It is zero if there are no others. keep returns false for
-// messages to leave out; it is called concurrently.
-// Its result must not refer to the message: bodies have up to 4 MiB, and thousands of messages may be read.
-func newest[T any](ctx context.Context, a *admin.Conn, spans []topicadmin.QueueSpan, n int, maxRead int64, keep func(*messageadmin.Stored) (T, bool)) (found []T, read int64, older time.Time, err error) {
-	began := time.Now()
-	queues := make([]backwards[T], len(spans))
-	for i := range spans {
-		queues[i] = backwards[T]{rest: spans[i], oldest: math.MaxInt64}
-	}
-	size := int64(n/max(len(spans), 1) + 1)
-	fill := func(i int) {
-		q := &queues[i]
-		part := q.rest
-		part.First = max(part.First, part.End-size)
-		first := true
-		for m, err := range messageadmin.Messages(ctx, a, part) {
-			if err != nil {
-				q.err = err
-				return
-			}
-			if first {
-				first, q.oldest = false, m.StoreTimestamp
-			}
-			q.latest = max(q.latest, m.StoreTimestamp)
-			atomic.AddInt64(&read, 1)
-			if value, ok := keep(m); ok {
-				q.part = append(q.part, timedItem[T]{m.StoreTimestamp, value})
-			}
-		}
-		q.rest.End = part.First
-		if first { // a gap of a compacted queue
-			q.rest.End, q.err = messageadmin.EndOfMessages(ctx, a, q.rest)
-		}
-	}
-	var last, top int64 // times: of the last message returned, and of the newest one that was read
-	for {
-		// The next message is known if no queue may have a newer one among those that were not read.
-		next, unread := -1, int64(-1) // unread is the latest time that such a message may have
-		var empty []int               // queues whose next message is unknown
-		for i := range queues {
-			switch q := &queues[i]; {
-			case len(q.part) > 0:
-				if next < 0 || q.newest() > queues[next].newest() {
-					next = i
-				}
-			case q.rest.Count() > 0:
-				empty, unread = append(empty, i), max(unread, q.oldest)
-			}
-		}
-		upcoming := unread // time of the next message, at most
-		if next >= 0 {
-			upcoming = max(upcoming, queues[next].newest())
-		}
-		switch {
-		case upcoming < 0:
-			return found, read, time.Time{}, nil
-		case len(found) >= n && upcoming < last:
-			return found, read, time.UnixMilli(last), nil
-		case next >= 0 && queues[next].newest() > unread:
-			q := &queues[next]
-			found, last, q.part = append(found, q.part[len(q.part)-1].value), q.newest(), q.part[:len(q.part)-1]
-			continue
-		case unread < top && (read > maxRead || time.Since(began) > readTime):
-			// Stop between two milliseconds, so that the next page neither repeats nor misses messages.
-			return found, read, time.UnixMilli(unread + 1), nil
-		}
-		parallel.For(searchQueues, len(empty), func(i int) { fill(empty[i]) })
-		size = min(2*size, 4096)
-		for _, i := range empty {
-			if queues[i].err != nil {
-				return found, read, older, queues[i].err
-			}
-			top = max(top, queues[i].latest)
-		}
-	}
-}
-
-// backwards is a queue that newest reads.
-type backwards[T any] struct {
-	rest   topicadmin.QueueSpan // not read yet
-	oldest int64                // time of the oldest message that was read; math.MaxInt64 before the first
-	latest int64                // time of the newest one
-	part   []timedItem[T]       // not returned yet, in order
-	err    error
-}
-
-type timedItem[T any] struct {
-	stored int64 // time
-	value  T
-}
-
-// newest returns the time of the next message to return.
-func (q *backwards[T]) newest() int64 { return q.part[len(q.part)-1].stored }
 
 // parsePlace reads broker:queue@offset.
 func parsePlace(text string) (topicadmin.Place, error) {

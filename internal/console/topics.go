@@ -258,7 +258,7 @@ func (c *call) storedSince(ctx context.Context, queues map[protocol.MessageQueue
 	errs := make([]error, len(spans))
 	parallel.For(maxParallel, len(spans), func(i int) {
 		var part []topicadmin.QueueSpan
-		if part, errs[i] = messageadmin.Narrow(ctx, c.admin, &groupadmin.DeadLetters{Spans: spans[i : i+1]}, &messageadmin.Selection{Since: since}); errs[i] == nil {
+		if part, errs[i] = messageadmin.Since(ctx, c.admin, slices.Clone(spans[i:i+1]), since); errs[i] == nil {
 			n.Add(part[0].Count())
 		}
 	})

@@ -22,8 +22,8 @@ type lastValue struct {
 // FindLastValues reads the chosen messages. If a key is in several queues, as after a change of their number, the store time decides.
 func FindLastValues(ctx context.Context, a *admin.Conn, spans []topicadmin.QueueSpan, choice *Selection) (LastValues, error) {
 	all := LastValues{}
-	for _, s := range spans {
-		for m, err := range Chosen(ctx, a, s, choice) {
+	for i, s := range spans {
+		for m, err := range choice.Messages(ctx, a, spans[i:i+1], nil) {
 			if err != nil {
 				return nil, err
 			}

@@ -33,8 +33,6 @@ type ResendJob struct {
 	DryRun bool
 	// Command is set by the command line, see protocol.ResentRange.
 	Command bool
-	// Skip, if set, reports whether a message is left out.
-	Skip func(topicadmin.Place) bool
 	// Memory, if set, accounts for the messages that the job has read.
 	Memory Memory
 }
@@ -131,12 +129,14 @@ func (r *resending) span(ctx context.Context, s *topicadmin.QueueSpan, report fu
 		r.summary.Next = append(r.summary.Next, s.At(next))
 		return err
 	}
-	for m, err := range r.job.Choice.among(MessagesWithin(ctx, r.a, *s, r.job.Memory)) {
+	choice := r.job.Choice
+	choice.Skip = nil // the loop counts the skipped messages
+	for m, err := range choice.Messages(ctx, r.a, []topicadmin.QueueSpan{*s}, r.job.Memory) {
 		if err != nil {
 			return stop(err)
 		}
 		next = m.QueueOffset
-		if r.job.Skip != nil && r.job.Skip(m.Place()) {
+		if skip := r.job.Choice.Skip; skip != nil && skip(m.Place()) {
 			r.summary.Skipped++
 			next++
 			continue

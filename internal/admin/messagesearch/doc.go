@@ -13,4 +13,6 @@
 //   - The offset was searched.
 //   - The offset could not be searched. A Gap gives the reason.
 //   - The search stopped before it reached the offset. A later search can continue from Report.Cursor.
+//
+// Search.Tail and ReadPage return the newest messages instead. Both read the queues from their ends (backward.go).
 package messagesearch

@@ -7,12 +7,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messagesearch"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/wire/match"
 )
@@ -40,7 +42,7 @@ func (f *consumeFlags) printTail(
 	}
 	defer func() { _ = a.Close() }()
 	ctx := cmd.Context()
-	tail, err := search.Tail(ctx, a, admin.AllClusters, f.tail)
+	tail, spans, err := search.Tail(ctx, a, admin.AllClusters, f.tail)
 	if ctx.Err() != nil {
 		return false, nil
 	}
@@ -51,7 +53,7 @@ func (f *consumeFlags) printTail(
 	for _, gap := range search.Report().Gaps {
 		faults = append(faults, errors.New(gap.Text(fmt.Sprintf)))
 	}
-	for _, m := range tail.Messages {
+	for _, m := range tail {
 		line := StoredLineOf(m)
 		if line.Fault != "" {
 			faults = append(faults, fmt.Errorf("skipped %s", line.Fault))
@@ -67,18 +69,19 @@ func (f *consumeFlags) printTail(
 	for _, fault := range faults {
 		cmd.PrintErrf("goddard: %v\n", fault)
 	}
-	return true, errors.Join(p.out.Flush(), seekBehind(ctx, r, tail))
+	return true, errors.Join(p.out.Flush(), seekBehind(ctx, r, spans))
 }
 
 // seekBehind moves r to the first messages that were stored after the tail.
-func seekBehind(ctx context.Context, r *client.Reader, tail *messagesearch.Tail) error {
+func seekBehind(ctx context.Context, r *client.Reader, spans []topicadmin.QueueSpan) error {
 	queues, err := r.Queues(ctx)
 	if err != nil {
 		return err
 	}
 	for _, q := range queues {
-		if end, ok := tail.End(q.Broker, int32(q.ID)); ok {
-			if err := r.Seek(ctx, q, client.AtOffset(end)); err != nil {
+		isQueue := func(s topicadmin.QueueSpan) bool { return s.Broker.Name == q.Broker && int(s.QueueID) == q.ID }
+		if i := slices.IndexFunc(spans, isQueue); i >= 0 {
+			if err := r.Seek(ctx, q, client.AtOffset(spans[i].End)); err != nil {
 				return err
 			}
 		}

@@ -62,13 +62,11 @@ func countReasons(
 		return nil, err
 	}
 	reasons := errorpattern.Groups{}
-	for _, s := range spans {
-		for m, err := range messageadmin.Chosen(ctx, a, s, sel) {
-			if err != nil {
-				return nil, err
-			}
-			reasons.Add(m.FailureReason(), 1)
+	for m, err := range sel.Messages(ctx, a, spans, nil) {
+		if err != nil {
+			return nil, err
 		}
+		reasons.Add(m.FailureReason(), 1)
 	}
 	return reasons, nil
 }

@@ -122,7 +122,7 @@ func (f *resendFlags) run(cmd *cobra.Command, a *admin.Conn, group string, sel *
 		if err != nil {
 			return fmt.Errorf("%w; --again sends all of them without asking", f.Explain(err))
 		}
-		job.Skip = func(p topicadmin.Place) bool {
+		job.Choice.Skip = func(p topicadmin.Place) bool {
 			found := resent.Find(p)
 			return found != nil && (f.skipResent || !found.Command)
 		}
@@ -140,7 +140,7 @@ func (f *resendFlags) newest(cmd *cobra.Command, a *admin.Conn, group string, sp
 	var found *messageadmin.Stored
 	count := 0
 	for i := range spans {
-		for m, err := range messageadmin.Chosen(cmd.Context(), a, spans[i], sel) {
+		for m, err := range sel.Messages(cmd.Context(), a, spans[i:i+1], nil) {
 			if err != nil {
 				return nil, err
 			}

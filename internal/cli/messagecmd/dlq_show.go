@@ -69,21 +69,19 @@ func showDeadLetters(
 	}
 	out := bufio.NewWriter(cmd.OutOrStdout())
 	shown := 0
-	for _, s := range spans {
-		for m, err := range messageadmin.Chosen(ctx, a, s, sel) {
-			if ctx.Err() != nil {
-				return out.Flush()
-			}
-			if err == nil {
-				err = bodies.printStored(out, f.Output.Value, m)
-			}
-			if err != nil {
-				_ = out.Flush()
-				return err
-			}
-			if shown++; shown == limit {
-				return out.Flush()
-			}
+	for m, err := range sel.Messages(ctx, a, spans, nil) {
+		if ctx.Err() != nil {
+			return out.Flush()
+		}
+		if err == nil {
+			err = bodies.printStored(out, f.Output.Value, m)
+		}
+		if err != nil {
+			_ = out.Flush()
+			return err
+		}
+		if shown++; shown == limit {
+			return out.Flush()
 		}
 	}
 	if shown == 0 && f.Output.Value == "text" {

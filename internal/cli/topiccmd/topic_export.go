@@ -97,26 +97,24 @@ func (f *exportFlags) run(cmd *cobra.Command, topic string) error {
 	}
 	var count int64
 	err = writeWhole(f.file, cmd.OutOrStdout(), func(w io.Writer) error {
-		for _, s := range spans {
-			for m, err := range messageadmin.Chosen(cmd.Context(), a, s, &sel) {
-				if cmd.Context().Err() != nil {
-					return errors.New("interrupted")
-				}
-				if err != nil {
-					return err
-				}
-				if f.latest && !last.Has(m) {
-					continue
-				}
-				line := exportLineOf(m)
-				if line.Fault != "" {
-					cmd.PrintErrf("goddard: the body at %s is exported as it is stored: %s\n", m.Place(), line.Fault)
-				}
-				if err := render.PrintJSON(w, line); err != nil {
-					return err
-				}
-				count++
+		for m, err := range sel.Messages(cmd.Context(), a, spans, nil) {
+			if cmd.Context().Err() != nil {
+				return errors.New("interrupted")
 			}
+			if err != nil {
+				return err
+			}
+			if f.latest && !last.Has(m) {
+				continue
+			}
+			line := exportLineOf(m)
+			if line.Fault != "" {
+				cmd.PrintErrf("goddard: the body at %s is exported as it is stored: %s\n", m.Place(), line.Fault)
+			}
+			if err := render.PrintJSON(w, line); err != nil {
+				return err
+			}
+			count++
 		}
 		return nil
 	})
