@@ -1,6 +1,6 @@
 # Run make without arguments for the list of targets.
 .DEFAULT_GOAL := help
-.PHONY: help packages build test test-all test-long test-packages test-alerts race race-all lint lint-modules lint-scripts fuzz mutants test-mutants e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance s3 chart docs site bench compare test-compare
+.PHONY: help packages build test test-all test-long test-packages test-alerts race race-all lint lint-tools lint-modules lint-scripts fuzz mutants test-mutants e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance s3 chart docs site bench compare test-compare
 
 GO ?= go
 PROMTOOL ?= promtool
@@ -59,14 +59,22 @@ race: ## run the first level of tests with the race detector, with fewer random 
 race-all: ## run both levels of tests with the race detector, with fewer random cases
 	$(RACE) -tags testall $(RACE_PACKAGES)
 
+LINTER = $(GO) tool -modfile="$(CURDIR)/tools/go.mod"
+STATICCHECK = $(LINTER) staticcheck -tags testall -checks inherit,-SA5008,-ST1005
+ERRCHECK = $(LINTER) errcheck -ignoretests -exclude "$(CURDIR)/tools/errcheck.txt"
+
 lint: ## run gofmt, go vet and the linters in tools/ (see tools/README.md)
 	@unformatted=$$(git ls-files --cached --others --exclude-standard '*.go' | xargs gofmt -l); test -z "$$unformatted" || { echo "gofmt would change: $$unformatted" >&2; exit 1; }
 	$(GO) vet -tags testall $(PACKAGES)
 	GOOS=windows $(GO) vet ./client/... ./cmd/goddard
-	$(GO) tool -modfile=tools/go.mod staticcheck -tags testall -checks inherit,-SA5008,-ST1005 $(PACKAGES)
-	$(GO) tool -modfile=tools/go.mod errcheck -ignoretests -exclude tools/errcheck.txt $(PACKAGES)
+	$(STATICCHECK) $(PACKAGES)
+	$(ERRCHECK) $(PACKAGES)
 
-lint-modules: ## run go vet on the tests that are modules of their own
+lint-tools: ## run go vet and the linters on the programs of tools/go.mod and on rmqload
+	cd tools && $(GO) vet ./... && $(STATICCHECK) ./... && $(ERRCHECK) ./...
+	cd tools/rmqload && $(GO) vet . && $(STATICCHECK) . && $(ERRCHECK) .
+
+lint-modules: lint-tools ## run lint-tools, and go vet on the tests that are modules of their own
 	cd test/interop && $(GO) vet ./...
 	cd test/console && $(GO) vet ./...
 

@@ -65,7 +65,7 @@ func main() {
 	if len(os.Args) < 2 || modes[os.Args[1]] == nil {
 		log.Fatal("usage: grpcload send|receive|null [flags]")
 	}
-	flag.CommandLine.Parse(os.Args[2:])
+	_ = flag.CommandLine.Parse(os.Args[2:]) // It exits after an error.
 	modes[os.Args[1]]()
 }
 
@@ -132,7 +132,11 @@ func connect(settings *pb.Settings) []*client {
 		must("settings", failure(stream.Recv()))
 		go func() {
 			for range time.Tick(10 * time.Second) {
-				c.Heartbeat(c.ctx, &pb.HeartbeatRequest{Group: settings.GetSubscription().GetGroup(), ClientType: settings.GetClientType()})
+				beat := &pb.HeartbeatRequest{
+					Group:      settings.GetSubscription().GetGroup(),
+					ClientType: settings.GetClientType(),
+				}
+				_, _ = c.Heartbeat(c.ctx, beat) // The next tick tries again.
 			}
 		}()
 		clients[i] = c

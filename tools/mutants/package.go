@@ -98,7 +98,7 @@ func testPackage(ctx context.Context, p goPackage, opts options, out io.Writer) 
 	if err != nil {
 		return score{}, err
 	}
-	defer os.RemoveAll(work)
+	defer func() { _ = os.RemoveAll(work) }()
 	tests, err := buildSuite(ctx, p, sources, work, opts.tests)
 	if err != nil {
 		return score{}, err

@@ -165,7 +165,7 @@ func (s *suite) execute(
 	if err != nil {
 		return failed, "", err
 	}
-	defer os.RemoveAll(temp)
+	defer func() { _ = os.RemoveAll(temp) }()
 
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
+//go:build linux
+
 // nullbroker answers every SEND frame of rmqload with success: the ceiling of a
 // Go server on this machine. With -file it also appends each body to one file,
 // and with -sync answers only after a group fdatasync: the ceiling of a durable one.
@@ -81,7 +83,7 @@ func serve(c net.Conn) {
 				bufs = append(bufs, <-out)
 			}
 			v := bufs
-			v.WriteTo(c) // after an error the reader ends, too
+			_, _ = v.WriteTo(c) // after an error the reader ends, too
 		}
 	}()
 	r := bufio.NewReaderSize(c, 256<<10)
@@ -121,7 +123,9 @@ func serve(c net.Conn) {
 			mu.Lock()
 			p := pos
 			pos += int64(len(body))
-			f.WriteAt(body, p)
+			if _, err := f.WriteAt(body, p); err != nil {
+				log.Fatal(err)
+			}
 			if *doSync {
 				waiting = append(waiting, waiter{out, gone, resp})
 				mu.Unlock()

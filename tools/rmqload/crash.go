@@ -74,7 +74,7 @@ func crash() {
 					body := []byte(id + strings.Repeat(".", max(0, *size-len(id))))
 					f, _ := frame(310, [][2]string{{"a", "crash"}, {"b", *topic}, {"c", "TBW102"}, {"d", "4"}, {"e", strconv.Itoa(q)}, {"f", "0"},
 						{"g", strconv.FormatInt(time.Now().UnixMilli(), 10)}, {"h", "0"}, {"i", "KEYS\x01" + id + "\x02"}, {"j", "0"}, {"k", "false"}, {"m", "false"}}, body)
-					nc.SetDeadline(time.Now().Add(20 * time.Second))
+					_ = nc.SetDeadline(time.Now().Add(20 * time.Second))
 					if _, err := nc.Write(f); err != nil {
 						return
 					}
@@ -95,11 +95,11 @@ func crash() {
 		}
 		time.Sleep(time.Duration(*runMS/2+rand.Intn(*runMS)) * time.Millisecond)
 		if *sig == "TERM" {
-			p.Process.Signal(syscall.SIGTERM)
+			_ = p.Process.Signal(syscall.SIGTERM)
 		} else {
-			p.Process.Kill()
+			_ = p.Process.Kill()
 		}
-		p.Wait()
+		_ = p.Wait() // A signal has ended it.
 		close(stop)
 		wg.Wait()
 		if *flushCut {
@@ -109,7 +109,10 @@ func crash() {
 	t := time.Now()
 	p := startBroker()
 	restart = append(restart, time.Since(t))
-	defer func() { p.Process.Kill(); p.Wait() }()
+	defer func() {
+		_ = p.Process.Kill()
+		_ = p.Wait()
+	}()
 	verify(acks)
 	fmt.Print("restart_ms")
 	for _, d := range restart {
@@ -128,8 +131,8 @@ func startBroker() *exec.Cmd {
 	for i := 0; i < *upWait*500; i++ {
 		if nc, err := net.Dial("tcp", *addr); err == nil {
 			f, _ := frame(30, [][2]string{{"topic", *topic}, {"queueId", "0"}}, nil) // max offset: any answer will do
-			nc.SetDeadline(time.Now().Add(2 * time.Second))
-			nc.Write(f)
+			_ = nc.SetDeadline(time.Now().Add(2 * time.Second))
+			_, _ = nc.Write(f) // After an error, reading the answer fails, too.
 			_, err := (&reader{r: bufio.NewReader(nc)}).next(true)
 			nc.Close()
 			if err == nil {
@@ -139,7 +142,7 @@ func startBroker() *exec.Cmd {
 		time.Sleep(2 * time.Millisecond)
 	}
 	fmt.Fprintln(os.Stderr, "broker did not answer")
-	p.Process.Kill()
+	_ = p.Process.Kill()
 	os.Exit(1)
 	return nil
 }
@@ -152,9 +155,9 @@ func startup() {
 	time.Sleep(time.Duration(*secs * float64(time.Second)))
 	*pid = strconv.Itoa(p.Process.Pid)
 	usage(0, t, 0)
-	p.Process.Signal(syscall.SIGTERM)
+	_ = p.Process.Signal(syscall.SIGTERM)
 	t = time.Now()
-	p.Wait()
+	_ = p.Wait() // A signal has ended it.
 	fmt.Printf("stop_ms=%d exit=%d\n", time.Since(t).Milliseconds(), p.ProcessState.ExitCode())
 }
 
@@ -172,8 +175,8 @@ func verify(acks []acked) {
 			f, _ := frame(11, [][2]string{{"consumerGroup", "crash-check"}, {"topic", *topic}, {"queueId", strconv.Itoa(q)},
 				{"queueOffset", strconv.FormatInt(off, 10)}, {"maxMsgNums", "32"}, {"sysFlag", "4"}, {"commitOffset", "0"},
 				{"suspendTimeoutMillis", "0"}, {"subscription", "*"}, {"subVersion", "0"}, {"expressionType", "TAG"}}, nil)
-			nc.SetDeadline(time.Now().Add(30 * time.Second))
-			nc.Write(f)
+			_ = nc.SetDeadline(time.Now().Add(30 * time.Second))
+			_, _ = nc.Write(f) // After an error, reading the answer fails, too.
 			rp, err := rd.next(true)
 			if err != nil || rp.Code != 0 {
 				break
@@ -239,7 +242,9 @@ func tear() {
 	for p := st.Size(); p > 0 && end < 0; {
 		n := min(p, int64(len(buf)))
 		p -= n
-		f.ReadAt(buf[:n], p)
+		if _, err := f.ReadAt(buf[:n], p); err != nil {
+			fatal("tear the log:", err)
+		}
 		for i := n - 1; i >= 0; i-- {
 			if buf[i] != 0 {
 				end = p + i + 1
@@ -252,8 +257,12 @@ func tear() {
 	}
 	// Add half a record that was never acknowledged: a length and a magic, then noise.
 	junk := make([]byte, 100)
-	rand.Read(junk)
+	for i := range junk {
+		junk[i] = byte(rand.Intn(256))
+	}
 	binary.BigEndian.PutUint32(junk, 400)
 	binary.BigEndian.PutUint32(junk[4:], 0xdaa320a7)
-	f.WriteAt(junk, end)
+	if _, err := f.WriteAt(junk, end); err != nil {
+		fatal("tear the log:", err)
+	}
 }

@@ -77,14 +77,14 @@ func (l *link) write(id int, r request) {
 	}
 	f, pos := frame(r.code, r.ext, r.body)
 	patch(f, pos, opaqueBase+id)
-	l.out.Write(f)
+	_, _ = l.out.Write(f) // After an error, reading the answer fails, too.
 }
 
 // read returns the next answer, whose body is valid until the next call. It sends what was written before it waits.
 func (l *link) read(full bool) reply {
 	if l.in.r.Buffered() == 0 {
-		l.SetDeadline(time.Now().Add(answerTime))
-		l.out.Flush()
+		_ = l.SetDeadline(time.Now().Add(answerTime))
+		_ = l.out.Flush()
 	}
 	rp, err := l.in.next(full)
 	if err != nil {

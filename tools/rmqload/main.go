@@ -64,7 +64,7 @@ func main() {
 		os.Exit(2)
 	}
 	mode := os.Args[1]
-	flag.CommandLine.Parse(os.Args[2:])
+	_ = flag.CommandLine.Parse(os.Args[2:]) // It exits after an error.
 	switch mode {
 	case "send":
 		send()
@@ -249,8 +249,8 @@ func call(a string, code int, ext [][2]string, body []byte) reply {
 	c := dial(a)
 	defer c.Close()
 	f, _ := frame(code, ext, body)
-	c.Write(f)
-	c.SetReadDeadline(time.Now().Add(10 * time.Second))
+	_, _ = c.Write(f) // After an error, reading the answer fails, too.
+	_ = c.SetReadDeadline(time.Now().Add(10 * time.Second))
 	rd := &reader{r: bufio.NewReader(c)}
 	rp, err := rd.next(true)
 	if err != nil {
@@ -393,14 +393,14 @@ func send() {
 			for {
 				select {
 				case <-stop:
-					bw.Flush()
+					_ = bw.Flush()
 					return
 				default:
 				}
 				now := time.Now()
 				if gap > 0 {
 					if d := next.Sub(now); d > 0 {
-						bw.Flush()
+						_ = bw.Flush()
 						time.Sleep(d)
 					}
 					now = next // open loop: the time it should have gone
@@ -409,7 +409,7 @@ func send() {
 				select {
 				case sem <- struct{}{}:
 				default:
-					bw.Flush()
+					_ = bw.Flush()
 					sem <- struct{}{}
 					if gap == 0 {
 						now = time.Now()
@@ -421,9 +421,9 @@ func send() {
 					copy(f[queueAt:], queueMark((c+seq**conns*7919)%*queues))
 				}
 				starts[seq&0xffff].Store(now.UnixNano())
-				bw.Write(f)
+				_, _ = bw.Write(f) // After an error, reading the answer fails, too.
 				if *depth == 1 {
-					bw.Flush()
+					_ = bw.Flush()
 				}
 				sent.Add(1)
 				seq++
@@ -508,8 +508,8 @@ func pull() {
 					f, _ := frame(11, [][2]string{{"consumerGroup", "bench-pull"}, {"topic", *topic}, {"queueId", strconv.Itoa(q)},
 						{"queueOffset", strconv.FormatInt(off, 10)}, {"maxMsgNums", strconv.Itoa(*maxMsgs)}, {"sysFlag", "4"}, {"commitOffset", "0"},
 						{"suspendTimeoutMillis", "0"}, {"subscription", "*"}, {"subVersion", "0"}, {"expressionType", "TAG"}}, nil)
-					nc.Write(f)
-					nc.SetReadDeadline(time.Now().Add(30 * time.Second))
+					_, _ = nc.Write(f) // After an error, reading the answer fails, too.
+					_ = nc.SetReadDeadline(time.Now().Add(30 * time.Second))
 					rp, err := rd.next(true)
 					if err != nil {
 						fmt.Fprintln(os.Stderr, "pull:", err)
