@@ -15,7 +15,8 @@
 // finding that needs no action is called a note. An example is a problem that the broker repairs by itself at its next
 // start.
 //
-// The file formats are described in docs/internals/formats. The decoders are those of package store.
+// The file formats are described in docs/internals/formats. The decoders are those of the packages store, staterecord
+// and metadata.
 //
 // The closest counterparts in RocketMQ are the mqadmin classes DumpCompactionLogCommand and QueryConsumeQueueCommand.
 package inspect

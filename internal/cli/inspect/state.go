@@ -186,11 +186,10 @@ func (g *Generation) inspect(path string) {
 	}
 }
 
-func versionText(v Table) string {
-	counter, _ := v["counter"].(int64)
-	state, _ := v["stateVersion"].(int64)
-	ms, _ := v["timestamp"].(int64)
-	return fmt.Sprintf("%d/%d at %s", state, counter, time.UnixMilli(ms).Format("2006-01-02 15:04:05.000"))
+func versionText(t Table) string {
+	v := dataVersion(t)
+	at := time.UnixMilli(v.Timestamp).Format("2006-01-02 15:04:05.000")
+	return fmt.Sprintf("%d/%d at %s", v.StateVersion, v.Counter, at)
 }
 
 // decodeState decodes the content of the state file at path or of its backup.

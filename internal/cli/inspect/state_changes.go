@@ -5,7 +5,6 @@ package inspect
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -14,17 +13,28 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 )
 
+// merger applies a record to the content of a file. fields is the record as a Table.
+type merger func(file Table, record []byte, fields Table) error
+
 // mergers has the files of a statefile.Table, each with the function that applies a record of its journal.
-var mergers = map[string]func(table, change Table){
-	"consumerOffset.json":    mergeTables,
-	"lmqConsumerOffset.json": mergeTables,
-	"agreed.json":            mergeEntries,
-	"queueEnds.json":         mergeEntries,
-	"tiered.json":            mergeCatalog,
+var mergers = map[string]merger{
+	"consumerOffset.json":    patch(mergeTables),
+	"lmqConsumerOffset.json": patch(mergeTables),
+	"agreed.json":            patch(mergeEntries),
+	"queueEnds.json":         patch(mergeEntries),
+	"tiered.json":            func(file Table, record []byte, _ Table) error { return decoded(applyCatalog)(file, record) },
+}
+
+// patch returns the merger for records that have the form of their file. It needs to know none of their fields.
+func patch(merge func(file, change Table)) merger {
+	return func(file Table, _ []byte, fields Table) error {
+		merge(file, fields)
+		return nil
+	}
 }
 
 // readChanges applies the journal of a statefile.Table.
-func (s *StateFile) readChanges(merge func(table, change Table)) error {
+func (s *StateFile) readChanges(merge merger) error {
 	i := slices.IndexFunc(s.Generations, func(g Generation) bool { return g.Role == RoleJournal })
 	if i < 0 || s.Table == nil {
 		return nil
@@ -32,12 +42,14 @@ func (s *StateFile) readChanges(merge func(table, change Table)) error {
 	g := &s.Generations[i]
 	status, err := statefile.PeekChanges(vfs.OS, s.Path, s.Used, func(at int64, record []byte) error {
 		c := Change{Path: g.Path, At: at, Value: Table{}}
-		if err := decodeChange(record, c.Value, true); err != nil {
-			c.Fault = err.Error()
-		} else {
-			c.Counts = true
-			merge(s.Table, c.Value)
+		err := decodeChange(record, c.Value, true)
+		if err == nil {
+			err = merge(s.Table, record, c.Value)
 		}
+		if err != nil {
+			c.Fault = err.Error()
+		}
+		c.Counts = err == nil
 		s.Changes = append(s.Changes, c)
 		return nil
 	})
@@ -90,46 +102,6 @@ func mergeTables(file, change Table) {
 			mergeEntries(file, Table{name: value})
 		}
 	}
-}
-
-// mergeCatalog applies a change to the catalog of tiered topics.
-func mergeCatalog(catalog, change Table) {
-	catalog["place"], catalog["number"] = change["place"], max(number(catalog, "number"), number(change, "number"))
-	topics := listOf(catalog, "topics")
-	for _, element := range listOf(change, "topics") {
-		changed := asTable(element)
-		i := slices.IndexFunc(topics, func(t any) bool { return textOf(asTable(t), "name") == textOf(changed, "name") })
-		if i < 0 {
-			i, topics = len(topics), append(topics, Table{"name": changed["name"]})
-		}
-		if changed["deleted"] == true {
-			topics = slices.Delete(topics, i, i+1)
-			continue
-		}
-		t := asTable(topics[i])
-		t["last"] = max(number(t, "last"), number(changed, "last"))
-		t["ends"] = mergeSorted(listOf(t, "ends"), listOf(changed, "ends"), "queue")
-		objects := mergeSorted(listOf(t, "objects"), listOf(changed, "objects"), "number")
-		kept, _ := searchBy(objects, "number", number(changed, "expired")+1)
-		t["objects"] = objects[kept:]
-	}
-	catalog["topics"] = topics
-}
-
-// mergeSorted adds or replaces objects in a list that is sorted by a field.
-func mergeSorted(list, changed []any, field string) []any {
-	for _, element := range changed {
-		if i, found := searchBy(list, field, number(asTable(element), field)); found {
-			list[i] = element
-		} else {
-			list = slices.Insert(list, i, element)
-		}
-	}
-	return list
-}
-
-func searchBy(list []any, field string, value int64) (int, bool) {
-	return slices.BinarySearchFunc(list, value, func(element any, value int64) int { return cmp.Compare(number(asTable(element), field), value) })
 }
 
 func listOf(t Table, name string) []any {

@@ -6,11 +6,13 @@ package inspect
 import (
 	"bufio"
 	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"reflect"
 	"testing"
 
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
@@ -50,5 +52,47 @@ func TestStateIncludesTheJournalOfATable(t *testing.T) {
 		file.Append([]byte(row.change))
 		expect(file.Flush(), row.want)
 		expect(os.WriteFile(path, []byte(row.file+"\n"), 0o600), row.file)
+	}
+}
+
+// The records of offsets are applied without the broker's decoder, so this test compares the results.
+func TestJournalOfOffsetsGivesTheBrokersTable(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "consumerOffset.json")
+	offsets, err := offset.Open(offset.Options{
+		FS:          statefile.WithSmallBytes(vfs.OS, 0),
+		Path:        path,
+		Logger:      slog.New(slog.DiscardHandler),
+		VersionStep: func() int64 { return 1 },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	read := func(saveErr error) *StateFile {
+		t.Helper()
+		s, err := ReadState(path)
+		if err = errors.Join(saveErr, err); err != nil {
+			t.Fatal(err)
+		}
+		delete(s.Table, "groupTopicMap") // Only snapshots have this index, and the broker never reads it.
+		return s
+	}
+	for _, topic := range "abcdefghijklmnopqrstuvwxyz" {
+		offsets.Commit(string(topic), "g", 0, 5)
+	}
+	read(offsets.Complete())
+
+	offsets.Commit("a", "g", 1, 7)
+	offsets.Remove("b", "g")
+	offsets.Reset("c", "g", 0, 2)
+	offsets.NewGeneration("c", "g", 100)
+	offsets.MarkDeleted("d", 100, "g")
+	replayed := read(offsets.Flush())
+	whole := read(offsets.Complete())
+	if len(replayed.Changes) == 0 || len(whole.Changes) > 0 {
+		t.Fatalf("the journal has %d changes, and %d after a snapshot", len(replayed.Changes), len(whole.Changes))
+	}
+	if !reflect.DeepEqual(replayed.Table, whole.Table) {
+		t.Errorf("the journal gives %v, but the broker has %v", replayed.Table, whole.Table)
 	}
 }

@@ -4,15 +4,16 @@
 package inspect
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
-	"maps"
 	"path/filepath"
-	"slices"
 
+	"github.com/goddard-mq/goddard/internal/cluster/staterecord"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // readJournals reads the journals and applies new changes to the table.
@@ -25,7 +26,7 @@ func (s *StateFile) readJournals() error {
 			if err := javajson.Unmarshal(record, &c.Value); err != nil {
 				c.Fault = err.Error()
 			} else {
-				c.Counts, c.Fault = s.apply(c.Value)
+				c.Counts, c.Fault = s.apply(record, c.Value)
 			}
 			s.Changes = append(s.Changes, c)
 		})
@@ -46,15 +47,15 @@ func (s *StateFile) readJournals() error {
 	return nil
 }
 
-// apply applies a change to the table, unless the file already contains it or another server has written the file since.
-func (s *StateFile) apply(c Table) (counts bool, fault string) {
-	if filepath.Base(s.Path) == "table.json" && number(c, "number") > 0 {
-		return s.applyMetadata(c), ""
+// apply applies a record to the table, unless the file already contains it or another server has written the file
+// since. fields is the record as a Table.
+func (s *StateFile) apply(record []byte, fields Table) (counts bool, fault string) {
+	name := filepath.Base(s.Path)
+	if name == "table.json" && number(fields, "number") > 0 {
+		return applyMetadata(s.Table, record, fields)
 	}
-	version, ok := c["version"].(Table)
-	if filepath.Base(s.Path) == "deletions.json" {
-		version, ok = c["dataVersion"].(Table)
-	}
+	journal, known := versionedJournals[name]
+	version, ok := fields[cmp.Or(journal.versionField, "version")].(Table)
 	if !ok {
 		return false, "change without a version"
 	}
@@ -64,92 +65,29 @@ func (s *StateFile) apply(c Table) (counts bool, fault string) {
 	if s.Table == nil {
 		s.Table = Table{}
 	}
-	before, _ := s.Table["dataVersion"].(Table)
-	if before != nil && (number(version, "counter") <= number(before, "counter") || number(version, "timestamp") < number(before, "timestamp")) {
+	before, ok := s.Table["dataVersion"].(Table)
+	if ok && !staterecord.IsNewer(dataVersion(version), dataVersion(before)) {
 		return false, ""
 	}
-	switch filepath.Base(s.Path) {
-	case "topics.json":
-		fault = change(s.Table, c, "topicConfigTable", "topic", "topicName")
-	case "subscriptionGroup.json":
-		fault = s.changeGroup(c)
-	case "deletions.json":
-		s.changeDeletions(c)
-	default:
-		fault = "unknown kind of journal"
+	if !known {
+		return false, "unknown kind of journal"
 	}
-	if fault == "" {
-		s.Table["dataVersion"] = version
+	switch err := journal.apply(s.Table, record); {
+	case errors.Is(err, staterecord.ErrNoName):
+		return false, "empty change"
+	case err != nil:
+		return false, err.Error()
 	}
-	return fault == "", fault
+	s.Table["dataVersion"] = version
+	return true, ""
 }
 
-// applyMetadata applies an update of the metadata, unless the file already contains it. A deletion stays as an entry.
-func (s *StateFile) applyMetadata(c Table) (counts bool) {
-	if s.Table == nil || number(c, "number") <= number(s.Table, "number") {
-		return false
+func dataVersion(t Table) protocol.DataVersion {
+	return protocol.DataVersion{
+		Counter:      number(t, "counter"),
+		StateVersion: number(t, "stateVersion"),
+		Timestamp:    number(t, "timestamp"),
 	}
-	entries, _ := s.Table["entries"].([]any)
-	if c["whole"] == true {
-		entries = nil
-	}
-	changed, _ := c["entries"].([]any)
-	for _, e := range changed {
-		entry, _ := e.(Table)
-		entries = append(slices.DeleteFunc(entries, func(e any) bool {
-			old, _ := e.(Table)
-			return textOf(old, "kind") == textOf(entry, "kind") && textOf(old, "key") == textOf(entry, "key")
-		}), e)
-	}
-	s.Table["entries"], s.Table["number"], s.Table["revision"] = entries, c["number"], c["revision"]
-	return true
-}
-
-// change adds the entry in a change to a table, or deletes the one that it names.
-func change(t, c Table, table, field, name string) (fault string) {
-	if entry, ok := c[field].(Table); ok && textOf(entry, name) != "" {
-		below(t, table)[textOf(entry, name)] = entry
-		return ""
-	}
-	if gone := textOf(c, "deleted"); gone != "" {
-		delete(below(t, table), gone)
-		return ""
-	}
-	return "empty change"
-}
-
-func (s *StateFile) changeGroup(c Table) (fault string) {
-	group := textOf(c, "forbiddenGroup")
-	if group == "" {
-		delete(below(s.Table, "forbiddenTable"), textOf(c, "deleted"))
-		return change(s.Table, c, "subscriptionGroupTable", "group", "groupName")
-	}
-	if topics, ok := c["forbidden"].(Table); ok && len(topics) > 0 {
-		below(s.Table, "forbiddenTable")[group] = topics
-	} else {
-		delete(below(s.Table, "forbiddenTable"), group)
-	}
-	return ""
-}
-
-// changeDeletions applies a change to the pending deletions and the tombstones.
-func (s *StateFile) changeDeletions(c Table) {
-	if c["replace"] == true {
-		s.Table = Table{"replace": true}
-	}
-	pending, _ := s.Table["begun"].([]any)
-	idOf := func(deletion any) string {
-		t, _ := deletion.(Table)
-		return textOf(t, "id")
-	}
-	without := func(id string) []any { return slices.DeleteFunc(pending, func(d any) bool { return idOf(d) == id }) }
-	begun, _ := c["begun"].([]any)
-	for _, d := range begun {
-		pending = append(without(idOf(d)), d)
-	}
-	s.Table["begun"] = without(textOf(c, "ended"))
-	tombstones, _ := c["tombstones"].(Table)
-	maps.Copy(below(s.Table, "tombstones"), tombstones)
 }
 
 // below returns a table within a table. It creates it if it does not exist.

@@ -40,11 +40,26 @@ type file struct {
 	closed  bool
 }
 
-// stored is an Update in a file.
-type stored struct {
+// Record is an Update in table.json or in its journal.
+type Record struct {
 	Number int64 `json:"number"`
 	Update
 }
+
+// DecodeRecord decodes table.json or a record of its journal. It returns an error if the update is invalid.
+func DecodeRecord(b []byte) (*Record, error) {
+	r := new(Record)
+	if err := json.Unmarshal(b, r); err != nil {
+		return nil, err
+	}
+	if err := r.check(); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// IsNewer reports whether r must be applied to a table whose last record had the given number.
+func (r *Record) IsNewer(number int64) bool { return r.Number > number }
 
 // maxJournal is the size of the journal, in bytes, at which table.json is written again, unless that file is larger.
 const maxJournal = 4 << 20
@@ -100,7 +115,7 @@ func (f *file) load(apply func(*Update)) (err error) {
 func (f *file) journalHasFirstUpdate() (found bool) {
 	for _, path := range statefile.JournalPaths(f.path()) {
 		_, _, _ = statefile.ReadJournal(f.fs, path, func(_ int64, record []byte) {
-			var s stored
+			var s Record
 			found = found || (json.Unmarshal(record, &s) == nil && s.Number == 1)
 		})
 	}
@@ -122,14 +137,11 @@ func (f *file) startEmpty() (err error) {
 // decoder returns a function that decodes the file or a record of its journal, and calls apply unless an earlier call had the update.
 func (f *file) decoder(apply func(*Update)) func([]byte) error {
 	return func(b []byte) error {
-		var s stored
-		if err := json.Unmarshal(b, &s); err != nil {
+		s, err := DecodeRecord(b)
+		if err != nil {
 			return err
 		}
-		if err := s.check(); err != nil {
-			return err
-		}
-		if s.Number > f.number {
+		if s.IsNewer(f.number) {
 			f.number = s.Number
 			apply(&s.Update)
 		}
@@ -167,7 +179,7 @@ func (f *file) write(u *Update, whole func() Update) error {
 	var b []byte
 	if err == nil {
 		f.number++
-		b, err = json.Marshal(stored{f.number, *u})
+		b, err = json.Marshal(Record{f.number, *u})
 	}
 	if err == nil {
 		err = f.journal.WaitDurable(f.journal.Append(b))
@@ -190,7 +202,7 @@ func (f *file) repair(whole func() Update) error {
 // save encodes the whole table, and passes it to write.
 func (f *file) save(whole func() Update, write func(content []byte) error) error {
 	f.number++
-	b, err := json.Marshal(stored{f.number, whole()})
+	b, err := json.Marshal(Record{f.number, whole()})
 	if err == nil {
 		err = write(b)
 	}

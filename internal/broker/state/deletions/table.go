@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/table/versioned"
+	"github.com/goddard-mq/goddard/internal/cluster/staterecord"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -35,19 +36,7 @@ type Deletion struct {
 }
 
 // Change is a state record, a page, a record of the journal, or the whole file.
-type Change struct {
-	Version    protocol.DataVersion `json:"dataVersion"`       // of the table at this broker
-	Replace    bool                 `json:"replace,omitempty"` // the table is emptied first
-	Begun      []Deletion           `json:"begun,omitempty"`
-	Ended      string               `json:"ended,omitempty"` // a Deletion.ID
-	Tombstones map[string]int64     `json:"tombstones,omitempty"`
-	// Group and Progress are those of the deletion that has ended, unless it was abandoned.
-	Group    string `json:"group,omitempty"`
-	Progress bool   `json:"progress,omitempty"`
-}
-
-// MadeVersion implements versioned.Change.
-func (c Change) MadeVersion() protocol.DataVersion { return c.Version }
+type Change = staterecord.Deletions[Deletion]
 
 // Decode decodes a state record or a page.
 func Decode(content []byte) (c Change, err error) {
@@ -104,16 +93,11 @@ func (t *Table) openLocked() error {
 }
 
 func (t *Table) applyLocked(c *Change) {
-	if c.Replace {
-		t.pending, t.tombstones = nil, map[string]int64{}
-	}
-	remove := func(id string) { t.pending = slices.DeleteFunc(t.pending, func(d Deletion) bool { return d.ID == id }) }
-	for _, d := range c.Begun {
-		remove(d.ID)
-		t.pending = append(t.pending, d)
-	}
-	remove(c.Ended)
-	maps.Copy(t.tombstones, c.Tombstones)
+	t.pending = c.Apply(t.pending, staterecord.DeletionTable[Deletion]{
+		ID:           func(d Deletion) string { return d.ID },
+		Clear:        func() { t.tombstones = map[string]int64{} },
+		SetTombstone: func(name string, at int64) { t.tombstones[name] = at },
+	})
 }
 
 // Apply makes a change. It does not wait for the disk.

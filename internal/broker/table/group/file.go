@@ -5,10 +5,10 @@ package group
 
 import (
 	"bufio"
-	"errors"
 
 	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
 	"github.com/goddard-mq/goddard/internal/broker/table/versioned"
+	"github.com/goddard-mq/goddard/internal/cluster/staterecord"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -20,26 +20,8 @@ type file struct {
 	SubscriptionGroupTable map[string]*Config          `json:"subscriptionGroupTable"`
 }
 
-// change is a record of the journal: the new settings of a group, the name of a deleted one, or the topics that a group
-// may not read.
-type change struct {
-	Deleted        string           `json:"deleted,omitempty"`
-	Forbidden      map[string]int32 `json:"forbidden"`
-	ForbiddenGroup string           `json:"forbiddenGroup,omitempty"`
-	// ForbiddenTopic is the only topic that changes. If it is "", Forbidden holds all topics of the group.
-	ForbiddenTopic string               `json:"forbiddenTopic,omitempty"`
-	Group          *Config              `json:"group"`
-	Version        protocol.DataVersion `json:"version"`
-}
-
-// MadeVersion implements versioned.Change.
-func (c change) MadeVersion() protocol.DataVersion { return c.Version }
-
-// at returns the change with the version that the table has after the change.
-func (c change) at(version protocol.DataVersion) versioned.Change {
-	c.Version = version
-	return c
-}
+// change is a record of the journal.
+type change = staterecord.Group[Config]
 
 // load reads the file and the journal, and adds missing predefined groups.
 func (t *Table) load() error {
@@ -72,18 +54,12 @@ func (t *Table) load() error {
 
 // replay applies a record of the journal.
 func (t *Table) replay(c change) error {
-	switch {
-	case c.Group != nil && c.Group.GroupName != "":
-		t.stored.Restore(c.Group)
-	case c.Deleted != "":
-		t.names.Delete(c.Deleted)
-		t.setForbiddenLocked(c.Deleted, nil)
-	case c.ForbiddenGroup != "":
-		t.applyForbiddenLocked(&c)
-	default:
-		return errors.New("change without the name of a group")
+	groups := staterecord.Entries[Config]{
+		Name:   func(g *Config) string { return g.GroupName },
+		Put:    t.stored.Restore,
+		Delete: func(name string) { t.names.Delete(name) },
 	}
-	return nil
+	return c.Apply(groups, staterecord.Restrictions{Get: t.forbiddenOf, Set: t.setForbiddenLocked})
 }
 
 // encode writes the content of the file.

@@ -4,8 +4,6 @@
 package group
 
 import (
-	"maps"
-
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -45,15 +43,7 @@ func (t *Table) SetReadable(group, topic string, readable bool) error {
 
 // applyForbiddenLocked applies a change of the restrictions of a group.
 func (t *Table) applyForbiddenLocked(c *change) {
-	topics := c.Forbidden
-	if name := c.ForbiddenTopic; name != "" {
-		topics = map[string]int32{}
-		maps.Copy(topics, t.forbiddenOf(c.ForbiddenGroup))
-		if topics[name] = c.Forbidden[name]; topics[name] == 0 {
-			delete(topics, name)
-		}
-	}
-	t.setForbiddenLocked(c.ForbiddenGroup, topics)
+	t.setForbiddenLocked(c.ForbiddenGroup, c.MergeForbidden(t.forbiddenOf(c.ForbiddenGroup)))
 }
 
 // setForbiddenLocked replaces the restrictions of a group; an empty map removes them.

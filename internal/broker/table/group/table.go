@@ -343,7 +343,7 @@ func (t *Table) deleteLocked(name string) uint64 {
 
 // appendLocked appends a change to the table's journal, and returns the change's sequence number. It also increases the
 // table's version (RocketMQ's DataVersion).
-func (t *Table) appendLocked(c change) uint64 { return t.stored.AppendLocked(c.at, t.o.Record) }
+func (t *Table) appendLocked(c change) uint64 { return t.stored.AppendLocked(c.At, t.o.Record) }
 
 // waitCommitted blocks until change number n of the journal is on disk and the slaves have it. The parameter "what"
 // names the change in error messages, for example "settings" or "deletion".

@@ -5,10 +5,10 @@ package topic
 
 import (
 	"bufio"
-	"errors"
 
 	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
 	"github.com/goddard-mq/goddard/internal/broker/table/versioned"
+	"github.com/goddard-mq/goddard/internal/cluster/staterecord"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -32,21 +32,8 @@ func (s *storedTopic) config() *Config {
 	return c
 }
 
-// change is a record of the journal: the new settings of a topic, or the name of a deleted one.
-type change struct {
-	Deleted string               `json:"deleted,omitempty"`
-	Topic   *storedTopic         `json:"topic"`
-	Version protocol.DataVersion `json:"version"`
-}
-
-// MadeVersion implements versioned.Change.
-func (c change) MadeVersion() protocol.DataVersion { return c.Version }
-
-// at returns the change with the version that the table has after the change.
-func (c change) at(version protocol.DataVersion) versioned.Change {
-	c.Version = version
-	return c
-}
+// change is a record of the journal.
+type change = staterecord.Topic[storedTopic]
 
 // load reads the file and the journal, and adds missing system topics.
 func (t *Table) load() error {
@@ -78,15 +65,11 @@ func (t *Table) load() error {
 
 // replay applies a record of the journal.
 func (t *Table) replay(c change) error {
-	switch {
-	case c.Topic != nil && c.Topic.TopicName != "":
-		t.stored.Restore(c.Topic.config())
-	case c.Deleted != "":
-		t.names.Delete(c.Deleted)
-	default:
-		return errors.New("change without the name of a topic")
-	}
-	return nil
+	return c.Apply(staterecord.Entries[storedTopic]{
+		Name:   func(s *storedTopic) string { return s.TopicName },
+		Put:    func(s *storedTopic) { t.stored.Restore(s.config()) },
+		Delete: func(name string) { t.names.Delete(name) },
+	})
 }
 
 // encode writes the content of the file.

@@ -405,7 +405,7 @@ func (t *Table) replaceLocked(before, c *Config) uint64 {
 }
 
 // appendLocked advances the version, and adds a change to the journal. It returns the number of the change there.
-func (t *Table) appendLocked(c change) uint64 { return t.stored.AppendLocked(c.at, t.hooks.Record) }
+func (t *Table) appendLocked(c change) uint64 { return t.stored.AppendLocked(c.At, t.hooks.Record) }
 
 // committed blocks until all changes are on disk and the slaves have them. A request that changes nothing waits, too,
 // because it may repeat a request whose change was made in memory but could not be written.

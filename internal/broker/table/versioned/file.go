@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/table/nametable"
+	"github.com/goddard-mq/goddard/internal/cluster/staterecord"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -55,10 +56,7 @@ func Read[T any](f File, complete func(*T) bool) (*T, error) {
 }
 
 // Change is a record of the journal, which is JSON.
-type Change interface {
-	// MadeVersion returns the version of the table after the change.
-	MadeVersion() protocol.DataVersion
-}
+type Change = staterecord.Versioned
 
 // Replay opens the journal and applies the changes that are newer than version, the version of the file. It advances version, and
 // reports whether there were any. The caller closes the journal.
@@ -68,9 +66,8 @@ func Replay[C Change](f File, version *protocol.DataVersion, apply func(C) error
 		if err := javajson.Unmarshal(record, &c); err != nil {
 			return err
 		}
-		// A file with a larger counter or a later time contains the change, or another server has written it since.
 		made := c.MadeVersion()
-		if made.Counter <= version.Counter || made.Timestamp < version.Timestamp {
+		if !staterecord.IsNewer(made, *version) {
 			return nil
 		}
 		if err := apply(c); err != nil {

@@ -13,27 +13,17 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/goddard-mq/goddard/internal/cluster/staterecord"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 )
 
 // change is a part of a catalog, as JSON. State records, pages for slaves and the file are all changes. Applying one again, and then all that
 // follow it, gives the same catalog.
-type change struct {
-	Place  string        `json:"place"`
-	Number int64         `json:"number"` // of the newest object
-	Topics []topicChange `json:"topics,omitempty"`
-	Spared []int64       `json:"spared,omitempty"` // numbers of objects that are never deleted: see cutToLog
-}
+// For the field Spared, see cutToLog.
+type change staterecord.Catalog[queueEnd, *object]
 
-type topicChange struct {
-	Name    string     `json:"name"`
-	Deleted bool       `json:"deleted"`
-	Expired int64      `json:"expired"` // the objects up to this number are removed
-	Last    int64      `json:"last"`    // physical offset of the newest record that was uploaded
-	Ends    []queueEnd `json:"ends"`
-	Objects []*object  `json:"objects,omitempty"`
-}
+type topicChange = staterecord.CatalogTopic[queueEnd, *object]
 
 // queueEnd is the queue offset up to which a queue was uploaded.
 type queueEnd struct {
@@ -127,23 +117,22 @@ func (a *archived) with(t *topicChange) *archived {
 		next.ends[e.Queue] = max(next.ends[e.Queue], e.Next)
 	}
 	added := t.Objects
-	if a.endsBefore(added) && !a.extended.Swap(true) { // an upload or an expiry costs the same however many objects there are
-		next.objects = a.objects[sort.Search(len(a.objects), func(i int) bool { return a.objects[i].Number > t.Expired }):]
+	if t.Follows(a.objects, numberOfObject) && !a.extended.Swap(true) {
+		// An upload or an expiry costs the same however many objects there are.
+		next.objects = t.MergeObjects(a.objects, numberOfObject)
 		for id, all := range a.queues {
 			if kept := all[sort.Search(len(all), func(i int) bool { return all[i].object.Number > t.Expired }):]; len(kept) > 0 {
 				next.queues[id] = kept
 			}
 		}
 	} else {
-		added = slices.Concat(added, a.objects)
-		slices.SortStableFunc(added, func(x, y *object) int { return cmp.Compare(x.Number, y.Number) })
-		added = slices.CompactFunc(added, func(x, y *object) bool { return x.Number == y.Number })
+		next.objects = t.MergeObjects(slices.Clip(a.objects), numberOfObject)
+		added = next.objects
 	}
 	for _, o := range added {
 		if o.Number <= t.Expired {
 			continue
 		}
-		next.objects = append(next.objects, o)
 		for i := range o.Runs {
 			r := &o.Runs[i]
 			next.queues[r.Queue] = append(next.queues[r.Queue], piece{r, o})
@@ -152,20 +141,7 @@ func (a *archived) with(t *topicChange) *archived {
 	return next
 }
 
-// endsBefore reports whether some objects are in order, and follow all objects of the topic.
-func (a *archived) endsBefore(objects []*object) bool {
-	last := int64(0)
-	if n := len(a.objects); n > 0 {
-		last = a.objects[n-1].Number
-	}
-	for _, o := range objects {
-		if o.Number <= last {
-			return false
-		}
-		last = o.Number
-	}
-	return true
-}
+func numberOfObject(o *object) int64 { return o.Number }
 
 // end returns the queue offset up to which a queue was uploaded.
 func (c *catalog) end(topic string, queueID int32) int64 {
