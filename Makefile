@@ -1,6 +1,6 @@
 # Run make without arguments for the list of targets.
 .DEFAULT_GOAL := help
-.PHONY: help packages build test test-all test-long test-packages test-alerts race race-all lint lint-tools lint-modules lint-scripts fuzz mutants test-mutants e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance s3 chart docs site bench compare test-compare
+.PHONY: help packages build test test-all test-long test-packages test-alerts test-programs race race-all lint lint-tools lint-modules lint-scripts fuzz mutants test-mutants e2e upgrade soak overload simulation model crash faults disk console screenshots databases interop conformance s3 chart docs site bench compare test-compare
 
 GO ?= go
 PROMTOOL ?= promtool
@@ -49,11 +49,13 @@ test-alerts: ## test the alert rules and queries of the dashboard; needs promtoo
 	$(PROMTOOL) check rules deploy/prometheus/alerts.yml
 	$(PROMTOOL) test rules deploy/prometheus/alerts_test.yml deploy/grafana/goddard_test.yml
 
+test-programs: $(WEED) $(KUBERNETES)/helm $(SITE_TOOLS)/mdbook ## install the programs that s3, chart and site need into bin
+
 # The end-to-end tests are left out, because their servers are built without the race detector.
 RACE = CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test -race -short -parallel 4 -timeout 30m
-RACE_PACKAGES = $$($(GO) list $(PACKAGES) | grep -v /test/e2e)
+RACE_PACKAGES = $$(GO=$(GO) tools/scripts/concurrent-packages $(PACKAGES) | grep -v /test/e2e)
 
-race: ## run the first level of tests with the race detector, with fewer random cases
+race: ## run the first level of the packages with concurrent tests under the race detector, with fewer random cases
 	$(RACE) $(RACE_PACKAGES)
 
 race-all: ## run both levels of tests with the race detector, with fewer random cases

@@ -2,6 +2,15 @@ module github.com/goddard-mq/goddard
 
 go 1.26.0
 
+// Tests create and remove these folders while other commands list the packages.
+ignore (
+	./bin
+	./examples/junit
+	./examples/spring-boot
+	node_modules
+	venv
+)
+
 require (
 	github.com/apache/rocketmq-clients/golang/v5 v5.1.4
 	github.com/coreos/go-oidc/v3 v3.22.0
