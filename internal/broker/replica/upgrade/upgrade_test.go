@@ -6,6 +6,7 @@ package upgrade
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -240,5 +241,26 @@ func TestCopiedTableRaisesTheFormatOfAReplica(t *testing.T) {
 		m.noError(m.Finish(m.t.Context()))
 		copyTable()
 		replica.hasFormatAfter(0, dataformat.Current)
+	})
+}
+
+func TestBytesOfFileAndPage(t *testing.T) {
+	withMaster(t, func(m *master) {
+		m.logEnd = 7
+		m.start()
+		m.stop()
+		m.waited.Store(int64(time.Minute))
+		m.noError(m.Table().Close())
+		file, err := os.ReadFile(filepath.Join(m.deps.Root, "config", "upgrade.json"))
+		m.noError(err)
+		head := fmt.Sprintf(`{"finishedFormat":%d`, dataformat.LastAutomatic)
+		want := fmt.Sprintf(`%s,"logEnd":7,"newestFormat":%d,"waitedSeconds":60}`, head, dataformat.Current)
+		if string(file) != want {
+			m.t.Errorf("the file is %s, want %s", file, want)
+		}
+		want = fmt.Sprintf(`%s,"storedFormat":%d}`, head, dataformat.Base)
+		if page, next := m.Table().Page(""); string(page) != want || next != "" {
+			m.t.Errorf("the page is %s and ends at %q, want %s", page, next, want)
+		}
 	})
 }

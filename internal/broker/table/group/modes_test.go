@@ -56,3 +56,21 @@ func TestModes(t *testing.T) {
 		t.Fatalf("got %v", err)
 	}
 }
+
+func TestModesAreListedInParts(t *testing.T) {
+	t.Parallel()
+	m, err := OpenModes(vfs.OS, filepath.Join(t.TempDir(), "modes.json"), slog.New(slog.DiscardHandler))
+	must(t, err)
+	long := strings.Repeat("g", partBytes/2) // fills a part
+	pop := &protocol.MessageRequestMode{Mode: protocol.ModePop}
+	all := modeTable{"A": {"a": pop, long: pop}, "B": {long: pop}}
+	must(t, m.Replace(all))
+	part, next := m.Part("")
+	if !cmp.Equal(part, modeTable{"A": all["A"]}) || next != "A@"+long {
+		t.Errorf("the first part has %d topics, and ends at %.10q", len(part), next)
+	}
+	part, next = m.Part(next)
+	if !cmp.Equal(part, modeTable{"B": all["B"]}) || next != "" {
+		t.Errorf("the last part has %d topics, and ends at %.10q", len(part), next)
+	}
+}
