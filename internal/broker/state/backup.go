@@ -21,24 +21,24 @@ type Backup struct {
 	Contents protocol.BackupContents
 }
 
-// Backup returns all tables of a master. It blocks.
+// Backup returns all components of a master. It blocks.
 func (s *State) Backup() (*Backup, error) {
 	b := &Backup{Applied: s.store.Released(), Files: map[string][]byte{}}
 	// Backwards, because a table may refer to those before it: the topics must be the newest.
-	for _, t := range slices.Backward(s.components()) {
-		if t.Backup != nil {
-			t.Backup(b)
+	for _, c := range slices.Backward(s.components()) {
+		if c.Backup != nil {
+			c.Backup(b)
 			continue
 		}
-		if err := inOrder(t.Flush); err != nil {
-			return nil, fmt.Errorf("copy the %s: %w", t.Name, err)
+		if err := inOrder(c.Flush); err != nil {
+			return nil, fmt.Errorf("copy the %s: %w", c.Name, err)
 		}
-		for _, name := range t.Files {
+		for _, name := range c.Files {
 			content, err := vfs.ReadFile(s.d.FS, filepath.Join(s.d.Dir, name))
 			if err == nil {
 				b.Files[name] = content
 			} else if !errors.Is(err, fs.ErrNotExist) {
-				return nil, fmt.Errorf("copy the %s: %w", t.Name, err)
+				return nil, fmt.Errorf("copy the %s: %w", c.Name, err)
 			}
 		}
 	}

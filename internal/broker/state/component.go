@@ -15,129 +15,175 @@ import (
 	"github.com/goddard-mq/goddard/internal/store"
 )
 
-// Component is a stateful part of a broker, with its answers to the questions in the package comment. All fields but Name are optional. To add
-// a table, pass it to State.Add, and call State.Record with each change that the master makes.
+// Component describes one part of a broker's state, such as the topics or the timed messages. Another package owns the
+// data, usually a table, and State uses these callbacks to copy, save and delete it. The owner passes the Component to
+// State.Add, and calls State.Record with each change that the master makes. Only Name is required.
 //
-// A copy or a saved table is newer than the point of the log from which on records are applied to it. So applying old records again, and
-// then all that follow, must lead to the present state.
+// Every component must keep these rules:
+//   - It guards its own data. Callbacks run on different goroutines, and overlap with requests and with each other
+//     unless their comments say otherwise.
+//   - It calls State.Record under the lock that orders its changes, so that the records have the same order.
+//   - It tolerates repeated records. A file or a copy can already contain changes whose records are still to be
+//     applied. Applying an old record again, and then all later ones, must lead to the present state.
 type Component struct {
-	// Name says what the table has, in the plural: "timed messages". Operators read it.
+	// Name says what the component holds, usually in the plural: "timed messages". It appears in logs and errors.
 	Name string
 
-	// How it is copied.
+	// Copying to a slave.
 
-	// Kind names the table in its state records and in requests for its pages.
+	// Kind identifies the component in state records and in requests for pages. Apply and Page need it. It must be
+	// unique, and must never change, because it is stored in the log.
 	Kind string
-	// Apply applies a change at a slave, or at the start. After an error the broker copies all tables again, and is not elected until then.
+	// Apply applies a change that a master has passed to State.Record. physicalOffset is the position of the record. A
+	// slave calls Apply for the records that it receives, and a starting broker for those that its files may lack.
+	//
+	// The calls come one at a time, in the order of the log, with the lock statelog.Applier.applying held. They never
+	// overlap with Restore or CaughtUp. Apply may block, but must not keep change. After an error, a slave copies all
+	// components again, and is not elected until it has them.
 	Apply func(change []byte, physicalOffset int64) error
-	// Page returns a part of the table of a master that begins behind a key, and has protocol.MaxBody bytes at most. next is the last key
-	// in the part, or "" if nothing follows. The first part begins behind "".
+	// Page encodes the next entries for a slave that copies the master. after is "" for the first page, and otherwise
+	// the value of next from the previous page. next is the last key in the page, or "" if the copy is complete. The
+	// data may change between two calls, and several slaves may copy at once.
+	//
+	// Invariant: len(page) <= protocol.MaxBody, and the page reflects all changes recorded before the call.
 	Page func(after string) (page []byte, next string)
-	// Restore replaces the table of a slave by the results of Page. There are no pages if the master does not have the table.
+	// Restore replaces the data of a slave with the pages of one copy, which are in the order of Page. pages is empty
+	// if the master is a Java broker, or runs a release without this component. After an error, the copy is repeated.
 	Restore func(pages [][]byte) error
-	// CaughtUp is called at a slave when its log has reached the copy. A Java master does not say where that is: then it follows each copy.
+	// CaughtUp is called once after each copy, when the slave's log has reached the offset at which the master's log
+	// ended when the copy began. A Java master does not report that offset, so the call then follows the copy at once.
+	// CaughtUp may send requests to m. After an error in any component, it is called again.
 	CaughtUp func(ctx context.Context, m Master) error
-	// Incomplete returns what a slave lacks until the next CaughtUp, or nil. Such a slave is not elected.
+	// Incomplete returns what a slave lacks until its next CaughtUp, or nil. A slave that lacks something is not
+	// elected. Incomplete must not block.
 	Incomplete func() error
-	// copy replaces Page and Restore in tables that a slave fetches with other requests, which Java masters serve, too.
+	// copy is used instead of Page and Restore for data that a slave fetches with RocketMQ's own requests, which Java
+	// masters serve too.
 	copy func(ctx context.Context, m Master) error
 
-	// Whether a copy can take over.
+	// Planned changes of the master.
 
-	// Lacks returns what would be missing if this slave became the master now, or nil. It does not block. Unlike Incomplete, it only stops
-	// planned moves. Compare is like Lacks, but may ask the master. LackKind is their protocol.Lack.Kind; "": protocol.LackTables.
-	Lacks    func() error
-	Compare  func(ctx context.Context, m Master) error
+	// Lacks returns what would be lost if this slave became the master now, or nil. An error prevents a planned change
+	// of the master, but unlike an error of Incomplete, it does not prevent a failover. Lacks must not block.
+	Lacks func() error
+	// Compare is like Lacks, but may block and send requests to m. It is called only after a copy has succeeded.
+	Compare func(ctx context.Context, m Master) error
+	// LackKind is the protocol.Lack.Kind for the errors of Lacks and Compare. The default is protocol.LackTables.
 	LackKind string
 
-	// How it is saved, backed up and restored.
+	// Files.
 
-	// Files are the names of its files in the config directory. A backup has those that exist after Flush, and a restore puts them back.
+	// Files lists the names of the component's files in the config directory. The inventory notices if they are lost or
+	// damaged. A backup contains those that exist after Flush, and a restore puts them back.
 	Files []string
-	// Journaled is set if its Files have journals, see statefile.Journal. A journal that lacks changes counts as a lost file.
+	// Journaled is true if each of the Files has a statefile.Journal. A journal that lacks changes counts as a lost
+	// file.
 	Journaled bool
-	// Derived is set if the table does not need its Files, because it builds them again from the log. Otherwise a broker with a lost or stale
-	// file copies all tables before it is elected.
+	// Derived is true if the component can do without its Files, for example by reading the log again. Otherwise a
+	// slave with a lost or stale file is not elected until it has copied all components.
 	Derived bool
-	// Rebuild is called before Lead if the broker has to lead with a lost or stale file. It makes the table safe to use, or returns why that is
-	// impossible. nil: the table is used as it is.
+	// Rebuild is called before any Lead if the broker becomes the master while one of the Files is lost or stale. It
+	// makes the data safe to use, or returns why that is impossible. An error keeps the broker from becoming the
+	// master. Without Rebuild, the data is used as it is.
 	Rebuild func() error
-	// SavedAtOnce is set if a master has each change on disk before it reports success.
+	// SavedAtOnce is true if a master has each change in its Files before it reports success. A master that starts with
+	// a lost or stale file of consumer offsets then skips the component's records, which could undo newer changes.
 	SavedAtOnce bool
-	// Open is called when the store is open, before records are applied.
+	// Open is called once, after the store is open and before the first Apply. An error stops the start.
 	Open func() error
-	// Flush blocks until the table is on disk. It is called before each write of the consumer offsets. nil: each change is saved at once.
+	// Flush blocks until all changes so far are on disk. It is called in every role, and calls may overlap. It may be
+	// nil if each change is saved at once, also at a slave.
+	//
+	// While the log has state records, Flush precedes each write of the consumer offsets, so it must not save those
+	// itself. Their file names the physical offset from which the next start applies records.
+	//
+	// Invariant: the Files contain the changes of all records below that offset.
 	Flush func() error
-	// Backup adds the table of a master to a backup, instead of Flush and Files. It may block.
+	// Backup adds the data of a master to b. If it is set, a backup uses neither Flush nor Files. Components are backed
+	// up in the reverse order of State.Add. Backup may block.
 	Backup func(b *Backup)
-	// Close is called before the store is closed, also if the start has failed.
+	// Close is called after the consumer offsets were saved, and before the store is closed. It is also called after a
+	// failed start, so Open may not have run.
 	Close func() error
 
-	// What it does in each role.
+	// Work at the master and at a slave.
 
-	// Follow runs while the broker copies a master.
+	// Follow runs on its own goroutine while the broker copies a master, and must return when ctx ends. It is started
+	// again for the next master.
 	Follow func(ctx context.Context) error
-	// Cut is called at a slave before its log continues at a physical offset with the records of another master. A
-	// position beyond that offset will then belong to other records.
+	// Cut is called at a slave before its log continues at the physical offset end with the records of another master.
+	// The component must drop or lower its positions beyond end, because they will belong to other records. An error is
+	// only logged, so the next Flush must save what Cut could not.
 	Cut func(end int64) error
-	// Lead is called when the broker becomes the master, also at its start: all records are applied, and no change is accepted yet.
+	// Lead is called at most once, when the broker becomes the master or starts as one. All records have been applied,
+	// Follow has returned, and requests cannot change anything yet. Lead may call State.Record. An error keeps the
+	// broker from becoming the master.
 	Lead func() error
-	// Run runs while the broker is the master, from the moment when all messages of earlier masters are readable.
+	// Run runs on its own goroutine at the master, and must return when ctx ends. It starts after Lead, as soon as all
+	// messages of earlier masters are readable.
 	Run func(ctx context.Context) error
-	// notRun is called instead of Run if the broker stops before that moment.
+	// notRun is called instead of Run if the broker stops before those messages are readable.
 	notRun func() error
-	// Arrived is called at every broker for each message that became readable. It must not block.
+	// Arrived is called in every role for each message that has become readable, in the order of the log. It must not
+	// block, because the commit log holds its lock Log.writing or releaser.releasing.
 	Arrived func(a store.Arrival)
-	// Wake is like Arrived, for a table that only needs to know that a queue has new messages. If several messages with
-	// the same tags become readable together in one queue, Wake may be called only for the last of them.
+	// Wake is like Arrived, for a component that only needs to know that a queue has new messages. If several messages
+	// with the same tags become readable together in one queue, Wake may be called only for the last of them.
 	Wake func(a store.Arrival)
 
-	// Which log positions it needs, and what it still has to deliver.
+	// Messages that wait in the commit log.
 
-	// Needs returns the physical offset of the first record that the table needs, now or when this broker leads, or math.MaxInt64.
-	// Retention does not remove log files from there on for their age. It may block.
+	// Needs returns the physical offset of the oldest record that the component needs, or math.MaxInt64 if it needs
+	// none. A slave includes what it would need as the master. Log files from that offset on do not expire by age.
+	// Retention calls Needs in its cleaning rounds, and the call may block.
 	Needs func() int64
-	// Waiting returns the size of the records before a physical offset that a master needs, and Move writes them again at the end of the
-	// log, so that Needs passes them. Both may block.
+	// Waiting returns the total size of the needed records below the physical offset end. The master uses it to decide
+	// whether to move them. It may block.
 	Waiting func(end int64) (bytes int64, err error)
-	Move    func(ctx context.Context, j *relocate.Job) error
-	// FreesSpace reports whether a kind of state record must be written although the disk is full, because the table keeps log files until then.
+	// Move appends the needed records that j selects to the log again, so that the result of Needs can pass their old
+	// positions. It is called only at the master, and may block.
+	Move func(ctx context.Context, j *relocate.Job) error
+	// FreesSpace reports whether state records of a kind must be written even if the disk is full, because log files
+	// can be removed only after them. It is also asked about the kinds of other components, and must not block.
 	FreesSpace func(kind string) bool
-	// Expired is called after retention has removed messages, and Cleaned at the end of such a round. They may block.
+	// Expired is called in every role after retention has removed messages. It may block.
 	Expired func(r []store.Removal, why store.Cause)
+	// Cleaned is called at the end of a cleaning round that has removed messages, but never before Open. It may block.
 	Cleaned func()
-	// Pending returns how many messages the table of a master still has to deliver. Drain and the removal of a broker group wait for 0.
-	// It may block.
+	// Pending returns the number of messages that the component still has to deliver at the master. Draining or
+	// removing a broker group waits until it is 0. Pending may block.
 	Pending func() int64
 
-	// What deleting a topic or group means. A deletion can be repeated after a crash.
+	// Deletions. Each callback must tolerate repeated calls, because a deletion is repeated after a crash.
 
-	// Dependents returns the topics that go with those of a deletion, or with its group. It is called at the master
-	// before anything is removed, and more than once for each deletion.
+	// Dependents returns further topics that must be deleted with the topics or the group of d, such as retry topics.
+	// The master calls it at least twice for each deletion, before anything is removed.
 	Dependents func(d *Deletion) (topics []string)
-	// RemoveTopic is called at every broker of the group when a topic is deleted.
+	// RemoveTopic deletes what the component holds about a topic. It is called in every role, before the topic's queues
+	// are removed. The change need not be on disk until the next Flush.
 	RemoveTopic func(name string)
-	// RemoveBefore deletes a topic's messages below a physical offset from the table. Every broker calls it instead of
-	// RemoveTopic if the broker group learns late that the topic was deleted. The queues continue, and the newer
+	// RemoveBefore deletes a topic's messages below a physical offset from the component. Every broker calls it instead
+	// of RemoveTopic if the broker group learns late that the topic was deleted. The queues continue, and the newer
 	// messages must stay, because they may belong to a new topic with the same name.
 	//
 	// RemoveBefore is called again at each start, before Open, and must not block.
 	RemoveBefore func(topic string, physicalOffset int64)
-	// QueuesRemoved follows RemoveTopic at a master, when the queues of the topics have left the store.
+	// QueuesRemoved is called after RemoveTopic, when the master has removed the queues of the topics from its store,
+	// or has failed to. A slave does not call it.
 	QueuesRemoved func(topics []string)
-	// RemoveGroup is called when a consumer group is deleted. progress is true if its offsets go, too.
+	// RemoveGroup is like RemoveTopic for a consumer group. progress is true if the group's offsets are deleted too.
 	RemoveGroup func(name string, progress bool)
 }
 
-// Add registers tables. It is called by the goroutine that opens the broker. A table that has a Kind, Files or Lead
-// must be added before Open.
+// Add registers components. It is called by the goroutine that opens the broker. A component that has a Kind, Files or
+// Lead must be added before Open.
 //
-// The order matters. If table B depends on table A, add A first. A is then copied before B, and closed before B. When
-// the broker becomes the master, A is also prepared before B.
-func (s *State) Add(tables ...Component) {
+// The order matters. If component B depends on component A, add A first. A is then copied before B, and closed before
+// B. When the broker becomes the master, A is also prepared before B.
+func (s *State) Add(components ...Component) {
 	list := slices.Clone(s.components()) // the store may be walking the list
-	for i := range tables {
-		list = append(list, &tables[i])
+	for i := range components {
+		list = append(list, &components[i])
 	}
 	s.list.Store(&list)
 }
@@ -145,39 +191,39 @@ func (s *State) Add(tables ...Component) {
 // components returns the list.
 func (s *State) components() []*Component { return *s.list.Load() }
 
-// flush blocks until all tables but the consumer offsets are on disk.
+// flush blocks until all components but the consumer offsets are on disk.
 func (s *State) flush() error {
-	for _, t := range s.components() {
-		if err := inOrder(t.Flush); err != nil {
+	for _, c := range s.components() {
+		if err := inOrder(c.Flush); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Close closes all tables.
+// Close closes all components.
 func (s *State) Close() error {
 	var errs []error
 	if err := s.d.Offsets.Complete(); err != nil { // first, because that saves the others
 		errs = append(errs, fmt.Errorf("close consumer offsets: %w", err))
 	}
-	for _, t := range s.components() {
-		if err := inOrder(t.Close); err != nil {
-			errs = append(errs, fmt.Errorf("close %s: %w", t.Name, err))
+	for _, c := range s.components() {
+		if err := inOrder(c.Close); err != nil {
+			errs = append(errs, fmt.Errorf("close %s: %w", c.Name, err))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// Needs returns the lowest result of Component.Needs. It returns 0 until the tables know their waiting messages.
+// Needs returns the lowest result of Component.Needs. It returns 0 until the components know their waiting messages.
 func (s *State) Needs() int64 {
 	if !s.known.Load() {
 		return 0
 	}
 	first := int64(math.MaxInt64)
-	for _, t := range s.components() {
-		if t.Needs != nil {
-			first = min(first, t.Needs())
+	for _, c := range s.components() {
+		if c.Needs != nil {
+			first = min(first, c.Needs())
 		}
 	}
 	return first
@@ -186,9 +232,9 @@ func (s *State) Needs() int64 {
 // Pending returns the results of Component.Pending by Component.Name. It may block.
 func (s *State) Pending() map[string]int64 {
 	counts := map[string]int64{}
-	for _, t := range s.components() {
-		if t.Pending != nil {
-			counts[t.Name] += t.Pending()
+	for _, c := range s.components() {
+		if c.Pending != nil {
+			counts[c.Name] += c.Pending()
 		}
 	}
 	return counts
@@ -208,23 +254,23 @@ func (s *State) apply(kind string, change []byte, physicalOffset int64) error {
 	if !s.applies(kind) {
 		return errors.New("this version of Goddard does not know that kind of change: upgrade this server")
 	}
-	if t := s.component(kind); !s.skips(t) {
-		return t.Apply(change, physicalOffset)
+	if c := s.component(kind); !s.skips(c) {
+		return c.Apply(change, physicalOffset)
 	}
 	return nil
 }
 
-// applies reports whether a table has records of a kind.
+// applies reports whether a component has records of a kind.
 func (s *State) applies(kind string) bool {
-	t := s.component(kind)
-	return t != nil && t.Apply != nil
+	c := s.component(kind)
+	return c != nil && c.Apply != nil
 }
 
-// component returns the table whose records are of a kind, or nil.
+// component returns the component whose records are of a kind, or nil.
 func (s *State) component(kind string) *Component {
-	for _, t := range s.components() {
-		if t.Kind == kind && kind != "" {
-			return t
+	for _, c := range s.components() {
+		if c.Kind == kind && kind != "" {
+			return c
 		}
 	}
 	return nil

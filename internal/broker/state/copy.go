@@ -24,11 +24,14 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Master is the master of a slave.
+// Master is the broker whose state is copied: the master of a slave, or the source of a mirror. Packages role and
+// mirror implement it. Its methods are called concurrently.
 type Master interface {
-	// Call sends a request. A response with another code than SUCCESS is a *protocol.Error. For the timeout see remoting.Client.Download.
+	// Call sends a request, and blocks until the response arrives. A response code other than SUCCESS is returned as a
+	// *protocol.Error. The timeout begins again while a large response is arriving: see remoting.Client.Download.
 	Call(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error)
-	// Copying reports whether the log of the master is being copied.
+	// Copying reports whether this broker is receiving the master's log. State.Follow starts no copy while the result
+	// is false, because the copied state might not match the local log.
 	Copying() bool
 }
 
@@ -67,9 +70,9 @@ func (s *State) Follow(ctx context.Context, m Master) error {
 		func(ctx context.Context) error { return s.runCopies(ctx, m) },
 		func(ctx context.Context) error { return s.sendOffsets(ctx, m) },
 	}
-	for _, t := range s.components() {
-		if t.Follow != nil {
-			tasks = append(tasks, t.Follow)
+	for _, c := range s.components() {
+		if c.Follow != nil {
+			tasks = append(tasks, c.Follow)
 		}
 	}
 	return background.RunAll(ctx, tasks...)
@@ -92,8 +95,8 @@ func (s *State) Unapplied() error {
 	if lost := s.lostFiles(); lost != nil {
 		return inventory.Fault{Path: filepath.Base(lost[0].Path), Missing: lost[0].Missing} // controllers keep only a short text
 	}
-	for _, t := range s.components() {
-		if err := inOrder(t.Incomplete); err != nil {
+	for _, c := range s.components() {
+		if err := inOrder(c.Incomplete); err != nil {
 			return err
 		}
 	}
@@ -134,7 +137,7 @@ func (s *State) runCopies(ctx context.Context, m Master) error {
 			return nil
 		}
 		if m.Copying() {
-			err := s.updateTables(ctx, m, false)
+			err := s.updateComponents(ctx, m, false)
 			if ctx.Err() == nil {
 				s.copier.fault.Store(&err)
 			}
@@ -151,8 +154,9 @@ func (s *State) runCopies(ctx context.Context, m Master) error {
 	}
 }
 
-// updateTables copies the tables, unless all changes since the last time come with the log. last is true if the master is fenced.
-func (s *State) updateTables(ctx context.Context, m Master, last bool) error {
+// updateComponents copies the tables, unless all changes since the last time come with the log. last is true if the
+// master is fenced.
+func (s *State) updateComponents(ctx context.Context, m Master, last bool) error {
 	c := &s.copier
 	s.applier.Hold() // what is applied already must be in the tables that are requested from now on
 	stale := c.stale.Swap(false)
@@ -195,12 +199,12 @@ func (s *State) updateTables(ctx context.Context, m Master, last bool) error {
 }
 
 func (s *State) caughtUp(ctx context.Context, m Master) error {
-	for _, t := range s.components() {
-		if t.CaughtUp == nil {
+	for _, c := range s.components() {
+		if c.CaughtUp == nil {
 			continue
 		}
-		if err := t.CaughtUp(ctx, m); err != nil {
-			return fmt.Errorf("complete the %s: %w", t.Name, err)
+		if err := c.CaughtUp(ctx, m); err != nil {
+			return fmt.Errorf("complete the %s: %w", c.Name, err)
 		}
 	}
 	return nil
@@ -215,7 +219,7 @@ func (s *State) copyState(ctx context.Context, m Master, stale bool) (from int64
 		return 0, false, err
 	case master == nil:
 		c.recorder = ""
-		return 0, true, s.copyJavaTables(ctx, m)
+		return 0, true, s.copyJavaComponents(ctx, m)
 	case !stale && master.Recorder == c.recorder:
 		return 0, false, s.copyTopicsAgain(ctx, m)
 	}
@@ -224,7 +228,7 @@ func (s *State) copyState(ctx context.Context, m Master, stale bool) (from int64
 	if s.store.LogEnd() >= behind {
 		behind = 0
 	}
-	if err := s.copyTables(ctx, m, master.Recorder); err != nil {
+	if err := s.copyComponents(ctx, m, master.Recorder); err != nil {
 		return 0, false, err
 	}
 	c.recorder, c.behind = master.Recorder, behind
@@ -262,19 +266,19 @@ func (s *State) copyTopicsAgain(ctx context.Context, m Master) error {
 	return nil
 }
 
-// copyTables copies all tables once.
-func (s *State) copyTables(ctx context.Context, m Master, recorder string) error {
-	for _, t := range s.components() {
-		if err := copyTable(ctx, m, t, recorder); err != nil {
+// copyComponents copies all components once.
+func (s *State) copyComponents(ctx context.Context, m Master, recorder string) error {
+	for _, c := range s.components() {
+		if err := copyComponent(ctx, m, c, recorder); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// copyJavaTables copies the tables of a Java master, and how far it has delivered timed messages.
-func (s *State) copyJavaTables(ctx context.Context, m Master) error {
-	if err := s.copyTables(ctx, m, ""); err != nil {
+// copyJavaComponents copies the tables of a Java master, and how far it has delivered timed messages.
+func (s *State) copyJavaComponents(ctx context.Context, m Master) error {
+	if err := s.copyComponents(ctx, m, ""); err != nil {
 		return err
 	}
 	return s.copyJavaTimers(ctx, m)
@@ -285,7 +289,7 @@ func (s *State) CopyLast(ctx context.Context, m Master) {
 	if !s.copier.java.Load() {
 		return
 	}
-	err := s.copyJavaTables(ctx, m)
+	err := s.copyJavaComponents(ctx, m)
 	if err == nil {
 		err = s.removeJavaDeletions(ctx, m, true)
 	}

@@ -35,7 +35,7 @@ import (
 // Deletion is the deletion of topics, or of a consumer group.
 type Deletion = deletions.Deletion
 
-func (s *State) deletionTable() Component {
+func (s *State) deletionComponent() Component {
 	const file = "deletions.json"
 	t := deletions.New(versioned.File{FS: s.d.FS, Path: filepath.Join(s.d.Dir, file), Logger: s.log, Content: "deletions"})
 	s.deletions, s.resume = t, make(chan struct{}, 1)
@@ -104,11 +104,11 @@ func (s *State) delete(d *Deletion) error {
 // addDependents adds to d.Dependents the topics that must be deleted along with d, such as retry topics. It reports
 // whether it has added any.
 func (s *State) addDependents(d *Deletion) (added bool) {
-	for _, t := range s.components() {
-		if t.Dependents == nil {
+	for _, c := range s.components() {
+		if c.Dependents == nil {
 			continue
 		}
-		for _, name := range t.Dependents(d) {
+		for _, name := range c.Dependents(d) {
 			if !slices.Contains(d.Dependents, name) {
 				d.Dependents = append(d.Dependents, name)
 				added = true
@@ -174,9 +174,9 @@ func (s *State) execute(d *Deletion) error {
 // other queues than light ones need no second write: see offset.Table.CheckDeleted.
 func (s *State) saveRemovals(lightQueues bool) error {
 	var steps []func() error
-	for _, t := range s.components() {
-		if !s.Replayed() && (t.RemoveTopic != nil || t.RemoveGroup != nil) {
-			steps = append(steps, t.Flush)
+	for _, c := range s.components() {
+		if !s.Replayed() && (c.RemoveTopic != nil || c.RemoveGroup != nil) {
+			steps = append(steps, c.Flush)
 		}
 	}
 	if lightQueues {
@@ -299,9 +299,9 @@ func (s *State) removeGroup(name string, progress bool) error {
 }
 
 func (s *State) groupRemoved(name string, progress bool) {
-	for _, t := range s.components() {
-		if t.RemoveGroup != nil {
-			t.RemoveGroup(name, progress)
+	for _, c := range s.components() {
+		if c.RemoveGroup != nil {
+			c.RemoveGroup(name, progress)
 		}
 	}
 }

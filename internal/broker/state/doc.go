@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package state keeps a broker's state, such as its topics and consumer offsets, the same at all brokers of a replica
+// Package state keeps a broker's state, such as its topics and consumer offsets, the same at all brokers of a broker
 // group. Other packages own the data, and register callbacks here to copy, save and delete it. The commit log is not
 // part of this state: package replication copies it.
 //
-// Each part of the state is called a table, and is described by the type Component. Examples are the topics, the consumer
-// groups, the consumer offsets, the pending transactions and the progress of delayed messages. A slave keeps its tables
-// up to date like this:
+// Each part of the state is a [Component], and most components keep their data in a table. Examples are the topics, the
+// consumer groups, the consumer offsets, the pending transactions and the progress of delayed messages. A slave keeps
+// its tables up to date like this:
 //  1. When it connects to the master, it copies all tables, page by page.
 //  2. Whenever the master changes a table, the master writes a record of that change to the commit log, using package
 //     statelog.
@@ -20,7 +20,7 @@
 // The corresponding class of RocketMQ is SlaveSynchronize. That class copies the master's topics, offsets and other
 // tables to a slave at intervals.
 //
-// # Rules for all tables
+// # Rules for all components
 //
 // A missing file is never treated as an empty table, because that would silently lose data. A broker whose file is
 // missing or outdated must copy the tables from another broker before it can become the master. If no other broker can
@@ -30,39 +30,40 @@
 // The deletion of a topic or a consumer group is recorded before it is carried out. If a crash or a failover interrupts
 // the deletion, the restarted broker or the next master can then finish it. See deletion.go.
 //
-// # Adding a table
+// # Adding a component
 //
-// To add a table, fill in a Component, pass it to State.Add, and write a test case in test/contract. Copies, backups and
-// the other operations of State then include the new table automatically.
+// To add a component, fill in a Component, pass it to State.Add, and write a test case in test/contract. Copies,
+// backups and the other operations of State then include it automatically. Package smalltable has the callbacks for a
+// table that is saved as a whole.
 //
-// The questions below are the contract between a table and this package. Use them as a checklist. The type Component has
-// six sections of optional fields, in the same order as these six lists. Each section documents the fields that answer
-// the questions of its list.
+// The questions below are the contract between a component and this package. Use them as a checklist. The type
+// Component has six sections of optional fields, in the same order as these six lists. Each section documents the
+// fields that answer the questions of its list.
 //
 // Copying to a slave (see State.Follow):
-//   - How does a slave copy the table, and how does it apply a later change?
-//   - Can a slave lack a part of the table, so that the slave must not be elected?
+//   - How does a slave copy the component, and how does it apply a later change?
+//   - Can a slave lack a part of the component, so that the slave must not be elected?
 //
 // Planned changes of the master (see State.Lacks and State.Compare):
-//   - Would any of the table's data be lost if a slave became the master now?
+//   - Would any of the component's data be lost if a slave became the master now?
 //
 // Files (see State.Backup):
-//   - How is the table saved, backed up and restored?
-//   - What happens if the broker starts and the table's file is lost?
+//   - How is the component saved, backed up and restored?
+//   - What happens if the broker starts and the component's file is lost?
 //
 // Work at the master and at a slave (see State.Lead):
-//   - Does the table have a background task at the master, or at a slave?
-//   - Must the table be prepared when the broker becomes the master?
-//   - Must the table react when a slave gets another master, or when a message becomes readable?
+//   - Does the component have a background task at the master, or at a slave?
+//   - Must the component be prepared when the broker becomes the master?
+//   - Must the component react when a slave gets another master, or when a message becomes readable?
 //
 // Messages that wait in the commit log, such as timed messages (see ForStore and State.Pending):
-//   - Which old log files must the broker keep, because the table still needs messages in them?
+//   - Which old log files must the broker keep, because the component still needs messages in them?
 //   - Can these messages move to the end of the log, so that an old file can be deleted?
-//   - Must the table react after the broker has deleted old messages?
-//   - How many messages must the table still deliver before the broker group is drained or removed?
+//   - Must the component react after the broker has deleted old messages?
+//   - How many messages must the component still deliver before the broker group is drained or removed?
 //
 // Deletions (see State.RemoveTopics and State.RemoveGroup):
 //   - What must be removed together with a topic or a consumer group?
-//   - Does the table store messages outside the commit log, as the table of compacted topics does? If so, see
+//   - Does the component store messages outside the commit log, as the table of compacted topics does? If so, see
 //     Component.RemoveBefore.
 package state

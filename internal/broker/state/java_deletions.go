@@ -158,9 +158,9 @@ func (s *State) removeDeleted(ends map[string]int64) error {
 	}
 	for name, at := range ends {
 		s.log.Info("the master has deleted a topic and created it again; its old messages are removed", "topic", name, "below_offset", at)
-		for _, t := range s.components() {
-			if t.RemoveTopic != nil {
-				t.RemoveTopic(name)
+		for _, c := range s.components() {
+			if c.RemoveTopic != nil {
+				c.RemoveTopic(name)
 			}
 		}
 	}

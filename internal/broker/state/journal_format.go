@@ -30,7 +30,7 @@ const journalsKind = "journals"
 // journalFormatPause is the least time between two attempts to raise the format for a journal.
 const journalFormatPause = 10 * time.Second
 
-func (s *State) journalFormatTable() Component {
+func (s *State) journalFormatComponent() Component {
 	s.journalWanted = make(chan struct{}, 1)
 	raise := func(ctx context.Context) error {
 		for {

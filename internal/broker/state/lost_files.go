@@ -39,24 +39,24 @@ func OpenInventory(fsys vfs.FS, root string, o inventory.Options) (*inventory.In
 	return inv, nil
 }
 
-func (t *Component) filesAndJournals() []string {
-	names := slices.Clone(t.Files)
-	if t.Journaled || t.Derived { // A derived table does not declare its journal.
-		for _, name := range t.Files {
+func (c *Component) filesAndJournals() []string {
+	names := slices.Clone(c.Files)
+	if c.Journaled || c.Derived { // A derived table does not declare its journal.
+		for _, name := range c.Files {
 			names = append(names, name+inventory.JournalSuffix)
 		}
 	}
 	return names
 }
 
-// trackFiles gives the files of all tables to the inventory.
+// trackFiles gives the files of all components to the inventory.
 func (s *State) trackFiles() {
 	var needed, derived []string
-	for _, t := range s.components() {
-		if t.Derived {
-			derived = append(derived, t.filesAndJournals()...)
+	for _, c := range s.components() {
+		if c.Derived {
+			derived = append(derived, c.filesAndJournals()...)
 		} else {
-			needed = append(needed, t.filesAndJournals()...)
+			needed = append(needed, c.filesAndJournals()...)
 		}
 	}
 	if err := s.d.Inventory.Track(needed, derived...); err != nil { // a broker with a full disk must start, so that it can remove messages
@@ -78,35 +78,35 @@ func (s *State) lostFiles() []inventory.Fault {
 	return nil
 }
 
-// lostFile returns the first of lostFiles that belongs to a table, or nil.
-func (s *State) lostFile(t *Component) error {
+// lostFile returns the first of lostFiles that belongs to a component, or nil.
+func (s *State) lostFile(c *Component) error {
 	for _, fault := range s.lostFiles() {
-		if slices.Contains(t.filesAndJournals(), filepath.Base(fault.Path)) {
+		if slices.Contains(c.filesAndJournals(), filepath.Base(fault.Path)) {
 			return fault
 		}
 	}
 	return nil
 }
 
-// skips reports whether a master that starts leaves out the records of a table. An old file of offsets names an old place in the log. Later
-// runs may have changed the table without writing records, and the old ones would undo that.
-func (s *State) skips(t *Component) bool {
-	return t.SavedAtOnce && !s.d.Replica && s.lostFile(s.component(statelog.Offsets)) != nil
+// skips reports whether a master that starts leaves out the records of a component. An old file of offsets names an old
+// place in the log. Later runs may have changed the table without writing records, and the old ones would undo that.
+func (s *State) skips(c *Component) bool {
+	return c.SavedAtOnce && !s.d.Replica && s.lostFile(s.component(statelog.Offsets)) != nil
 }
 
 // leadWithoutFiles is called when a broker becomes the master although it could not copy the tables whose files are lost.
 func (s *State) leadWithoutFiles() error {
-	for _, t := range s.components() {
-		fault := s.lostFile(t)
+	for _, c := range s.components() {
+		fault := s.lostFile(c)
 		if fault == nil {
 			continue
 		}
-		if err := inOrder(t.Rebuild); err != nil {
+		if err := inOrder(c.Rebuild); err != nil {
 			return fmt.Errorf("%w: %w. Put the newest copy of the file back, or restore a backup. To continue with the files as they are, remove %s",
 				fault, err, s.d.Inventory.Path())
 		}
 		s.log.Warn("a state file is lost, damaged, stale or edited; the broker continues with what is left, so settings may be old and messages may be delivered again. "+
-			"If you have a newer copy, stop the broker and put it back", "content", t.Name, "err", fault)
+			"If you have a newer copy, stop the broker and put it back", "content", c.Name, "err", fault)
 	}
 	return nil
 }
@@ -118,9 +118,9 @@ func (s *State) replaceLostFiles() error {
 		return nil
 	}
 	var steps []func() error
-	for _, t := range s.components() {
-		if s.lostFile(t) != nil {
-			steps = append(steps, t.Flush)
+	for _, c := range s.components() {
+		if s.lostFile(c) != nil {
+			steps = append(steps, c.Flush)
 		}
 	}
 	s.d.Offsets.FlushUpTo(s.LogOffset()) // so that no start applies older records to them; Flush repeats an error

@@ -16,7 +16,7 @@ import (
 // What a mirror needs beyond Follow.
 
 // CopyNow copies the tables of a fenced master, unless all their changes come with the log. Follow must not run.
-func (s *State) CopyNow(ctx context.Context, m Master) error { return s.updateTables(ctx, m, true) }
+func (s *State) CopyNow(ctx context.Context, m Master) error { return s.updateComponents(ctx, m, true) }
 
 // CopyFault returns why Follow has failed to copy the tables at its last attempt, or nil.
 func (s *State) CopyFault() error {

@@ -17,8 +17,8 @@ import (
 // deliver a message and its copy.
 const moveKind = "move"
 
-// moveTable returns the task that moves waiting messages out of old log files: see package relocate.
-func (s *State) moveTable() Component {
+// moveComponent returns the task that moves waiting messages out of old log files: see package relocate.
+func (s *State) moveComponent() Component {
 	s.mover = relocate.New(relocate.Deps{
 		Logger: s.log, FileBytes: s.d.LogFileBytes, Settings: s.d.MoveSettings, Appended: s.d.Moved,
 		Waiting: s.waitingBytes, Prepare: s.prepareMove, Move: s.moveWaiting,
@@ -42,13 +42,13 @@ func (s ForStore) Free(end int64) (keep bool) {
 }
 
 func (s *State) waitingBytes(end int64) (total int64, err error) {
-	for _, t := range s.components() {
-		if t.Waiting == nil {
+	for _, c := range s.components() {
+		if c.Waiting == nil {
 			continue
 		}
-		size, err := t.Waiting(end)
+		size, err := c.Waiting(end)
 		if err != nil {
-			return 0, fmt.Errorf("count the %s: %w", t.Name, err)
+			return 0, fmt.Errorf("count the %s: %w", c.Name, err)
 		}
 		total += size
 	}
@@ -69,14 +69,15 @@ func (s *State) prepareMove() error {
 	return nil
 }
 
-// moveWaiting does a job in all tables. It goes on after an error, so that the file is free as soon as the failed messages are delivered.
+// moveWaiting does a job in all components. It goes on after an error, so that the file is free as soon as the failed
+// messages are delivered.
 func (s *State) moveWaiting(ctx context.Context, j *relocate.Job) (failed error) {
-	for _, t := range s.components() {
-		if t.Move == nil {
+	for _, c := range s.components() {
+		if c.Move == nil {
 			continue
 		}
-		if err := t.Move(ctx, j); err != nil {
-			failed = errors.Join(failed, fmt.Errorf("%s: %w", t.Name, err))
+		if err := c.Move(ctx, j); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("%s: %w", c.Name, err))
 		}
 	}
 	return failed

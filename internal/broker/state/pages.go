@@ -26,13 +26,13 @@ func (s *State) Page(req *protocol.GetStateHeader) (head protocol.GetStateRespon
 	s.recorder.Start()
 	head.Recorder = s.recorder.ID()
 	head.LogOffset = s.store.LogEnd() // before anything is read: a change that is recorded meanwhile is applied again
-	t := s.component(req.Table)
-	if t != nil && t.Page != nil {
-		head.Table = t.Kind
+	c := s.component(req.Table)
+	if c != nil && c.Page != nil {
+		head.Table = c.Kind
 	} else {
-		t = s.component(statelog.Lock)
+		c = s.component(statelog.Lock)
 	}
-	page, head.Next = t.Page(req.After)
+	page, head.Next = c.Page(req.After)
 	return head, page, nil
 }
 
@@ -70,20 +70,21 @@ func fetchPages(ctx context.Context, m Master, request func(after string) *remot
 	return pages, err
 }
 
-var errNoTable = errors.New("the master does not have the table")
+var errNoComponent = errors.New("the master does not have the table")
 
-// copyTable replaces a table by that of the master. recorder identifies the process of the master; it is "" for a Java broker.
-func copyTable(ctx context.Context, m Master, t *Component, recorder string) error {
+// copyComponent replaces a component by that of the master. recorder identifies the process of the master; it is "" for
+// a Java broker.
+func copyComponent(ctx context.Context, m Master, c *Component, recorder string) error {
 	switch {
-	case t.copy != nil:
-		return t.copy(ctx, m)
-	case t.Restore == nil: // it is a part of another table
+	case c.copy != nil:
+		return c.copy(ctx, m)
+	case c.Restore == nil: // it is a part of another table
 		return nil
 	case recorder == "":
-		return t.Restore(nil)
+		return c.Restore(nil)
 	}
 	pages, err := fetchPages(ctx, m, func(after string) *remoting.Command {
-		return &remoting.Command{Code: protocol.GetState, Header: header.Of(&protocol.GetStateHeader{Table: t.Kind, After: after})}
+		return &remoting.Command{Code: protocol.GetState, Header: header.Of(&protocol.GetStateHeader{Table: c.Kind, After: after})}
 	}, func(resp *remoting.Command) error {
 		var head protocol.GetStateResponse
 		if err := header.Decode(resp.Fields, &head); err != nil {
@@ -92,13 +93,13 @@ func copyTable(ctx context.Context, m Master, t *Component, recorder string) err
 		if head.Recorder != recorder {
 			return errors.New("the master has restarted while its tables were copied")
 		}
-		if head.Table != t.Kind && t.Kind != statelog.Lock { // older masters always return the locks, and name no table
-			return errNoTable
+		if head.Table != c.Kind && c.Kind != statelog.Lock { // older masters always return the locks, and name no table
+			return errNoComponent
 		}
 		return nil
 	})
-	if err != nil && !errors.Is(err, errNoTable) {
+	if err != nil && !errors.Is(err, errNoComponent) {
 		return err
 	}
-	return t.Restore(pages)
+	return c.Restore(pages)
 }

@@ -55,7 +55,7 @@ type queueEnds struct {
 
 const queueEndsFile = "queueEnds.json"
 
-func (s *State) queueEndsTable() Component {
+func (s *State) queueEndsComponent() Component {
 	e := &queueEnds{s: s}
 	e.ends.init(s)
 	return Component{

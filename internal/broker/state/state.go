@@ -107,7 +107,7 @@ func New(d Deps) *State {
 	s.list.Store(new([]*Component))
 	s.Add(s.builtIn()...)
 	s.Add(s.waiting()...)
-	s.Add(s.journalFormatTable())
+	s.Add(s.journalFormatComponent())
 	return s
 }
 
@@ -115,8 +115,8 @@ func New(d Deps) *State {
 func (s *State) Open(st *store.Store) error {
 	s.store, s.source.Store = st, st
 	s.trackFiles()
-	for _, t := range s.components() {
-		if err := inOrder(t.Open); err != nil {
+	for _, c := range s.components() {
+		if err := inOrder(c.Open); err != nil {
 			return err
 		}
 	}
@@ -183,8 +183,8 @@ func (s *State) Lead() error {
 	if !followed && s.saved >= 0 {
 		steps = append(steps, s.removeUnknownQueues)
 	}
-	for _, t := range s.components() {
-		steps = append(steps, t.Lead)
+	for _, c := range s.components() {
+		steps = append(steps, c.Lead)
 	}
 	if err := inOrder(append(steps, s.saveMode, s.replaceLostFiles)...); err != nil {
 		return err
@@ -214,15 +214,15 @@ func (s *State) saveMode() error {
 // others. The ends of transactions must not be saved yet, because the next master may not have them.
 func (s *State) Tasks(settled func(ctx context.Context) bool) []func(context.Context) error {
 	tasks := []func(context.Context) error{s.recordOffsets, s.recordProgress, s.saveAfterGaps}
-	for _, t := range s.components() {
-		if t.Run == nil {
+	for _, c := range s.components() {
+		if c.Run == nil {
 			continue
 		}
 		tasks = append(tasks, func(ctx context.Context) error {
 			if !settled(ctx) {
-				return inOrder(t.notRun)
+				return inOrder(c.notRun)
 			}
-			return t.Run(ctx)
+			return c.Run(ctx)
 		})
 	}
 	return tasks
@@ -234,13 +234,13 @@ func (s *State) EndLateTransactions() error { return s.d.Transactions.EndLate() 
 // Cut is called when the log of a slave continues at a physical offset with the records of another master.
 func (s *State) Cut(end int64) {
 	s.applier.Cut(end)
-	for _, t := range s.components() {
-		if t.Cut == nil {
+	for _, c := range s.components() {
+		if c.Cut == nil {
 			continue
 		}
-		if err := t.Cut(end); err != nil {
+		if err := c.Cut(end); err != nil {
 			s.log.Error("cannot save a table after a change of the master; it is saved again with the consumer offsets",
-				"table", t.Name, "err", err)
+				"table", c.Name, "err", err)
 		}
 	}
 }

@@ -75,33 +75,33 @@ func (s ForStore) Found(content []byte, physicalOffset int64) {
 }
 
 func (s ForStore) Arrived(a store.Arrival) {
-	for _, t := range s.components() {
-		if t.Arrived != nil {
-			t.Arrived(a)
+	for _, c := range s.components() {
+		if c.Arrived != nil {
+			c.Arrived(a)
 		}
-		if !a.Superseded && t.Wake != nil {
-			t.Wake(a)
+		if !a.Superseded && c.Wake != nil {
+			c.Wake(a)
 		}
 	}
 }
 
 func (s ForStore) Expired(r []store.Removal, why store.Cause) {
-	for _, t := range s.components() {
-		if t.Expired != nil {
-			t.Expired(r, why)
+	for _, c := range s.components() {
+		if c.Expired != nil {
+			c.Expired(r, why)
 		}
 	}
 }
 
 func (s ForStore) Cleaned() {
-	for _, t := range s.components() {
-		if t.Cleaned != nil && s.opened.Load() {
-			t.Cleaned()
+	for _, c := range s.components() {
+		if c.Cleaned != nil && s.opened.Load() {
+			c.Cleaned()
 		}
 	}
 }
 
 func (s ForStore) FreesSpace(content []byte) bool {
 	kind, _ := statelog.Decode(content)
-	return slices.ContainsFunc(s.components(), func(t *Component) bool { return t.FreesSpace != nil && t.FreesSpace(kind) })
+	return slices.ContainsFunc(s.components(), func(c *Component) bool { return c.FreesSpace != nil && c.FreesSpace(kind) })
 }

@@ -24,8 +24,8 @@ import (
 func (s *State) Lacks() []protocol.Lack {
 	lacks := addLack(nil, protocol.LackTables, s.Unapplied())
 	lacks = addLack(lacks, protocol.LackDisk, s.store.Writable())
-	for _, t := range s.components() {
-		lacks = addLack(lacks, t.LackKind, inOrder(t.Lacks))
+	for _, c := range s.components() {
+		lacks = addLack(lacks, c.LackKind, inOrder(c.Lacks))
 	}
 	return lacks
 }
@@ -34,16 +34,16 @@ func (s *State) Lacks() []protocol.Lack {
 // problem, such as data that only the master has. It sends requests to the master, so it blocks. For the checks that
 // need no request, see [State.Lacks].
 //
-// Each table can supply its own check in the field [Component.Compare]. For example, such checks compare the settings of
-// the two brokers, and the offset ranges of their queues.
+// Each component can supply its own check in the field [Component.Compare]. For example, such checks compare the
+// settings of the two brokers, and the offset ranges of their queues.
 func (s *State) Compare(ctx context.Context, m Master) (lacks []protocol.Lack) {
 	if !m.Copying() || !s.Copied() {
 		err := errors.New("the messages and topics of the master are not being copied, or are far behind")
 		return addLack(nil, protocol.LackTables, err)
 	}
-	for _, t := range s.components() {
-		if t.Compare != nil {
-			lacks = addLack(lacks, t.LackKind, t.Compare(ctx, m))
+	for _, c := range s.components() {
+		if c.Compare != nil {
+			lacks = addLack(lacks, c.LackKind, c.Compare(ctx, m))
 		}
 	}
 	return lacks

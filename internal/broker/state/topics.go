@@ -46,9 +46,9 @@ func (s *State) removeTopics(end int64, names, parents []string) error {
 	names = slices.Concat(names, lite)
 	light := false
 	for _, name := range names {
-		for _, t := range s.components() {
-			if t.RemoveTopic != nil {
-				t.RemoveTopic(name)
+		for _, c := range s.components() {
+			if c.RemoveTopic != nil {
+				c.RemoveTopic(name)
 			}
 		}
 		light = d.Offsets.RemoveTopic(name) && protocol.IsLMQ(name) || light
@@ -87,19 +87,19 @@ func (s *State) removeQueues(names []string, end int64, leads bool) error {
 	return nil
 }
 
-// RemoveBefore calls Component.RemoveBefore of all tables.
+// RemoveBefore calls Component.RemoveBefore of all components.
 func (s *State) RemoveBefore(topic string, physicalOffset int64) {
-	for _, t := range s.components() {
-		if t.RemoveBefore != nil {
-			t.RemoveBefore(topic, physicalOffset)
+	for _, c := range s.components() {
+		if c.RemoveBefore != nil {
+			c.RemoveBefore(topic, physicalOffset)
 		}
 	}
 }
 
 func (s *State) queuesRemoved(topics []string) {
-	for _, t := range s.components() {
-		if t.QueuesRemoved != nil {
-			t.QueuesRemoved(topics)
+	for _, c := range s.components() {
+		if c.QueuesRemoved != nil {
+			c.QueuesRemoved(topics)
 		}
 	}
 }

@@ -15,10 +15,10 @@ import (
 
 // waiting returns the tables of messages that wait in the log until the broker itself delivers them.
 func (s *State) waiting() []Component {
-	return []Component{s.delayTable(), s.transactionTable(), s.timerTable(), s.moveTable()}
+	return []Component{s.delayComponent(), s.transactionComponent(), s.timerComponent(), s.moveComponent()}
 }
 
-func (s *State) delayTable() Component {
+func (s *State) delayComponent() Component {
 	const file = "delayOffset.json"
 	delay := s.d.Delay
 	return Component{
@@ -74,8 +74,8 @@ func (s *State) flushDelay() error {
 	return s.d.Delay.Flush(s.store)
 }
 
-// transactionTable is not copied: each broker finds the pending transactions in its log.
-func (s *State) transactionTable() Component {
+// transactionComponent is not copied: each broker finds the pending transactions in its log.
+func (s *State) transactionComponent() Component {
 	m := s.d.Transactions
 	return Component{
 		Name: protocol.PendingTransactions, Files: []string{"transactions.json"}, Derived: true, Follow: m.RunSlave, Run: m.Run, Needs: m.First,
@@ -91,8 +91,8 @@ func (s *State) transactionTable() Component {
 	}
 }
 
-// timerTable is copied and saved with the queue locks. Its Lead uses what that of the delayed messages has found.
-func (s *State) timerTable() Component {
+// timerComponent is copied and saved with the queue locks. Its Lead uses what that of the delayed messages has found.
+func (s *State) timerComponent() Component {
 	timers := s.d.Timers
 	return Component{
 		Name: protocol.PendingTimers, Kind: statelog.Timer, Apply: anywhere(s.applyTimerProgress), Lead: s.openTimers, Run: timers.Run, Close: timers.Close,

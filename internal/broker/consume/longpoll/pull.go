@@ -3,9 +3,10 @@
 
 package longpoll
 
-// TagFilter reports whether a message is wanted, by the code of its tags. It is called for each arrival, under a lock and on the
-// goroutine that writes the log, so it must always be fast. SQL92 expressions are evaluated in Resume.
+// TagFilter selects the messages that wake a held pull. SQL92 expressions are evaluated later, in Owner.Resume.
 type TagFilter interface {
+	// MatchTags reports whether the pull wants a message whose tags have this code. It must be fast, because it is
+	// called for each new message, under a lock and on the goroutine that writes the log.
 	MatchTags(tagsCode int64) bool
 }
 

@@ -67,18 +67,20 @@ type Broker struct {
 	PropertyLimit     int // the maximum size of a message's properties, in bytes
 }
 
-// Log is the part of a master's message log that the Service needs to write state records.
+// Log is the part of a master's commit log that the Service needs to write state records. The broker implements it with
+// state.State.
 type Log interface {
-	// Start is called before the first record is written. It may block. If it returns an error, it is called again
-	// later.
+	// Start makes the master write state records even if it has no slaves. It is called before the first Record, and
+	// may block. After an error, it is called again later.
 	Start() error
 	// Record appends a state record without blocking. The returned function blocks until the record is committed.
 	// If the record may not have been committed, that function returns the reason.
 	Record(changes []byte) (wait func() error)
 	// SaveOffsets blocks until the offset table is saved.
 	SaveOffsets() error
-	// WhenOffsetsCommitted calls use with nil when all changes of consumer offsets so far are in committed records.
-	// If they may not have been committed, it calls use with the reason.
+	// WhenOffsetsCommitted calls use with nil when all changes of consumer offsets so far are in committed records. If
+	// they may not have been committed, it calls use with the reason. use may run before the method returns, or on
+	// another goroutine, and must not block.
 	WhenOffsetsCommitted(use func(error))
 	// AllowJournal returns nil if the state file may have a journal. See statefile.TableOptions.
 	AllowJournal() error

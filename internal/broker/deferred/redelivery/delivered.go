@@ -21,7 +21,7 @@ import (
 // becomes the master of its replica group finds out what the last master has delivered after it saved its progress.
 type Delivered map[int64]struct{}
 
-// Log is the commit log.
+// Log is the part of store.Store that is searched for messages that were already delivered.
 type Log interface {
 	EachRecord(from int64, use func(r *message.Record) bool) error
 }

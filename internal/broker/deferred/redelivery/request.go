@@ -18,11 +18,15 @@ type RequestID struct {
 	PhysicalOffset int64  // of the original
 }
 
-// Reply receives the result of a request whose result is only a code and a remark. Queue is called once, then Flush, so that the
-// results of messages that are stored together can be written together. The methods must not block.
+// Reply receives the result of a request that is answered with only a code and a remark. Queue is called once, and then
+// Flush. The two steps let the responses for messages that were stored together share one network write.
+//
+// The methods must not block, because they may run while the commit log holds a lock.
 type Reply interface {
+	// Queue prepares the response. It need not send it yet.
 	Queue(code int32, remark string)
-	// Flush sends the result. many is true if there are so many results now that another goroutine should write them.
+	// Flush sends the queued response. many is true if the caller has so many responses to flush that another goroutine
+	// should write them.
 	Flush(many bool)
 }
 

@@ -28,10 +28,13 @@ type State = timerfile.State
 
 const noUnit = timerfile.NoUnit
 
-// IndexStore is the message store that the index refers to, a *store.Store.
+// IndexStore is the part of store.Store that the index uses.
 type IndexStore interface {
-	LogEnd() int64 // of what is written to the commit log
-	Sync() error   // makes the commit log durable
+	// LogEnd returns the physical offset at which the written part of the commit log ends.
+	LogEnd() int64
+	// Sync blocks until the commit log is on disk.
+	Sync() error
+	// Entries returns up to count entries of a queue, starting at the queue offset from.
 	Entries(topic string, queueID int32, from int64, count int) []store.QueueEntry
 }
 

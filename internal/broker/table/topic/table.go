@@ -50,22 +50,24 @@ type Options struct {
 
 // Hooks holds callbacks into the parts of the broker that are opened after the table. Each callback may be nil.
 type Hooks struct {
-	// LogEnd returns the end of the message log, which becomes Config.Since of a new topic. It must not block.
+	// LogEnd returns the end of the commit log, which becomes Config.Since of a new topic. It is called with Table.mu
+	// held, and must not block.
 	LogEnd func() int64
-	// Created is called for each new topic before other goroutines can find the topic. It must neither block nor use
-	// the table.
+	// Created is called for each new topic, also at a slave, before other goroutines can find the topic. It is called
+	// with Table.mu held, so it must neither block nor use the table.
 	Created func(c *Config)
 	// Expanded is like Created, but is called for a topic that gets more readable queues. It is not called for changes
 	// that a slave copies from its master.
 	Expanded func(before, after *Config)
 	// Shrunk is like Expanded, for a topic that gets fewer readable queues.
 	Shrunk func(before, after *Config)
-	// Record is called with each change, in the order of the changes, so that the slaves can pass them to Apply. It
-	// must neither block nor use the table.
+	// Record is called with each change, in the order of the changes, so that the slaves can pass them to Apply. It is
+	// called with Table.mu held, so it must neither block nor use the table.
 	Record func(change []byte)
-	// Committed blocks until the slaves have all recorded changes.
+	// Committed blocks until the slaves have all recorded changes. It is called without Table.mu.
 	Committed func() error
-	// Changed is called with the names of topics that were created, changed or deleted. It must not block.
+	// Changed is called with the names of topics that were created, changed or deleted. The change is visible, but may
+	// not be on disk yet. Changed is called without Table.mu, and must not block.
 	Changed func(names []string)
 }
 

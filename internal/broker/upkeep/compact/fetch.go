@@ -20,9 +20,11 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Master is the master of a replica, or the source of a mirror. For a master that repairs a queue, it is one of its slaves.
+// Master is the broker from which compacted queues are fetched. A slave fetches from its master, and a mirror from its
+// source. A master that repairs a queue fetches from one of its slaves.
 type Master interface {
-	// Call sends a request. A response with another code than SUCCESS is a *protocol.Error.
+	// Call sends a request, and blocks until the response arrives. A response code other than SUCCESS is returned as a
+	// *protocol.Error.
 	Call(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error)
 }
 

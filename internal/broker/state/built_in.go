@@ -46,7 +46,7 @@ func (s *State) builtIn() []Component {
 	}, {
 		Name: "request modes", SavedAtOnce: true,
 		Kind: statelog.Mode, Apply: anywhere(d.Modes.Apply), copy: s.copyModes, Files: []string{"messageRequestMode.json"},
-	}, s.deletionTable(), s.queueEndsTable(), {
+	}, s.deletionComponent(), s.queueEndsComponent(), {
 		// The offsets have no Flush, because they are saved after all others: see Sync.
 		Name: "consumer offsets", Kind: statelog.Offsets, Apply: anywhere(d.Offsets.Apply), copy: s.copyOffsets,
 		Files: []string{"consumerOffset.json", "lmqConsumerOffset.json"}, Journaled: true,
