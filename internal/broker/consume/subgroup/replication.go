@@ -7,12 +7,12 @@ package subgroup
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/broker/table/smalltable"
+	"github.com/goddard-mq/goddard/internal/broker/table/versioned"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 )
 
@@ -23,16 +23,16 @@ const (
 	pageBytes = 1 << 20
 )
 
-func (t *Table) stateTable() state.Component {
+func (t *Table) component() state.Component {
 	return state.Component{
 		Name:    "subgroups",
 		Kind:    recordKind,
-		Apply:   t.apply,
+		Apply:   t.now.Apply,
 		Page:    t.page,
-		Restore: t.restore,
+		Restore: t.now.Restore,
 		Files:   []string{fileName},
-		Flush:   t.flush,
-		Close:   t.flush,
+		Flush:   t.now.Flush,
+		Close:   t.now.Flush,
 		Rebuild: func() error {
 			return errors.New("the file says which messages belong to consumer lanes and to broadcast members")
 		},
@@ -47,78 +47,40 @@ func (t *Table) stateTable() state.Component {
 func encode(c *change) []byte { return javajson.Marshal(c, javajson.Standard) }
 
 func decode(content []byte) (*change, error) {
-	c := new(change)
-	if err := javajson.Unmarshal(content, c); err != nil {
-		return nil, fmt.Errorf("decode subgroups: %w", err)
+	c, err := smalltable.Decode[change]("subgroups", content)
+	if err != nil {
+		return nil, err
 	}
 	if slices.Contains(c.Put, nil) {
 		return nil, errors.New("decode subgroups: an entry is null")
 	}
-	return c, nil
-}
-
-func (t *Table) apply(content []byte, _ int64) error {
-	c, err := decode(content)
-	if err != nil {
-		return err
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.now.Store(t.now.Load().with(c))
-	return nil
+	return &c, nil
 }
 
 func (t *Table) page(after string) (page []byte, next string) {
 	var c change
 	size := 0
-	for _, g := range t.All() {
-		if g.Name <= after {
-			continue
-		}
-		if size >= pageBytes {
-			return encode(&c), c.Put[len(c.Put)-1].Name
-		}
+	next = versioned.PageOf(t.now.Load().byName, after, func(_ string, g *Subgroup) bool {
 		c.Put = append(c.Put, g)
 		size += len(g.Name) + len(g.Base) + len(g.Data)
-	}
-	return encode(&c), ""
+		return size >= pageBytes
+	})
+	return encode(&c), next
 }
 
-func (t *Table) restore(pages [][]byte) error {
+func fromPages(_ *snapshot, pages []*change) *snapshot {
 	var all change
 	for _, page := range pages {
-		c, err := decode(page)
-		if err != nil {
-			return err
-		}
-		all.Put = append(all.Put, c.Put...)
+		all.Put = append(all.Put, page.Put...)
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.now.Store(new(snapshot).with(&all))
-	return nil
-}
-
-// flush writes the file if the table has changed. A broker that never had a subgroup has no file.
-func (t *Table) flush() error {
-	t.saving.Lock()
-	defer t.saving.Unlock()
-	now := t.now.Load()
-	if now == t.saved || len(now.byName)+len(t.saved.byName) == 0 {
-		return nil
-	}
-	if err := statefile.Write(t.d.FS, t.path(), encode(&change{Put: now.sorted()})); err != nil {
-		return fmt.Errorf("save the subgroups: %w", err)
-	}
-	t.saved = now
-	return nil
+	return new(snapshot).with(&all)
 }
 
 // lead moves each Start that is beyond the end of the log to that end. A copy of the table can be newer than the log of
 // a new master, and the subgroup would then skip the next messages.
 func (t *Table) lead() error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	t.now.Changing.Lock()
+	defer t.now.Changing.Unlock()
 	now := t.now.Load()
 	end := t.d.Store.LogEnd()
 	var c change

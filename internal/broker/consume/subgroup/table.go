@@ -4,16 +4,13 @@
 package subgroup
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"path/filepath"
-	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/table/smalltable"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
-	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -36,17 +33,12 @@ type Deps struct {
 
 // Table holds the subgroups of a broker. All methods may be called concurrently.
 //
-// Lock order: saving, then mu, then the lock of the log.
+// Lock order: now.Changing, then the lock of the log.
 type Table struct {
 	d    Deps
 	wake chan struct{} // has an element if a subgroup may have to be removed
 
-	// mu is held while the content changes, so that the records have the order of the changes.
-	mu  vsync.Mutex
-	now atomic.Pointer[snapshot]
-
-	saving vsync.Mutex
-	saved  *snapshot // the content of the file
+	now smalltable.Table[snapshot, *change]
 
 	// removing is held while the progress of subgroups is deleted.
 	removing vsync.Mutex
@@ -55,17 +47,23 @@ type Table struct {
 // Open reads the table and adds it to the state of the broker.
 func Open(d Deps) (*Table, error) {
 	t := &Table{d: d, wake: make(chan struct{}, 1)}
-	t.now.Store(new(snapshot))
-	_, err := statefile.Load(d.FS, t.path(), func(content []byte) error { return t.restore([][]byte{content}) })
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	t.now = smalltable.Table[snapshot, *change]{
+		FS:      d.FS,
+		Path:    filepath.Join(d.Root, "config", fileName),
+		Content: "the subgroups",
+		Encode:  func(s *snapshot) []byte { return encode(&change{Put: s.sorted()}) },
+		Decode:  decode,
+		Merge:   (*snapshot).with,
+		Replace: fromPages,
+		// A broker that never had a subgroup has no file.
+		Same: func(saved, now *snapshot) bool { return len(saved.byName)+len(now.byName) == 0 },
+	}
+	if err := t.now.Open(); err != nil {
 		return nil, fmt.Errorf("read the subgroups: %w", err)
 	}
-	t.saved = t.now.Load()
-	d.State.Add(t.stateTable())
+	d.State.Add(t.component())
 	return t, nil
 }
-
-func (t *Table) path() string { return filepath.Join(t.d.Root, "config", fileName) }
 
 // Get returns the subgroup of a name, or nil. It takes no lock and does not allocate, so each request may call it.
 func (t *Table) Get(name string) *Subgroup { return t.now.Load().byName[name] }
@@ -129,7 +127,8 @@ type Version struct{ content *snapshot }
 // Version returns the current version of the table. It takes no lock and does not allocate.
 func (t *Table) Version() Version { return Version{t.now.Load()} }
 
-// commit makes the change that decide returns, and blocks until the change is durable. decide is called with mu held.
+// commit makes the change that decide returns, and blocks until the change is durable. decide is called with
+// now.Changing held.
 func (t *Table) commit(decide func(now *snapshot) (*change, error)) error {
 	if refusal := t.d.Refusal(); refusal != nil {
 		return refusal
@@ -151,7 +150,7 @@ func (t *Table) commit(decide func(now *snapshot) (*change, error)) error {
 	if err := t.d.Store.Sync(); err != nil {
 		return fmt.Errorf("save a change of subgroups: %w", err)
 	}
-	if err := t.flush(); err != nil { // the next start finds the change in the log
+	if err := t.now.Flush(); err != nil { // the next start finds the change in the log
 		t.d.Logger.Warn("cannot write the file of subgroups; it is written again with the consumer offsets", "err", err)
 	}
 	return nil
@@ -159,8 +158,8 @@ func (t *Table) commit(decide func(now *snapshot) (*change, error)) error {
 
 // record changes the table in memory, and appends the record. wait blocks until the record is committed.
 func (t *Table) record(decide func(now *snapshot) (*change, error)) (wait func() error, err error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	t.now.Changing.Lock()
+	defer t.now.Changing.Unlock()
 	now := t.now.Load()
 	c, err := decide(now)
 	if err != nil {

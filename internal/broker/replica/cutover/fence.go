@@ -56,5 +56,5 @@ func (t *Table) setFence(site protocol.Site) error {
 	t.now.Store(&next)
 	t.enforce()
 	wait := t.d.State.RecordAndWait(kind, t.encode())
-	return errors.Join(wait(), t.d.Store.Sync(), t.flush())
+	return errors.Join(wait(), t.d.Store.Sync(), t.now.Flush())
 }

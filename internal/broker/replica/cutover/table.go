@@ -5,8 +5,6 @@ package cutover
 
 import (
 	"errors"
-	"fmt"
-	"io/fs"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -15,9 +13,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
+	"github.com/goddard-mq/goddard/internal/broker/table/smalltable"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
-	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -50,47 +48,64 @@ type Deps struct {
 // Table has the fence and the promotions of a broker group.
 type Table struct {
 	d        Deps
-	now      atomic.Pointer[protocol.CutoverState] // never modified
-	refusal  atomic.Pointer[protocol.Error]        // of a fenced master
-	leads    atomic.Bool                           // no promotion is pending
+	now      *stored
+	refusal  atomic.Pointer[protocol.Error] // of a fenced master
+	leads    atomic.Bool                    // no promotion is pending
 	informed informed
 
 	fencing vsync.Mutex // held until a change of the fence is committed
-
-	saving vsync.Mutex
-	saved  *protocol.CutoverState
 }
 
-func pathIn(root string) string { return filepath.Join(root, "config", fileName) }
+// stored holds the table and its file. Each state record and each page has the whole table.
+type stored = smalltable.Table[protocol.CutoverState, protocol.CutoverState]
+
+func load(fsys vfs.FS, root string) (*stored, error) {
+	type whole = protocol.CutoverState
+	const content = "the fence and the promotions"
+	s := &stored{
+		FS:      fsys,
+		Path:    filepath.Join(root, "config", fileName),
+		Content: content,
+		Encode:  func(s *whole) []byte { return javajson.Marshal(s, javajson.Bare) },
+		Decode:  func(b []byte) (whole, error) { return smalltable.Decode[whole](content, b) },
+		Merge:   func(_ *whole, change whole) *whole { return &change },
+		Replace: func(old *whole, pages []whole) *whole {
+			if len(pages) == 0 {
+				return old
+			}
+			return &pages[0]
+		},
+		Same: func(a, b *whole) bool { // A group that never had a cut-over has no file.
+			return slices.Equal(a.FencedFor.NameServers, b.FencedFor.NameServers) &&
+				a.FencedFor.Token == b.FencedFor.Token && slices.Equal(a.Promotions, b.Promotions)
+		},
+	}
+	return s, s.Open()
+}
 
 // Read returns the table in the file of a store.
 func Read(fsys vfs.FS, root string) (*protocol.CutoverState, error) {
-	var t Table
-	t.now.Store(new(protocol.CutoverState))
-	if _, err := statefile.Load(fsys, pathIn(root), t.replace); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	s, err := load(fsys, root)
+	if err != nil {
 		return nil, err
 	}
-	return t.now.Load(), nil
+	return s.Load(), nil
 }
 
 // Open reads the table and adds it to the state of the broker.
 func Open(d Deps) (*Table, error) {
-	saved, err := Read(d.FS, d.Root)
+	s, err := load(d.FS, d.Root)
 	if err != nil {
 		return nil, err
 	}
-	t := &Table{d: d, saved: saved}
-	t.now.Store(saved)
+	t := &Table{d: d, now: s}
 	d.State.Add(state.Component{
-		Name: "fence and promotions", Kind: kind, Files: []string{fileName}, SavedAtOnce: true, Flush: t.flush, Lead: t.lead,
-		Apply: func(change []byte, _ int64) error { return t.replace(change) },
-		Page:  func(string) ([]byte, string) { return t.encode(), "" },
-		Restore: func(pages [][]byte) error {
-			if len(pages) == 0 {
-				return nil
-			}
-			return t.replace(pages[0])
-		},
+		Name: "fence and promotions", Kind: kind, Files: []string{fileName}, SavedAtOnce: true,
+		Flush:   s.Flush,
+		Lead:    t.lead,
+		Apply:   s.Apply,
+		Page:    func(string) ([]byte, string) { return t.encode(), "" },
+		Restore: s.Restore,
 		Rebuild: func() error {
 			return errors.New("the file says whether another site stores the messages of this group")
 		},
@@ -100,32 +115,7 @@ func Open(d Deps) (*Table, error) {
 	return t, nil
 }
 
-func (t *Table) encode() []byte { return javajson.Marshal(t.now.Load(), javajson.Bare) }
-
-func (t *Table) replace(content []byte) error {
-	var s protocol.CutoverState
-	if err := javajson.Unmarshal(content, &s); err != nil {
-		return fmt.Errorf("decode the fence and the promotions: %w", err)
-	}
-	t.now.Store(&s)
-	return nil
-}
-
-// flush writes the file if the table has changed. A group that never had a cut-over has no file.
-func (t *Table) flush() error {
-	t.saving.Lock()
-	defer t.saving.Unlock()
-	s := t.now.Load()
-	if slices.Equal(s.FencedFor.NameServers, t.saved.FencedFor.NameServers) && s.FencedFor.Token == t.saved.FencedFor.Token &&
-		slices.Equal(s.Promotions, t.saved.Promotions) {
-		return nil
-	}
-	if err := statefile.Write(t.d.FS, pathIn(t.d.Root), javajson.Marshal(s, javajson.Bare)); err != nil {
-		return fmt.Errorf("save the fence and the promotions: %w", err)
-	}
-	t.saved = s
-	return nil
-}
+func (t *Table) encode() []byte { return t.now.Encode(t.now.Load()) }
 
 // pending returns the promotion of this site, and whether the table lacks it.
 func (t *Table) pending() (protocol.Promotion, bool) {
@@ -147,5 +137,5 @@ func (t *Table) lead() error {
 	}
 	t.leads.Store(true)
 	t.enforce()
-	return t.flush()
+	return t.now.Flush()
 }

@@ -6,13 +6,13 @@ package upgrade
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"path/filepath"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/table/smalltable"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
@@ -32,11 +32,8 @@ type progress struct {
 	LogEnd        int64 `json:"logEnd,omitempty"`       // when the broker stopped
 }
 
-func decode(content []byte) (p progress, err error) {
-	if err := javajson.Unmarshal(content, &p); err != nil {
-		return progress{}, fmt.Errorf("decode the state of the upgrade: %w", err)
-	}
-	return p, nil
+func decode(b []byte) (progress, error) {
+	return smalltable.Decode[progress]("the state of the upgrade", b)
 }
 
 // Table returns the entry for the list of the broker's stateful parts. A lost file only makes the upgrade wait again.

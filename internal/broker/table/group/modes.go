@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"slices"
 
+	"github.com/goddard-mq/goddard/internal/broker/table/smalltable"
 	"github.com/goddard-mq/goddard/internal/broker/table/versioned"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
@@ -64,25 +64,21 @@ func (m *Modes) Part(after string) (part map[string]map[string]*protocol.Message
 	all := map[string]*protocol.MessageRequestMode{} // by topic and group
 	for topic, groups := range m.All() {
 		for group, mode := range groups {
-			if key := topic + "@" + group; key > after {
-				all[key] = mode
-			}
+			all[topic+"@"+group] = mode
 		}
 	}
-	part, last, size := modeTable{}, "", 0
-	for _, key := range slices.Sorted(maps.Keys(all)) {
-		if size >= partBytes {
-			return part, last
-		}
+	part = modeTable{}
+	size := 0
+	next = versioned.PageOf(all, after, func(key string, mode *protocol.MessageRequestMode) bool {
 		size += 2 * len(key) // the mode has the names, too
-		last = key
 		topic, group, _ := protocol.SplitGroupKey(key)
 		if part[topic] == nil {
 			part[topic] = map[string]*protocol.MessageRequestMode{}
 		}
-		part[topic][group] = all[key]
-	}
-	return part, ""
+		part[topic][group] = mode
+		return size >= partBytes
+	})
+	return part, next
 }
 
 // Set sets a mode and blocks until it is on disk, and the slaves have it.
@@ -95,9 +91,9 @@ func (m *Modes) Set(mode protocol.MessageRequestMode) error {
 
 // Apply applies a change of the master (Record) to the modes of a slave.
 func (m *Modes) Apply(record []byte) error {
-	var mode protocol.MessageRequestMode
-	if err := javajson.Unmarshal(record, &mode); err != nil {
-		return fmt.Errorf("decode a request mode: %w", err)
+	mode, err := smalltable.Decode[protocol.MessageRequestMode]("a request mode", record)
+	if err != nil {
+		return err
 	}
 	return m.set(mode)
 }

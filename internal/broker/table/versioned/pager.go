@@ -4,6 +4,7 @@
 package versioned
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -37,4 +38,10 @@ func (p *Pager) Page(after string, list func() []string, add func(name string) (
 	}
 	p.names = nil
 	return ""
+}
+
+// PageOf is like Pager.Page for a map that is small enough to be sorted for each page.
+func PageOf[V any](table map[string]V, after string, add func(name string, v V) (full bool)) (next string) {
+	list := func() []string { return slices.Collect(maps.Keys(table)) }
+	return new(Pager).Page(after, list, func(name string) bool { return add(name, table[name]) })
 }

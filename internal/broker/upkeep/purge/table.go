@@ -8,23 +8,21 @@ package purge
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"path/filepath"
-	"slices"
-	"sync/atomic"
 
 	"github.com/goddard-mq/goddard/internal/broker/state"
-	"github.com/goddard-mq/goddard/internal/disk/statefile"
+	"github.com/goddard-mq/goddard/internal/broker/table/smalltable"
+	"github.com/goddard-mq/goddard/internal/broker/table/versioned"
 	"github.com/goddard-mq/goddard/internal/store"
-	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/javajson"
 )
 
 const (
-	recordKind = "purge"
-	fileName   = "purges.json"
-	pageSize   = 20_000 // is the number of topics and queues at which a page ends
+	recordKind  = "purge"
+	fileName    = "purges.json"
+	contentName = "the purges of topics"
+	pageSize    = 20_000 // is the number of topics and queues at which a page ends
 )
 
 // byTopic holds purges by topic name. It is the content of the file, of a page and of a state record. In a state
@@ -33,38 +31,38 @@ type byTopic map[string]store.Purge
 
 func (p byTopic) encode() []byte { return javajson.Marshal(p, javajson.Standard) }
 
-func decode(content []byte) (p byTopic, err error) {
-	if err := javajson.Unmarshal(content, &p); err != nil {
-		return nil, fmt.Errorf("decode the purges of topics: %w", err)
-	}
-	return p, nil
-}
+func decode(b []byte) (byTopic, error) { return smalltable.Decode[byTopic](contentName, b) }
 
 // table saves and replicates the result of Store.Purges.
 type table struct {
 	*Deps
-	mu      vsync.Mutex // is held while the purges are replaced
-	saving  vsync.Mutex // is held while the file is written
-	unsaved atomic.Bool // is true if the file lacks a change
+	now smalltable.Table[byTopic, byTopic]
 }
 
 // open reads the file, and adds the table to the state of the broker.
 func (t *table) open() error {
-	_, err := statefile.Load(t.FS, t.path(), func(content []byte) error { return t.restore([][]byte{content}) })
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	t.now = smalltable.Table[byTopic, byTopic]{
+		FS:      t.FS,
+		Path:    filepath.Join(t.Root, "config", fileName),
+		Content: contentName,
+		Encode:  (*byTopic).encode,
+		Decode:  decode,
+		Merge:   t.merge,
+		Replace: t.replace,
+	}
+	if err := t.now.Open(); err != nil {
 		return fmt.Errorf("read the purges of topics: %w", err)
 	}
-	t.unsaved.Store(false)
 	confineToLog := func() error { return t.confine(t.Store.LogEnd()) }
 	t.State.Add(state.Component{
 		Name:    "purges",
 		Kind:    recordKind,
-		Apply:   t.apply,
+		Apply:   t.now.Apply,
 		Page:    t.page,
-		Restore: t.restore,
+		Restore: t.now.Restore,
 		Files:   []string{fileName},
-		Flush:   t.flush,
-		Close:   t.flush,
+		Flush:   t.now.Flush,
+		Close:   t.now.Flush,
 		Rebuild: func() error { return errors.New("without the file, purged messages would be delivered again") },
 		Open:    confineToLog,
 		Lead:    confineToLog,
@@ -75,19 +73,23 @@ func (t *table) open() error {
 	return nil
 }
 
-func (t *table) path() string { return filepath.Join(t.Root, "config", fileName) }
-
-func (t *table) replaceLocked(all byTopic) {
-	if len(all)+len(t.Store.Purges()) > 0 { // A broker that never had a purge has no file.
-		t.Store.SetPurges(all)
-		t.unsaved.Store(true)
+// replace returns the table that consists of pages, and passes it to the store.
+func (t *table) replace(old *byTopic, pages []byTopic) *byTopic {
+	all := byTopic{}
+	for _, page := range pages {
+		maps.Copy(all, page)
 	}
+	if len(all)+len(*old) == 0 { // A broker that never had a purge has no file.
+		return old
+	}
+	t.Store.SetPurges(all)
+	return &all
 }
 
-// mergeLocked applies a change. An older purge never replaces a newer purge.
-func (t *table) mergeLocked(change byTopic) {
+// merge is like replace for a change. An older purge never replaces a newer purge.
+func (t *table) merge(old *byTopic, change byTopic) *byTopic {
 	all := byTopic{}
-	maps.Copy(all, t.Store.Purges())
+	maps.Copy(all, *old)
 	for topic, purge := range change {
 		if purge.Position == 0 {
 			delete(all, topic)
@@ -95,7 +97,7 @@ func (t *table) mergeLocked(change byTopic) {
 			all[topic] = purge
 		}
 	}
-	t.replaceLocked(all)
+	return t.replace(old, []byTopic{all})
 }
 
 // commit adds a purge at the master, and blocks until it is on disk and the replicas have it. After an error, the purge
@@ -106,21 +108,21 @@ func (t *table) commit(topic string, purge store.Purge) error {
 		return err
 	}
 	change := t.obsolete()
-	t.mu.Lock()
+	t.now.Changing.Lock()
 	if old := t.Store.Purges()[topic]; old.Position >= purge.Position {
 		purge = old
 	}
 	change[topic] = purge
-	t.mergeLocked(change)
+	t.now.Store(t.merge(t.now.Load(), change))
 	wait := t.State.RecordAndWait(recordKind, change.encode())
-	t.mu.Unlock()
+	t.now.Changing.Unlock()
 	if err := wait(); err != nil {
 		return err
 	}
 	if err := t.Store.Sync(); err != nil {
 		return fmt.Errorf("save the purge of topic %s: %w", topic, err)
 	}
-	return t.flush()
+	return t.now.Flush()
 }
 
 // obsolete returns a change that removes the deleted topics whose purged messages have left the log. An existing topic
@@ -136,61 +138,18 @@ func (t *table) obsolete() byTopic {
 	return change
 }
 
-func (t *table) apply(content []byte, _ int64) error {
-	change, err := decode(content)
-	if err != nil {
-		return err
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.mergeLocked(change)
-	return nil
-}
-
 func (t *table) page(after string) (page []byte, next string) {
-	all := t.Store.Purges()
 	part := byTopic{}
 	size := 0
-	for _, topic := range slices.Sorted(maps.Keys(all)) {
-		if topic <= after {
-			continue
-		}
-		part[topic] = all[topic]
-		size += 1 + len(all[topic].KeptFrom)
+	versioned.PageOf(t.Store.Purges(), after, func(topic string, purge store.Purge) bool {
+		part[topic] = purge
+		size += 1 + len(purge.KeptFrom)
 		if size >= pageSize {
-			return part.encode(), topic
+			next = topic // A full page is always followed by another, which may be empty.
 		}
-	}
-	return part.encode(), ""
-}
-
-func (t *table) restore(pages [][]byte) error {
-	all := byTopic{}
-	for _, page := range pages {
-		part, err := decode(page)
-		if err != nil {
-			return err
-		}
-		maps.Copy(all, part)
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.replaceLocked(all)
-	return nil
-}
-
-// flush writes the file if the table has changed.
-func (t *table) flush() error {
-	t.saving.Lock()
-	defer t.saving.Unlock()
-	if !t.unsaved.Swap(false) {
-		return nil
-	}
-	if err := statefile.Write(t.FS, t.path(), byTopic(t.Store.Purges()).encode()); err != nil {
-		t.unsaved.Store(true)
-		return fmt.Errorf("save the purges of topics: %w", err)
-	}
-	return nil
+		return next != ""
+	})
+	return part.encode(), next
 }
 
 // confine lowers the purge positions that lie beyond the physical offset end, from which the log may continue with new
@@ -199,7 +158,7 @@ func (t *table) flush() error {
 // For example, a topic is purged up to position 1000, and after a power cut the log ends at 900. The position becomes
 // 900, so that new messages between 900 and 1000 are not hidden.
 func (t *table) confine(end int64) error {
-	t.mu.Lock()
+	t.now.Changing.Lock()
 	all := maps.Clone(t.Store.Purges())
 	lowered := false
 	for topic, purge := range all {
@@ -210,13 +169,13 @@ func (t *table) confine(end int64) error {
 		}
 	}
 	if !lowered {
-		t.mu.Unlock()
+		t.now.Changing.Unlock()
 		return nil
 	}
-	t.replaceLocked(all)
-	t.mu.Unlock()
+	t.now.Store(t.replace(t.now.Load(), []byTopic{all}))
+	t.now.Changing.Unlock()
 	// The log of a slave may only be lagging behind, so a slave asks its master for the table again. If the master
 	// still has a higher position, that position is correct, and the slave returns to it.
 	t.State.CopyAgain()
-	return t.flush()
+	return t.now.Flush()
 }
