@@ -16,7 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
-// OpenInventory finds the damaged, lost and stale files of a store, and repairs those that have a duplicate or a
+// OpenInventory finds the damaged, lost and stale files of a store, and repairs those that have a second copy or a
 // journal. It is called before any table is read.
 func OpenInventory(fsys vfs.FS, root string, o inventory.Options) (*inventory.Inventory, error) {
 	inv, err := inventory.Open(fsys, root, o)

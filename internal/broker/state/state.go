@@ -57,8 +57,8 @@ type Deps struct {
 	Transactions *transaction.Manager
 }
 
-// State keeps the tables of the brokers of a replica group the same. The calls are: New, then Add and store.Open with ForStore,
-// then Open. After that, Follow any number of times, and Lead at most once.
+// State keeps the tables of the brokers of a broker group the same. The calls are: New, then Add and store.Open with
+// ForStore, then Open. After that, Follow any number of times, and Lead at most once.
 type State struct {
 	d      Deps
 	log    *slog.Logger

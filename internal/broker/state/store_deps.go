@@ -39,7 +39,7 @@ func (s ForStore) Saved() int64 {
 func (s *State) follows() bool { return s.d.Replica && !s.leads.Load() }
 
 // TopicExists implements store.Topics. A slave has messages of new topics before it has the topics. So it is for a former member
-// of a replica group during recovery: the settings may only be in the log.
+// of a broker group during recovery: the settings may only be in the log.
 func (s ForStore) TopicExists(name string, physicalOffset int64) bool {
 	if s.d.Topics.Existed(name, physicalOffset) {
 		return true

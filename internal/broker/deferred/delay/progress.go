@@ -145,8 +145,8 @@ func (p *progress) begin(level int, end, logOffset int64) {
 	p.batches[level] = batch{end, logOffset}
 }
 
-// encodeFor returns the table with LogOffset for a replica group. released is the physical offset below which all messages are in their
-// queues.
+// encodeFor returns the table with LogOffset for a broker group. released is the physical offset below which all
+// messages are in their queues.
 func (p *progress) encodeFor(released int64) []byte {
 	p.mu.Lock()
 	for level, b := range p.batches {

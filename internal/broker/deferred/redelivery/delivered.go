@@ -18,7 +18,7 @@ import (
 // Delivered is a set of messages that waited in a system topic and were delivered, by the physical offset at which they waited.
 //
 // A delivered message has this offset in the field for the offset of a half message (message.Record.PreparedOffset). So a broker that
-// becomes the master of its replica group finds out what the last master has delivered after it saved its progress.
+// becomes the master of its broker group finds out what the last master has delivered after it saved its progress.
 type Delivered map[int64]struct{}
 
 // Log is the part of store.Store that is searched for messages that were already delivered.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package replication copies the message log of a master to the other brokers of its replica group.
+// Package replication copies the message log of a master to the other brokers of its broker group.
 //
 // # Terms
 //

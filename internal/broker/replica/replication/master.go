@@ -55,7 +55,7 @@ type MasterOptions struct {
 	Memory *budget.Budget
 }
 
-// Group is the master's view of a replica group that has a controller. The Master calls Reported and Disconnected while
+// Group is the master's view of a broker group that has a controller. The Master calls Reported and Disconnected while
 // it holds its lock, and calls MasterOptions.Changed afterwards.
 type Group interface {
 	// Epochs returns the epochs of the master's log.

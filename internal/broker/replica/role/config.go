@@ -24,7 +24,7 @@ type Identity struct {
 	ID   int64
 }
 
-// Config holds the settings of a replica group. See docs/operate/replication.md.
+// Config holds the settings of a broker group. See docs/operate/replication.md.
 type Config struct {
 	// Replicas is the number of copies, the master's included, that a SYNC_MASTER waits for before it answers a send. Timeout limits
 	// the wait. Slaves that are more than MaxGap bytes behind do not count as connected.

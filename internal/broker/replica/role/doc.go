@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package role tracks and changes the role of a broker in its replica group. The role determines:
+// Package role tracks and changes the role of a broker in its broker group. The role determines:
 //   - whether the broker is the master,
 //   - from which broker it copies the log,
 //   - what it does with requests that only a master can serve, such as sends (forward.go).

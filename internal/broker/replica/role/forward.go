@@ -20,8 +20,9 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// forwarder sends requests that only a master can serve to the master of the replica group. Java clients ask for routes every 30 s only,
-// so after an election they send to the old master for a while. Without a controller, a slave forwards only after it has acted as the master.
+// forwarder sends requests that only a master can serve to the master of the broker group. Java clients ask for routes
+// every 30 s only, so after an election they send to the old master for a while. Without a controller, a slave forwards
+// only after it has acted as the master.
 type forwarder struct {
 	*Role
 	gate router.Gate

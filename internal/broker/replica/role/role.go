@@ -106,7 +106,7 @@ type Deps struct {
 	Inherit func(ctx context.Context, master datasettings.Call) error
 }
 
-// Role makes a broker work as the master or as a slave of its replica group, and switches between the two. A starting
+// Role makes a broker work as the master or as a slave of its broker group, and switches between the two. A starting
 // broker makes these calls in this order: New, store.Open, LogOpened, state.State.Open, Start, Run.
 type Role struct {
 	*member

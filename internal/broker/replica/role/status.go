@@ -52,8 +52,8 @@ func (m *member) advance(from, to phase, refusal *protocol.Error) bool {
 	}
 }
 
-// IsMaster reports whether the broker is the master of its replica group, or was since it was opened. A slave copies the master: it accepts no
-// messages from clients, and delivers no delayed ones.
+// IsMaster reports whether the broker is the master of its broker group, or was since it was opened. A slave copies the
+// master: it accepts no messages from clients, and delivers no delayed ones.
 func (m *member) IsMaster() bool { return m.status.Load().phase != following }
 
 // Leads reports whether the broker is the master, with complete tables, and has not resigned.

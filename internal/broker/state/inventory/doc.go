@@ -14,7 +14,7 @@
 // and a second copy too (journal.go).
 //
 // Start reading at the type Inventory. It wraps the file system, and the broker writes its state files through it. So
-// Inventory can keep each file's duplicate and checksum up to date.
+// Inventory can keep each file's second copy and checksum up to date.
 //
 // The file "inventory" can itself be damaged. If the checksum of a state file is missing or unreadable there, the state
 // file is accepted with any content. So damage to the inventory cannot make an intact state file unusable.

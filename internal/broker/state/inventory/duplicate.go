@@ -3,8 +3,8 @@
 
 package inventory
 
-// A duplicate is never synced, and is used only if it matches the checksum of its state file. So a crash at any moment
-// can cost the duplicate, which the next start writes again, but cannot bring back an old content.
+// A second copy is never synced, and is used only if it matches the checksum of its state file. So a crash at any
+// moment can cost the second copy, which the next start writes again, but cannot bring back an old content.
 
 import (
 	"errors"
@@ -19,15 +19,16 @@ import (
 // DuplicatesDir is the name of the directory of a store that has the second copy of each state file.
 const DuplicatesDir = "duplicates"
 
-// flatten turns the name of a state file into the name of its duplicate, such as config_topics_json. The name differs
-// so that nobody who searches for the state file edits the duplicate by mistake.
+// flatten turns the name of a state file into the name of its second copy, such as config_topics_json. The name differs
+// so that nobody who searches for the state file edits the second copy by mistake.
 var flatten = strings.NewReplacer("/", "_", ".", "_")
 
 func (inv *Inventory) duplicateOf(e *entry) string {
 	return filepath.Join(inv.root, DuplicatesDir, flatten.Replace(e.name))
 }
 
-// duplicateLocked writes the duplicate of a file that matches its entry. It removes the duplicate of a missing file.
+// duplicateLocked writes the second copy of a file that matches its entry. It removes the second copy of a missing
+// file.
 func (inv *Inventory) duplicateLocked(e *entry) (err error) {
 	duplicate := inv.duplicateOf(e)
 	if e.hasSum() {
@@ -43,7 +44,7 @@ func (inv *Inventory) duplicateLocked(e *entry) (err error) {
 	return nil
 }
 
-// extendDuplicate repeats a write to a journal in the journal's duplicate.
+// extendDuplicate repeats a write to a journal in the journal's second copy.
 func (inv *Inventory) extendDuplicate(e *entry, offset int64, content []byte) error {
 	f, err := inv.FS.Open(inv.duplicateOf(e), os.O_RDWR)
 	if err != nil {

@@ -21,14 +21,14 @@ import (
 // FileName is the name of the inventory in the directory of a store.
 const FileName = "inventory"
 
-// Inventory is a file system that keeps checksums and duplicates of the state files. Except for journals, these files
-// must be replaced by Rename and SyncDir, and not written in place. Its methods may be called concurrently.
+// Inventory is a file system that keeps checksums and second copies of the state files. Except for journals, these
+// files must be replaced by Rename and SyncDir, and not written in place. Its methods may be called concurrently.
 //
-// The following steps replace a state file, here topics.json. Everything except the duplicate is synced to disk.
+// The following steps replace a state file, here topics.json. Everything except the second copy is synced to disk.
 //  1. The broker writes the new content to topics.json.tmp.
 //  2. In the file "inventory", Rename replaces the checksum of topics.json with the word "changing".
 //  3. Rename then moves topics.json.tmp to topics.json.
-//  4. SyncDir writes the duplicate and the new checksum.
+//  4. SyncDir writes the second copy and the new checksum.
 //
 // After a crash between steps 2 and 4, topics.json may have the old or the new content, and neither is damage. So a
 // file that is marked as "changing" is accepted with any content.
@@ -148,7 +148,7 @@ func (inv *Inventory) takeUnknownLocked() error {
 func (inv *Inventory) takeLocked(e *entry) {
 	e.sum = inv.sumOf(e)
 	e.stamp = inv.stampOf(e)
-	_ = inv.duplicateLocked(e) // Without a duplicate, damage is still noticed.
+	_ = inv.duplicateLocked(e) // Without a second copy, damage is still noticed.
 }
 
 // covers reports whether a directory can have files of the inventory. Other directories, such as those of the log,

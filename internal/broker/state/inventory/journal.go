@@ -7,8 +7,8 @@ package inventory
 // bytes is damaged, or has lost changes. Release 1.0 describes only the last synced write: OFFSET+SIZE-CRC. An empty
 // journal, as after a clean stop, has the sum "none" and may be removed.
 //
-// The line and the duplicate are written after the journal was synced, and are not synced themselves. So a change still
-// costs one sync. After a power cut, the line may describe a shorter part, which the journal has, too.
+// The line and the second copy are written after the journal was synced, and are not synced themselves. So a change
+// still costs one sync. After a power cut, the line may describe a shorter part, which the journal has, too.
 
 import (
 	"bytes"
@@ -87,7 +87,7 @@ func (inv *Inventory) journalSynced(path string, offset int64, content []byte) {
 	}
 	e.sum = e.written
 	if !continues || inv.extendDuplicate(e, offset, content) != nil {
-		_ = inv.duplicateLocked(e) // Without a duplicate, damage is still noticed.
+		_ = inv.duplicateLocked(e) // Without a second copy, damage is still noticed.
 	}
 	_ = inv.writeLocked(false) // The change is safe, and the old line accepts it.
 }

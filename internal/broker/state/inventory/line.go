@@ -40,7 +40,7 @@ type entry struct {
 	sum   string // is SIZE-CRC, or OFFSET+SIZE-CRC for a journal
 	stamp string // is the modification time in ns; it is "" in a line that release 1.0 has written
 
-	// fault is set from the start until Inventory.Accept. The line and the duplicate do not change meanwhile.
+	// fault is set from the start until Inventory.Accept. The line and the second copy do not change meanwhile.
 	fault *Fault
 	// written is the sum of the synced part of a journal, or "". It becomes the field sum as soon as the journal has no
 	// fault and is not being replaced.

@@ -63,7 +63,7 @@ type Progress interface {
 	Unrepaired()
 }
 
-// Scrub checks all state files, their duplicates and the inventory itself, and repairs them.
+// Scrub checks all state files, their second copies and the inventory itself, and repairs them.
 func (inv *Inventory) Scrub(ctx context.Context, p Progress) error {
 	inv.mu.Lock()
 	entries := slices.Clone(inv.entries)
@@ -79,7 +79,7 @@ func (inv *Inventory) Scrub(ctx context.Context, p Progress) error {
 	return errors.Join(append(errs, inv.scrubLines(p))...)
 }
 
-// scrubFile checks a state file and its duplicate, and returns the number of bytes that it has read.
+// scrubFile checks a state file and its second copy, and returns the number of bytes that it has read.
 func (inv *Inventory) scrubFile(e *entry, p Progress) (size int64, err error) {
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
@@ -101,7 +101,7 @@ func (inv *Inventory) scrubFile(e *entry, p Progress) (size int64, err error) {
 	if ok {
 		return 2 * s.size, nil
 	}
-	isDamaged := err == nil // A full disk can have prevented the duplicate, which is no damage.
+	isDamaged := err == nil // A full disk can have prevented the second copy, which is no damage.
 	if err := inv.duplicateLocked(e); err != nil {
 		return s.size, fmt.Errorf("write %s: %w", duplicate, err)
 	}

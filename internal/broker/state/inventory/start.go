@@ -78,7 +78,7 @@ func (inv *Inventory) checkAtStartLocked(e *entry, h history) error {
 	case intact:
 		e.stamp = inv.stampOf(e)
 		if ok, _ := e.matches(inv.FS, inv.duplicateOf(e)); !ok {
-			_ = inv.duplicateLocked(e) // Without a duplicate, damage is still noticed.
+			_ = inv.duplicateLocked(e) // Without a second copy, damage is still noticed.
 		}
 	case missing:
 		e.fault = &Fault{path, true}

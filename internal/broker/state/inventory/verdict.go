@@ -152,7 +152,7 @@ func (inv *Inventory) judge(e *entry, h history) verdict {
 	return damaged
 }
 
-// equalsDuplicate reports whether a file has the same content as its duplicate. If both differ from their line, the
+// equalsDuplicate reports whether a file has the same content as its second copy. If both differ from their line, the
 // line may be outdated, for example because the disk has lost a write to the inventory.
 func (inv *Inventory) equalsDuplicate(e *entry) bool {
 	file, fileErr := readSpan(inv.FS, inv.pathOf(e), 0, wholeFile)

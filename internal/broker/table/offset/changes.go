@@ -12,8 +12,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// The master of a replica group writes the changes of the table to its log, for its slaves. A change contains all offsets of a group in
-// a topic, so that it can be applied again.
+// The master of a broker group writes the changes of the table to its log, for its slaves. A change contains all
+// offsets of a group in a topic, so that it can be applied again.
 
 // change is the content of a state record.
 type change struct {
