@@ -78,7 +78,7 @@ func (h *topicHandler) route(x *remoting.Exchange) (*remoting.Command, error) {
 // wait until then: clients would use it for 30 s.
 const registrationTime = time.Second
 
-// lacksMaster reports whether a route contains a replica group without its master.
+// lacksMaster reports whether a route contains a broker group without its master.
 func lacksMaster(body []byte) bool {
 	var route protocol.TopicRouteData
 	if javajson.Unmarshal(body, &route) != nil {

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Topics has the settings of topics.
+// Topics provides the settings of topics that the store needs. Package broker/state implements it.
 type Topics interface {
 	// TopicExists reports whether a topic exists and was created before the record at a physical offset was written. If
 	// not, the record belongs to a deleted topic, and neither recovery nor an append creates a queue for it. It is
@@ -29,19 +29,25 @@ type Topics interface {
 	TopicRetention() map[string]time.Duration
 }
 
-// State is what a broker keeps beside the log: see package broker/state. The content of a state record is valid during the call.
+// State connects the store with the broker's other data, such as its topics, offsets and timed messages. Package
+// broker/state implements it. An argument named content is the body of a state record, and is valid only during the
+// call.
 type State interface {
-	// Arrived is called for each message that became readable, in the order of the log.
+	// Arrived is called for each message that has become readable, in the order of the log. It must not block, because
+	// the commit log holds its lock Log.writing or releaser.releasing.
 	Arrived(a Arrival)
 
-	// Copying is called for each state record of a master before the record is written. After an error it is not written.
+	// Copying is called at a follower before a state record of the master is written to the log. If it returns an
+	// error, the record is not written.
 	Copying(content []byte) error
-	// Found is called for each state record before the records behind it are added to their queues: when it is copied from a master, and
-	// during recovery. It may not be released yet.
+	// Found is called for each state record that is copied from a master or read during recovery, before any later
+	// message is added to its queue. The record may not be committed yet.
 	Found(content []byte, physicalOffset int64)
-	// Released is called for each state record that was released, in the order of the log.
+	// Released is called for each state record when it is committed, at the point where a message would become
+	// readable. Its order and locks are those of Arrived.
 	Released(content []byte, physicalOffset int64)
-	// Saved returns the physical offset below which state records are not needed any more, because the tables on disk have their changes.
+	// Saved returns the physical offset below which the broker's files contain the changes of all state records, so
+	// that those records are no longer needed. It returns math.MaxInt64 if the broker needs no state record.
 	Saved() int64
 	// FreesSpace reports whether a state record must be written although messages are refused, because log files can be removed only
 	// after it.
@@ -50,33 +56,37 @@ type State interface {
 	// Needs returns the physical offset of the first record that the broker itself still needs, such as a delayed message, or
 	// math.MaxInt64. Log files from there on are not removed for their age. It is called in cleaning rounds and may block.
 	Needs() int64
-	// Free is called before the first log file, which ends at a physical offset, is kept or removed although the broker needs it. It reports
-	// whether the file has to stay, because the broker has not moved its records out yet. It may block for a moment.
+	// Free asks the broker to move the records that it needs out of the oldest log file, which ends at the physical
+	// offset end. Retention calls it before it removes such a file for lack of space. If keep is true, the file stays,
+	// even if the disk is full. Free may block briefly.
 	Free(end int64) (keep bool)
-	// Expired is called after messages were removed because of their age or for lack of disk space, and Cleaned at the end of a cleaning
-	// round in which that happened. Both may block.
+	// Expired is called after messages were removed because of their age or for lack of disk space. It may block.
 	Expired(r []Removal, why Cause)
+	// Cleaned is called at the end of a cleaning round that has removed messages. It may block.
 	Cleaned()
 }
 
-// Group is the replica group of the store.
+// Group lets the store consult its broker group before it gives up messages, and when it finds damage.
 type Group interface {
 	// Refusal returns why the group refuses messages, or nil, for the metric goddard_store_writable.
 	Refusal() error
-	// MayRemoveEarly returns the physical offset up to which log files may be removed although they are not expired, because the disk is
-	// full or the store too large. It can take some time.
-	// With diskFull false, the store is larger than fileReservedBytes, which another master would not change.
+	// MayRemoveEarly returns the physical offset up to which unexpired log files may be removed for lack of space.
+	// diskFull is true if the disk is too full. It is false if the store exceeds fileReservedBytes, which a change of
+	// the master would not cure. MayRemoveEarly may block.
 	MayRemoveEarly(diskFull bool) int64
-	// Damaged is called while the broker starts, when the store finds that records are missing from a physical offset on that had been on disk: see Store.Damage.
-	// The log is not changed before it returns.
+	// Damaged is called during the start if records that were once on disk are missing from a physical offset on. The
+	// store does not change the log until Damaged has returned. See Store.Damage.
 	Damaged(offset int64) error
-	// KnownDamage reports whether it is known that no broker has an undamaged record at a physical offset. Then Damage does not report it.
+	// KnownDamage reports whether the record at a physical offset is known to be damaged at every broker of the group.
+	// Store.Damage does not report such a record.
 	KnownDamage(offset int64) bool
 	// CanRepair reports whether Repair can ask other brokers. It returns false while the broker starts.
 	CanRepair() bool
-	// Repair is called when readers find no undamaged record at a physical offset. It replaces the record by a copy from another broker:
-	// see Repairer.Restore. The error is ErrNoMessage if there is none, and otherwise temporary. It returns nil if the record was replaced
-	// already. It may block, and must not read the log with methods that call it.
+	// Repair is called when a reader finds a damaged record at a physical offset. It fetches the record from another
+	// broker, and passes it to Repairer.Restore. It returns nil if this or an earlier call has replaced the record, and
+	// ErrNoMessage if no broker has it. Other errors are temporary.
+	//
+	// Repair may block. It must not read the log through a method that could call Repair again.
 	Repair(offset int64) error
 }
 

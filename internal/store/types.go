@@ -196,8 +196,12 @@ func (s ReadStatus) String() string {
 
 // Filter selects messages. A nil Filter matches all messages.
 type Filter interface {
+	// MatchTags reports whether a message whose tags have this code may match. The code usually comes from the consume
+	// queue, so that a rejected message is not read from the log.
 	MatchTags(tagsCode int64) bool
+	// MatchProperties reports whether a message with these encoded properties matches.
 	MatchProperties(properties []byte) bool
+	// NeedsProperties reports whether the messages that pass MatchTags must also pass MatchProperties.
 	NeedsProperties() bool
 }
 

@@ -23,7 +23,7 @@ const (
 	Delete                   // deletes the resource
 	Get                      // returns the settings or the state of one resource
 	List                     // returns the settings or the state of all resources of a kind
-	// Internal marks a request that a server sends, or a tool that changes a replica group. The caller needs the
+	// Internal marks a request that a server sends, or a tool that changes a broker group. The caller needs the
 	// cluster key.
 	Internal
 	// Known marks a request that needs an authenticated user, but no particular right.
@@ -62,7 +62,7 @@ const (
 	Message
 )
 
-// ServedBy specifies which brokers of a replica group can serve a request.
+// ServedBy specifies which brokers of a broker group can serve a request.
 type ServedBy uint8
 
 // Values of ServedBy.

@@ -11,7 +11,8 @@ type Observer interface {
 	Route(code int32, name, pool string) remoting.Observer
 }
 
-// WrappingObserver is an observer that Gate.Decorate has put before the one that measures a request.
+// WrappingObserver is an observer that passes each response on to the observer that measures the request. Gate.Decorate
+// installs one, for example for the audit log, and MeasureWith leaves it in place.
 type WrappingObserver interface {
 	remoting.Observer
 	// Wrap replaces the observer to which responses are passed on.

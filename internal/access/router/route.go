@@ -52,7 +52,11 @@ type route struct {
 
 // Forwarder passes the requests that only a master serves to the master, while this broker is a replica.
 type Forwarder interface {
-	// Wrap returns a handler that calls handle if this broker can serve the request. onPool is the handler of the route that may block.
+	// Wrap returns a handler that calls handle if this broker can serve the request, and otherwise forwards or refuses
+	// it. It is called while the router is built, for each handler of a route that not every server can serve.
+	//
+	// handle is Route.Inline or Route.Handle, so the returned handler must not block where handle would not. onPool is
+	// always Route.Handle, and may block. It serves a waiting request if this broker becomes the master meanwhile.
 	Wrap(by ServedBy, handle, onPool HandlerFunc) HandlerFunc
 }
 

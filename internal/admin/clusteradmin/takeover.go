@@ -18,8 +18,8 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Takeover makes a Goddard slave the master of its replica group instead of a Java broker, without losing a message. The steps are
-// Redirect, StopWrites and Finish. Before Finish, Undo restores the roles.
+// Takeover makes a Goddard slave the master of its broker group instead of a Java broker, without losing a message. The
+// steps are Redirect, StopWrites and Finish. Before Finish, Undo restores the roles.
 type Takeover struct {
 	Old, New admin.Node
 	Accepted []string // kinds of protocol.AcceptableLacks

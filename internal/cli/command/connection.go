@@ -73,7 +73,8 @@ func (c *Connection) AddTo(cmd *cobra.Command) {
 	}
 }
 
-// Admin returns an Admin for the cluster. 0 is the default timeout. Commands that change a replica group need the key of the cluster.
+// Admin returns an Admin for the cluster. 0 is the default timeout. Commands that change a broker group need the key of
+// the cluster.
 func (c *Connection) Admin(timeout time.Duration) (*admin.Conn, error) {
 	// If the key is refused, the command continues without it, but never in plain text instead of TLS.
 	keyFile := cmp.Or(c.variables.get(config.EnvName("cluster-key-file")), c.KeyFile)

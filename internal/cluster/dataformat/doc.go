@@ -2,7 +2,7 @@
 // Copyright The Goddard Authors
 
 // Package dataformat records which kinds of records a store contains. It also keeps a broker from writing records that
-// another broker of its replica group would not understand.
+// another broker of its broker group would not understand.
 //
 // # Terms
 //
@@ -12,7 +12,7 @@
 //     rules out a rollback to the previous version. See package broker/replica/upgrade.
 //   - The stored format is the format that a program must understand to read the data directory. The broker raises it
 //     just before it writes or copies the first record of a new kind, and never lowers it.
-//   - A member is another broker of the replica group. A member that reports no format, such as a RocketMQ broker, is
+//   - A member is another broker of the broker group. A member that reports no format, such as a RocketMQ broker, is
 //     assumed to understand only Base.
 //   - A peer is a member that has a replication connection to this broker.
 //

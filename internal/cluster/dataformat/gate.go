@@ -15,7 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
-// Member is another broker of the replica group.
+// Member is another broker of the broker group.
 type Member struct {
 	Addr   string
 	Format int // the highest that it understands; 0: unknown, because it was not heard of

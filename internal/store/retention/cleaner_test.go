@@ -235,7 +235,7 @@ func topicKeeps(topic string, reserved time.Duration) condition {
 
 func withTier(f fakeTier) condition { return func(s *fakeStore) { s.options.Tier = f } }
 
-// groupAllows lets the replica group limit the removal of files that have not expired.
+// groupAllows lets the broker group limit the removal of files that have not expired.
 func groupAllows(forSize, forDisk int64) condition {
 	return func(s *fakeStore) {
 		s.options.MayRemoveEarly = func(diskFull bool) int64 {

@@ -8,13 +8,14 @@ import (
 	"time"
 )
 
-// Tier copies the messages of some topics to another place, where they stay for the retention time of their topic. So this time does not
-// keep log files. The methods are called in cleaning rounds. They may wait for the local disk, but not for that other place.
+// Tier is the tiered storage, which keeps the messages of tiered topics for their retention time. Log files therefore
+// need not stay for that long. The methods are called in cleaning rounds. They may wait for the local disk, but not for
+// the tiered storage.
 type Tier interface {
-	// Topics returns the tiered topics, and how long their messages stay in the log at least.
+	// Topics returns, for each tiered topic, the minimum time for which its messages stay in the log.
 	Topics() map[string]time.Duration
-	// Releases reports whether the log below a physical offset is needed by no topic that is not tiered, and has been local for long enough.
-	// age is that of its newest message.
+	// Releases reports whether the log below the physical offset end has been local for long enough, and only tiered
+	// topics need it. age is the age of the newest message in that part of the log.
 	Releases(end int64, age time.Duration) bool
 	// Keeps returns why the log below a physical offset must not be removed for any cause, or nil.
 	Keeps(end int64) error

@@ -3,12 +3,15 @@
 
 package remoting
 
-// FileBody is a body that is in files, from which the kernel can copy it to a socket.
+// FileBody is the body of a response that the kernel can copy from files to a socket. The connection calls SendTo at
+// most once, and then ReadEnd for any bytes that were not sent. Both may wait for the disk.
 type FileBody interface {
+	// Len returns the size of the whole body in bytes.
 	Len() int
-	// SendTo writes the body to a non-blocking socket, as far as that works without waiting for the peer, and returns the number of bytes.
+	// SendTo writes the start of the body to a non-blocking socket, and returns the number of bytes written. It stops
+	// when it would have to wait for the peer.
 	SendTo(socket uintptr) int
-	// ReadEnd fills b with the last bytes of the body.
+	// ReadEnd fills b with the last len(b) bytes of the body.
 	ReadEnd(b []byte) error
 }
 
