@@ -41,7 +41,8 @@ func (w *world) failUntilResent(g *group, toTopic bool) handler {
 				rollBacks = n
 				clear(resent)
 			}
-			job := &messageadmin.ResendJob{Group: g.name, Spans: dead.Spans, ToTopic: toTopic, Skip: func(p topicadmin.Place) bool { return resent[p] }}
+			job := &messageadmin.ResendJob{Group: g.name, Spans: dead.Spans, ToTopic: toTopic}
+			job.Choice.Skip = func(p topicadmin.Place) bool { return resent[p] }
 			_, _ = messageadmin.Resend(ctx, w.admin(), job, func(r messageadmin.Resent) error {
 				w.model.locked(func() {
 					for _, m := range w.model.findLocked(r.Body) { // faults make dead letters of other messages, too
