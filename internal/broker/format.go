@@ -75,7 +75,7 @@ func (b *Broker) openUpgrade(_ context.Context, d *Deps) error {
 		deps.Controllers = controllers.Ask
 	}
 	b.upgrade = upgrade.Open(deps)
-	b.state.Add(b.upgrade.Table())
+	b.state.Add(b.upgrade.Component())
 	return nil
 }
 

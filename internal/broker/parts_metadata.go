@@ -122,7 +122,7 @@ func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 			}
 		},
 		Kind: metasync.Kind, Apply: agreed.Apply, Page: agreed.Page, Restore: agreed.Restore, Flush: agreed.Flush, Lead: b.sharing.Master.Lead, Run: b.sharing.Master.Run,
-	}, b.inherited.Table())
+	}, b.inherited.Component())
 	return nil
 }
 

@@ -80,8 +80,8 @@ func (b *Broker) startInNewQueues(before, after *topic.Config) {
 	}
 }
 
-// retryTable returns the owners of retry topics as a stateful part. They are stored with the topics.
-func (b *Broker) retryTable() state.Component {
+// retryComponent returns the owners of retry topics as a stateful part. They are stored with the topics.
+func (b *Broker) retryComponent() state.Component {
 	report := func(err error) {
 		if err != nil {
 			b.log.Error("cannot save the owner of a retry topic; the change is saved with the next change of a topic", "err", err)

@@ -147,5 +147,5 @@ func (s *Server) HoldReopening() (release func()) {
 	return s.opening.Unlock
 }
 
-// StateTables returns the stateful parts of the broker, for the test of their contract. They must not be changed.
-func (b *Broker) StateTables() []*state.Component { return b.state.Probe().Components() }
+// Components returns the stateful parts of the broker, for the test of their contract. They must not be changed.
+func (b *Broker) Components() []*state.Component { return b.state.Probe().Components() }

@@ -135,7 +135,7 @@ func (b *Broker) addLocalTables(context.Context, *Deps) error {
 		Files:   []string{"consumerFilter.json"},
 		Derived: true,
 		Close:   b.filters.Flush,
-	}, b.retryTable(), state.Component{
+	}, b.retryComponent(), state.Component{
 		Name:        "offsets of broadcasting consumers",
 		RemoveTopic: b.broadcast.RemoveTopic,
 		RemoveGroup: func(name string, progress bool) {

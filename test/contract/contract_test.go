@@ -27,7 +27,7 @@ func realTables(t *testing.T) (tables []*state.Component) {
 	site := &mirror.Site{Standing: func() mirror.Standing { return mirror.Standing{} }}
 	b, err := broker.New(t.Context(), cfg, broker.Deps{FS: faultfs.NewDisk(), Mirror: site})
 	if err == nil {
-		tables, err = b.StateTables(), b.Shutdown(t.Context())
+		tables, err = b.Components(), b.Shutdown(t.Context())
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -46,7 +46,7 @@ type Config struct {
 // IdentityConfig holds the names, addresses and permissions of the broker.
 type IdentityConfig struct {
 	Cluster     string `rmq:"brokerClusterName,restart,fixed"`
-	Name        string `rmq:"brokerName,restart,fixed"` // of the replica group; default: the host name
+	Name        string `rmq:"brokerName,restart,fixed"` // of the broker group; default: the host name
 	ID          int64  `rmq:"brokerId,min=0,restart,fixed"`
 	Role        Role   `rmq:"brokerRole,oneof=ASYNC_MASTER|SYNC_MASTER|SLAVE,restart"` // determines ID: 0 for a master, above 0 for a slave
 	Bind        string `rmq:"bindAddress,restart,fixed"`                               // the main port listens on this address; also determines the default of IP

@@ -10,7 +10,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Role is the role of a broker in its replica group.
+// Role is the role of a broker in its broker group.
 type Role = role.Kind
 
 // Roles.

@@ -12,7 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// The commands verify and dump have their own decoders, which must understand every state file and journal of a broker.
+// The commands verify and dump must understand every state file and journal of a broker.
 func TestInspectReadsAllStateFiles(t *testing.T) {
 	t.Parallel()
 	cfg := testConfig(t, lightQueues)

@@ -229,7 +229,7 @@ func testSilentTieredStoreDoesNotHoldUpPop(t *testing.T) {
 	local.gets("a")
 }
 
-// The documented way out of a full disk works in a replica group, too.
+// The documented way out of a full disk works in a broker group, too.
 func TestTopicThatIsNoLongerTieredFreesTheDisk(t *testing.T) {
 	virtual.Test(t, testTopicThatIsNoLongerTieredFreesTheDisk)
 }

@@ -4,7 +4,7 @@
 // LOCK_BATCH_MQ (41), UNLOCK_BATCH_MQ (42): a client locks queues for ordered consumption, so that no other member of its group
 // consumes them.
 //
-// Not supported: lockInStrictMode, which also asks the other brokers of the replica group.
+// Not supported: lockInStrictMode, which also asks the other brokers of the broker group.
 
 package clients
 

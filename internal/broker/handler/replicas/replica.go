@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Requests about the replica group, from its other brokers and from tools: GET_ALL_DELAY_OFFSET (45), EXCHANGE_BROKER_HA_INFO (906),
+// Requests about the broker group, from its other brokers and from tools: GET_ALL_DELAY_OFFSET (45), EXCHANGE_BROKER_HA_INFO (906),
 // GET_BROKER_HA_STATUS (907), GET_BROKER_EPOCH_CACHE (1007), and Goddard's own GET_STATE (900010), ACT_AS_MASTER (900011),
 // GET_DAMAGED_LOG (900012) and GET_LOG (900013).
 

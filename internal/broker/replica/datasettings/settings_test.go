@@ -115,7 +115,7 @@ func TestAdopt(t *testing.T) {
 	} {
 		b := newBroker(t, row.own)
 		b.copies(parse(row.master))
-		if err := b.Table().Lacks(); (err != nil) != row.differs {
+		if err := b.Component().Lacks(); (err != nil) != row.differs {
 			t.Errorf("%s: the copy lacks: %v", name, err)
 		}
 		b.has(name, row.want)

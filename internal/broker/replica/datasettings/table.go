@@ -38,8 +38,8 @@ const (
 // Call sends a request to another broker, like state.Master.Call.
 type Call = func(ctx context.Context, timeout time.Duration, req *remoting.Command) (*remoting.Command, error)
 
-// Table returns the entry for the list of the broker's stateful parts.
-func (s *Settings[T]) Table() state.Component {
+// Component returns the entry for the list of the broker's stateful parts.
+func (s *Settings[T]) Component() state.Component {
 	return state.Component{
 		Name: "settings of the data", Kind: kind, Files: []string{fileName}, Derived: true,
 		Apply: func([]byte, int64) error { background.Notify(s.changed); return nil },

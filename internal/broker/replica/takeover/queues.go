@@ -29,9 +29,9 @@ type Queues struct {
 	Retention func() time.Duration // fileReservedTime
 }
 
-// Table returns the comparison as a part of the state. Pass the result to state.State.Add. State.Compare then runs the
+// Component returns the comparison as a part of the state. Pass the result to state.State.Add. State.Compare then runs the
 // comparison, together with the other checks that must pass before a planned switch.
-func (c Queues) Table() state.Component {
+func (c Queues) Component() state.Component {
 	return state.Component{Name: "ranges of queues", LackKind: protocol.LackQueues, Compare: c.compare}
 }
 

@@ -36,8 +36,8 @@ func decode(b []byte) (progress, error) {
 	return smalltable.Decode[progress]("the state of the upgrade", b)
 }
 
-// Table returns the entry for the list of the broker's stateful parts. A lost file only makes the upgrade wait again.
-func (u *Upgrade) Table() state.Component {
+// Component returns the entry for the list of the broker's stateful parts. A lost file only makes the upgrade wait again.
+func (u *Upgrade) Component() state.Component {
 	return state.Component{
 		Name: "finished upgrades", Kind: kind, Files: []string{fileName}, Derived: true,
 		Apply: u.apply, Page: func(string) ([]byte, string) { return u.encode(), "" }, Restore: u.restore,

@@ -69,11 +69,11 @@ func (m *master) start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { m.noError(m.Run(ctx)) })
-	running.Go(func() { m.noError(m.Table().Run(ctx)) })
+	running.Go(func() { m.noError(m.Component().Run(ctx)) })
 	m.stop = func() {
 		cancel()
 		running.Wait()
-		m.noError(m.Table().Close())
+		m.noError(m.Component().Close())
 	}
 }
 
@@ -233,8 +233,8 @@ func TestCopiedTableRaisesTheFormatOfAReplica(t *testing.T) {
 		replica.start()
 		defer replica.stop()
 		copyTable := func() {
-			page, _ := m.Table().Page("")
-			m.noError(replica.Table().Restore([][]byte{page}))
+			page, _ := m.Component().Page("")
+			m.noError(replica.Component().Restore([][]byte{page}))
 		}
 		copyTable()
 		replica.hasFormatAfter(0, dataformat.Base)
@@ -250,7 +250,7 @@ func TestBytesOfFileAndPage(t *testing.T) {
 		m.start()
 		m.stop()
 		m.waited.Store(int64(time.Minute))
-		m.noError(m.Table().Close())
+		m.noError(m.Component().Close())
 		file, err := os.ReadFile(filepath.Join(m.deps.Root, "config", "upgrade.json"))
 		m.noError(err)
 		head := fmt.Sprintf(`{"finishedFormat":%d`, dataformat.LastAutomatic)
@@ -259,7 +259,7 @@ func TestBytesOfFileAndPage(t *testing.T) {
 			m.t.Errorf("the file is %s, want %s", file, want)
 		}
 		want = fmt.Sprintf(`%s,"storedFormat":%d}`, head, dataformat.Base)
-		if page, next := m.Table().Page(""); string(page) != want || next != "" {
+		if page, next := m.Component().Page(""); string(page) != want || next != "" {
 			m.t.Errorf("the page is %s and ends at %q, want %s", page, next, want)
 		}
 	})
