@@ -111,7 +111,7 @@ func TestPoolMaxWait(t *testing.T) {
 	<-g.entered
 	start := time.Now()
 	refusal := regexp.MustCompile(`^2 \[TIMEOUT_CLEAN_QUEUE\]broker busy, start flow control for a while, ` +
-		`period in queue: \d+ms, size of queue: [12], pool send$`)
+		`period in queue: \d+ms, size of queue: [12], lane send$`)
 	for _, c := range []<-chan string{a.start(1), a.start(1)} {
 		if got := <-c; !refusal.MatchString(got) {
 			t.Errorf("got %q", got)
