@@ -13,9 +13,9 @@
 //	  |
 //	handler       requests of clients, admin (tools) and replicas; rights
 //	  |
-//	view          groupview, groupcheck, search, brokermetrics
-//	  |
 //	brokerconfig  the settings
+//	  |
+//	view          groupview, groupcheck, search, brokermetrics
 //	  |
 //	replica       role, replication, mirror, cutover, takeover, datasettings,
 //	  |           metasync, registration, upgrade, backupsource, isolation

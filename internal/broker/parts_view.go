@@ -37,7 +37,8 @@ func newLightLag(view *groupview.View, tables *state.State, leads func() bool) *
 // metricSources returns the parts from which metrics are read.
 func (b *Broker) metricSources() *brokermetrics.Sources {
 	return &brokermetrics.Sources{
-		Config:       b.cfg,
+		MaxSeries:    func() int { return b.cfg.Load().Metrics.MaxSeries },
+		Permission:   func() int32 { return b.cfg.Load().Identity.Perm },
 		Logger:       b.log,
 		Format:       b.format,
 		Store:        b.store,

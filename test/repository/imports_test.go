@@ -49,8 +49,8 @@ var layers = []string{
 var brokerFamilies = []string{
 	"broker",
 	"broker/handler/...",
-	"broker/view/...",
 	"broker/brokerconfig",
+	"broker/view/...",
 	"broker/replica/...",
 	"broker/upkeep/...",
 	"broker/produce/...",

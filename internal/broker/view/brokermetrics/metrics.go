@@ -13,7 +13,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
-	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
 	"github.com/goddard-mq/goddard/internal/broker/consume/lite"
 	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll"
@@ -30,7 +29,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/view/groupcheck"
 	"github.com/goddard-mq/goddard/internal/broker/view/groupview"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
-	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -105,7 +103,7 @@ func (m *Metrics) RegisterGauges(src *Sources) error {
 	gauge := func(name, help string, f func() float64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, f)
 	}
-	limit := &seriesLimit{max: func() int { return src.Config.Load().Metrics.MaxSeries }, log: src.Logger}
+	limit := &seriesLimit{max: src.MaxSeries, log: src.Logger}
 	all := []prometheus.Collector{
 		src.pendingTimerMetrics(),
 		src.trafficMetrics(limit),
@@ -127,7 +125,7 @@ func (m *Metrics) RegisterGauges(src *Sources) error {
 			return float64(src.Sender.InFlight())
 		}),
 		gauge("rocketmq_broker_permission", "Permission of the broker: 2 write, 4 read, 6 both.", func() float64 {
-			return float64(src.Config.Load().Identity.Perm)
+			return float64(src.Permission())
 		}),
 		gauge("goddard_upgrade_pending",
 			"1 until goddard cluster upgrade finish lets the broker use its newest data format, otherwise 0.",
@@ -174,7 +172,9 @@ func (m *Metrics) TransactionEnded(d transaction.Decision) {
 
 // Sources holds the parts of a broker from which metrics are read at each scrape.
 type Sources struct {
-	Config       *config.Live[brokerconfig.Config]
+	MaxSeries  func() int   // returns the setting metricsOtelCardinalityLimit
+	Permission func() int32 // returns the setting brokerPermission
+
 	Logger       *slog.Logger
 	Format       *dataformat.Gate
 	Store        *store.Store
