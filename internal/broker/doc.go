@@ -57,12 +57,12 @@
 //
 // Settings, topics and consumer groups:
 //
-//	settingsHandler.mu > config.Live.mu, topic.Table.mu, registration.Registrar.mu
+//	admin.SettingsHandler.mu > config.Live.mu, topic.Table.mu, registration.Registrar.mu
 //	topic.Table.mu, group.Table.mu > the locks of nametable.Table, statefile.Journal.mu
 //	group.consumerGroup.mu, group.producerGroup.mu > group.Members.mu
 //	group.Filters.changing, group.Filters.writing > group.Filters.mu
 //	groupcheck.Checker.checking > groupcheck.Checker.mu and the tables
-//	lagMetrics.mu > the tables and the store
+//	brokermetrics.lagMetrics.mu > the tables and the store
 //
 // Consumer offsets:
 //

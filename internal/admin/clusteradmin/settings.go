@@ -161,7 +161,7 @@ func changeSettings(ctx context.Context, a *admin.Conn, servers []admin.Settings
 		for key := range values {
 			done.Old[key] = before.values[key]
 		}
-		// The remarks of Goddard's servers: see settingsUpdate in package broker.
+		// The remarks of Goddard's servers: see settingsUpdate in package broker/handler/admin.
 		if reason, ignored := strings.CutPrefix(resp.Remark, "ignored: "); ignored {
 			return nil, admin.Invalid("%s", reason)
 		}
