@@ -70,6 +70,7 @@
 //	offset.Table.writing > offset.Table.mu > offset.entry.mu
 //	offset.generations.committing > group.Table.mu, topic.Table.mu, offset.Table.mu
 //	offset.Table.writing > Log.syncing
+//	offset.resetIDs.resetting > offset.generations.committing, the tables, the locks of a connection
 //	offset.Broadcast.mu > offset.Table.mu
 //
 // Delayed messages:

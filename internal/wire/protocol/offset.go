@@ -143,6 +143,10 @@ type ResetOffsetHeader struct {
 	Offset    *int64 `header:"offset"`             // with QueueID: replaces Timestamp
 	// Notify also sends the offsets to the members (220), which otherwise get them with their next pull. Goddard only.
 	Notify bool `header:"notifyMembers,omitempty"`
+	// RequestID identifies the reset, so that a repeated request does not move the offsets again. Goddard only.
+	RequestID int64 `header:"resetId,omitempty"`
+	// ConfirmOnly makes the request fail unless the broker already has the reset with RequestID. Goddard only.
+	ConfirmOnly bool `header:"confirmOnly,omitempty"`
 }
 
 // ResetOffsetBody is the response to 222 and the body of 220: new offsets by queue.

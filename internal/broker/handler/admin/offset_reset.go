@@ -70,10 +70,14 @@ func (h *ResetHandler) Reset(x *remoting.Exchange) (*remoting.Command, error) {
 	var table map[protocol.MessageQueue]int64
 	var err error
 	switch lite := h.View.IsLite(req.Group, req.Topic); {
+	case req.ConfirmOnly && !h.Offsets.HasReset(req.RequestID):
+		err = protocol.Errorf(protocol.IllegalOperation,
+			"the master has changed during the reset, and the new master has the old offsets: reset them again")
 	case lite && req.QueueID != nil && *req.QueueID >= 0:
 		err = protocol.Errorf(protocol.InvalidParameter, "group %s reads the lite topics of %s, not its queues: reset it without a queue", req.Group, req.Topic)
 	case lite:
-		table, err = h.moveLite(x.Context(), &protocol.LiteMoveHeader{Topic: req.Topic, Group: req.Group, Timestamp: req.Timestamp})
+		move := &protocol.LiteMoveHeader{Topic: req.Topic, Group: req.Group, Timestamp: req.Timestamp}
+		table, err = h.moveLite(x.Context(), move, req.RequestID)
 	case cfg.Groups.ServerSideReset || h.View.Pops(req.Group, req.Topic): // members that pop have no offsets
 		table, err = h.resetHere(x.Context(), cfg, t, &req)
 	default:
@@ -118,19 +122,26 @@ func (h *ResetHandler) resetHere(ctx context.Context, cfg *brokerconfig.Config, 
 		return nil, handler.ErrClientGone // some queues may be missing
 	}
 	toAll := h.Groups.Get(req.Group).DeliversToAll()
-	if toAll {
-		if err := h.Broadcasts.Reset(req.Group, req.Topic, offsets); err != nil {
-			return nil, err
-		}
-	}
 	table := make(map[protocol.MessageQueue]int64, len(offsets))
-	h.State.NewGeneration(req.Topic, req.Group)
-	for q, offset := range offsets {
-		h.Offsets.Reset(req.Topic, req.Group, q, offset)
-		table[protocol.MessageQueue{BrokerName: cfg.Identity.Name, QueueID: q, Topic: req.Topic}] = offset
+	moved, err := h.Offsets.ResetOnce(req.RequestID, func() error {
+		if toAll {
+			if err := h.Broadcasts.Reset(req.Group, req.Topic, offsets); err != nil {
+				return err
+			}
+		}
+		h.State.NewGeneration(req.Topic, req.Group)
+		for q, offset := range offsets {
+			h.Offsets.Reset(req.Topic, req.Group, q, offset)
+			table[protocol.MessageQueue{BrokerName: cfg.Identity.Name, QueueID: q, Topic: req.Topic}] = offset
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
-	err = h.State.SaveOffsets()
-	if c := h.Members.Consumers(req.Group); req.Notify && !toAll && c != nil && c.Model != protocol.Broadcasting {
+	err = h.State.SaveOffsets() // A repeated request waits too, because the first one may have failed here.
+	notify := moved && req.Notify && !toAll
+	if c := h.Members.Consumers(req.Group); notify && c != nil && c.Model != protocol.Broadcasting {
 		_ = sendOffsets(c, req, table) // a member that is too old for the request gets the offsets with a pull
 	}
 	h.Wake(req.Topic) // so that members receive the reset now, not when their pulls time out
@@ -138,15 +149,20 @@ func (h *ResetHandler) resetHere(ctx context.Context, cfg *brokerconfig.Config, 
 }
 
 // moveLite sets the offsets of a lite group in all its lite topics, and returns their sum.
-func (h *ResetHandler) moveLite(ctx context.Context, req *protocol.LiteMoveHeader) (map[protocol.MessageQueue]int64, error) {
+func (h *ResetHandler) moveLite(
+	ctx context.Context, req *protocol.LiteMoveHeader, requestID int64,
+) (map[protocol.MessageQueue]int64, error) {
 	offsets, effect, err := h.View.PlanLiteMove(ctx, req)
 	if err != nil {
 		return nil, err
 	}
-	h.State.NewGeneration(req.Topic, req.Group)
-	for queue, offset := range offsets {
-		h.Offsets.Reset(queue, req.Group, 0, offset)
-	}
+	_, _ = h.Offsets.ResetOnce(requestID, func() error { // This function cannot fail.
+		h.State.NewGeneration(req.Topic, req.Group)
+		for queue, offset := range offsets {
+			h.Offsets.Reset(queue, req.Group, 0, offset)
+		}
+		return nil
+	})
 	err = h.State.SaveOffsets()
 	for queue := range offsets {
 		h.Wake(queue)
@@ -189,8 +205,11 @@ func (h *ResetHandler) resetInMembers(ctx context.Context, cfg *brokerconfig.Con
 		return nil, protocol.Errorf(protocol.ConsumerNotOnline,
 			"Consumer not online, so can not reset offset, Group: %s Topic: %s Timestamp: %d", req.Group, req.Topic, req.Timestamp)
 	}
-	h.State.NewGeneration(req.Topic, req.Group)
-	return table, sendOffsets(consumers, req, table)
+	_, err := h.Offsets.ResetOnce(req.RequestID, func() error {
+		h.State.NewGeneration(req.Topic, req.Group)
+		return sendOffsets(consumers, req, table)
+	})
+	return table, err
 }
 
 // sendOffsets sends new offsets to the members of a group.
@@ -243,7 +262,8 @@ func (h *ResetHandler) Clone(x *remoting.Exchange) (*remoting.Command, error) {
 		return handler.OK, nil
 	}
 	if req.SrcGroup != "" && h.View.IsLite(req.DestGroup, req.Topic) {
-		_, err := h.moveLite(x.Context(), &protocol.LiteMoveHeader{Topic: req.Topic, Group: req.DestGroup, Source: req.SrcGroup})
+		move := &protocol.LiteMoveHeader{Topic: req.Topic, Group: req.DestGroup, Source: req.SrcGroup}
+		_, err := h.moveLite(x.Context(), move, 0)
 		return handler.OK, err
 	}
 	if !req.Offline {

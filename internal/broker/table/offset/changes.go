@@ -21,6 +21,7 @@ type change struct {
 	OffsetTable   map[string]map[int32]int64 `json:"offsetTable"`
 	PendingResets map[string]map[int32]int64 `json:"pendingResets"`
 	Generations   map[string]int64           `json:"generations"`
+	ResetIDs      []int64                    `json:"resetIds"`
 }
 
 func (t *Table) recorded() bool { return t.o.Recorded != nil && t.o.Recorded() }
@@ -43,7 +44,8 @@ const maxChanges = 10_000
 // determines what is recorded.
 func (t *Table) TakeChanges() []byte {
 	begun := t.generations.take(&t.generations.changed)
-	if len(t.unrecorded.peek()) == 0 && len(begun) == 0 {
+	ids := t.resetIDs.take(&t.resetIDs.unrecorded)
+	if len(t.unrecorded.peek()) == 0 && len(begun) == 0 && len(ids) == 0 {
 		return nil
 	}
 	c := change{OffsetTable: map[string]map[int32]int64{}, PendingResets: map[string]map[int32]int64{}, Generations: begun}
@@ -57,6 +59,11 @@ func (t *Table) TakeChanges() []byte {
 		size += max(len(c.OffsetTable[e.key()]), 1) + (len(e.topic)+len(e.group))/offsetBytes
 		return size < maxChanges
 	})
+	if size < maxChanges {
+		c.ResetIDs = ids
+	} else { // Some offsets of these resets may only be in the next change.
+		t.resetIDs.add(&t.resetIDs.unrecorded, ids)
+	}
 	return javajson.Marshal(&c, javajson.Bare)
 }
 
@@ -84,6 +91,7 @@ func (t *Table) Apply(content []byte) error {
 	}
 	t.mu.Unlock()
 	t.set(c.OffsetTable, c.PendingResets, nil)
+	t.addResetIDs(c.ResetIDs)
 	t.setGenerations(c.Generations) // last: until then, commits here are of the old one
 	return nil
 }
@@ -92,6 +100,7 @@ func (t *Table) Apply(content []byte) error {
 // Offsets that the master does not have are removed: otherwise a group would miss messages after its topic was deleted and created again.
 func (t *Table) Restore(parts ...[]byte) error {
 	deleted, generations, restored := deletedTopics{}, map[string]int64{}, map[*entry]struct{}{}
+	var ids []int64
 	for _, part := range parts { // one at a time, because decoded parts are several times larger than the table
 		var f file
 		if err := javajson.Unmarshal(part, &f); err != nil {
@@ -105,6 +114,7 @@ func (t *Table) Restore(parts ...[]byte) error {
 		t.set(f.OffsetTable, f.PendingResets, restored)
 		maps.Copy(deleted, f.DeletedTopics)
 		maps.Copy(generations, f.Generations)
+		ids = append(ids, f.ResetIDs...)
 	}
 	for e := range t.all() {
 		if _, ok := restored[e]; !ok && !t.isLMQ(e) {
@@ -119,6 +129,8 @@ func (t *Table) Restore(parts ...[]byte) error {
 		t.addDeletedLocked(topic, d)
 	}
 	t.mu.Unlock()
+	t.resetIDs.take(&t.resetIDs.latest) // A former master may have resets that its successor lacks.
+	t.addResetIDs(ids)
 	t.setGenerations(generations)
 	return nil
 }
@@ -134,6 +146,7 @@ func (t *Table) Snapshot(after string) (part []byte, next string) {
 	f := file{DataVersion: t.Version(), OffsetTable: map[string]map[int32]int64{}, PendingResets: map[string]map[int32]int64{}, DeletedTopics: t.copyDeleted()}
 	if after == "" {
 		f.Generations = t.generations.all()
+		f.ResetIDs = t.resetIDs.all()
 	}
 	topic, group, _ := protocol.SplitGroupKey(after)
 	size := 0

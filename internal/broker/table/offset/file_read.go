@@ -29,6 +29,7 @@ type patch struct {
 	PendingResets   javajson.Raw         `json:"pendingResets"`
 	DeletedTopics   javajson.Raw         `json:"deletedTopics"`
 	Generations     map[string]int64     `json:"generations"`
+	ResetIDs        []int64              `json:"resetIds"`
 	LogOffset       *int64               `json:"stateLogOffset"`
 }
 
@@ -96,6 +97,7 @@ func (l *loader) apply(p *patch) error {
 		return err
 	}
 	l.generations.setLocked(p.Generations)
+	l.resetIDs.add(&l.resetIDs.latest, p.ResetIDs)
 	if l.version, l.logOffset = p.DataVersion, -1; p.LogOffset != nil {
 		l.logOffset = *p.LogOffset
 	}

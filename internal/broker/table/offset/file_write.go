@@ -186,6 +186,7 @@ func (t *Table) File(at int64) (name string, content []byte) {
 }
 
 func (t *Table) writeFile(w io.Writer, at int64) {
+	ids := t.resetIDs.all()
 	deleted := t.copyDeleted()
 	c := t.newEncoder(w, false)
 	c.groupTopics()
@@ -194,6 +195,9 @@ func (t *Table) writeFile(w io.Writer, at int64) {
 	// without it groups would miss messages.
 	if maps.Copy(deleted, t.copyDeleted()); len(deleted) > 0 {
 		c.field("deletedTopics", deleted)
+	}
+	if len(ids) > 0 {
+		c.field("resetIds", ids)
 	}
 	if all := t.generations.all(); len(all) > 0 {
 		c.field("generations", all)
@@ -208,6 +212,7 @@ const maxRecordEntries = 150_000
 func (t *Table) appendChanges(at int64) {
 	marks := map[string]javajson.Raw{}
 	t.collectMarks(marks, true)
+	ids := t.resetIDs.take(&t.resetIDs.unsaved)
 	entries := t.takeUnsaved()
 	generations := t.generations.take(&t.generations.unsaved)
 	if len(entries) > maxRecordEntries {
@@ -219,6 +224,9 @@ func (t *Table) appendChanges(at int64) {
 	c.allTables(slices.Values(entries))               // a removed entry is before a new entry of the same names, and the later member counts
 	if t.collectMarks(marks, false); len(marks) > 0 { // twice, as in writeFile
 		c.field("deletedTopics", marks)
+	}
+	if len(ids) > 0 {
+		c.field("resetIds", ids)
 	}
 	if len(generations) > 0 {
 		c.field("generations", generations)

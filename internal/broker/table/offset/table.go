@@ -109,6 +109,7 @@ type Table struct {
 	version              protocol.DataVersion
 
 	generations generations
+	resetIDs    resetIDs
 
 	// These three lists hold changed entries that still have to be processed. A different method empties each list:
 	//   - unrecorded is emptied by TakeChanges, which passes the changes on to the commit log.
