@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // AbsentError is returned if something needs broker groups none of whose brokers runs.
@@ -16,12 +18,12 @@ type AbsentError struct{ Groups []string }
 
 // Error names the groups and the remedy.
 func (e *AbsentError) Error() string {
-	return fmt.Sprintf("no broker of %s runs: start the servers that 'goddard cluster describe' names", FirstOf(e.Groups))
+	return fmt.Sprintf("no broker of %s runs: start the servers that 'goddard cluster describe' names, "+
+		"or see 'goddard broker forget --help' if they will not return", FirstOf(e.Groups))
 }
 
 // noteAbsent stores a protocol.AbsentField. The user is told once about each group.
-func (a *Conn) noteAbsent(field string) {
-	absent, _ := url.ParseQuery(field) // what is invalid is left out
+func (a *Conn) noteAbsent(absent url.Values) {
 	a.absent.Store(&absent)
 	untold := slices.DeleteFunc(SortedKeys(absent), func(group string) bool {
 		_, told := a.told.LoadOrStore(group, true)
@@ -39,8 +41,8 @@ func (a *Conn) noticeAbsent(ctx context.Context) {
 	}
 }
 
-// Absent returns the broker groups of a target none of whose brokers ran at the last call that asked for the brokers, sorted. They are known
-// only in a cluster with shared metadata.
+// Absent returns the broker groups of a target none of whose brokers ran at the last call that asked for the brokers,
+// sorted. Name servers of RocketMQ report none.
 func (a *Conn) Absent(t Target) (groups []string) {
 	if absent := a.absent.Load(); absent != nil {
 		groups = slices.DeleteFunc(SortedKeys(*absent), func(name string) bool { return !t.Has(Broker{Cluster: absent.Get(name), Name: name}) })
@@ -62,18 +64,46 @@ func (a *Conn) NeedAllQueues(ctx context.Context, t Target, topic string) error 
 	if _, err := a.Clusters(ctx); err != nil {
 		return err
 	}
-	groups := a.Absent(t)
-	if len(groups) == 0 {
-		return nil
-	}
-	masters, _ := a.Masters(ctx, Target{Cluster: t.Cluster, All: true})
-	if defined, source := a.topicDefinition(ctx, masters, topic); source != nil { // if no master tells, each group may have queues
-		groups = slices.DeleteFunc(groups, func(group string) bool { return defined[group] == nil })
-	}
-	if len(groups) > 0 {
+	if groups := a.MayHaveTopic(ctx, a.Absent(t), topic); len(groups) > 0 {
 		return fmt.Errorf("topic %s was not changed, because some of its queues are not available: %w", topic, &AbsentError{groups})
 	}
 	return nil
+}
+
+// MayHaveTopic returns the given broker groups, except those that lack a topic according to the shared metadata. That
+// metadata has no retry and dead-letter topics.
+func (a *Conn) MayHaveTopic(ctx context.Context, groups []string, topic string) []string {
+	if len(groups) == 0 || protocol.IsRetryTopic(topic) || protocol.IsDeadLetterTopic(topic) {
+		return groups
+	}
+	masters, _ := a.Masters(ctx, AllClusters) // If no master answers, each group may have the topic.
+	defined, source := a.topicDefinition(ctx, masters, topic)
+	if source == nil {
+		return groups
+	}
+	return slices.DeleteFunc(slices.Clone(groups), func(group string) bool { return defined[group] == nil })
+}
+
+// Missed returns the error of a change that has not reached the given absent groups, or nil if there are none.
+func Missed(groups []string) error {
+	if len(groups) == 0 {
+		return nil
+	}
+	return fmt.Errorf("the change has not reached all broker groups, so repeat it later: %w", &AbsentError{groups})
+}
+
+// AbsentBeside returns the absent groups of a target that are in the clusters of the given brokers, but not among them.
+func (a *Conn) AbsentBeside(t Target, brokers []Broker) []string {
+	groups := map[string]bool{}
+	for _, b := range brokers {
+		for _, name := range a.Absent(Target{Cluster: b.Cluster, Broker: t.Broker}) {
+			groups[name] = true
+		}
+	}
+	for _, b := range brokers {
+		delete(groups, b.Name)
+	}
+	return SortedKeys(groups)
 }
 
 // FirstOf returns the first five names of a list.

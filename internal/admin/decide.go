@@ -172,7 +172,7 @@ const applyGap = 10 * time.Millisecond
 //   - If some of its brokers are running, the group appears in masters with an empty Addr. That is not an error if step
 //     1 has recorded the change.
 //   - If none of its brokers is running, the name servers do not list the group, so it is missing from masters. Set
-//     includeAbsent to record the change for such groups too.
+//     includeAbsent to record the change for such groups too. It is then an error if step 1 records nothing.
 func (a *Conn) ChangeAll(
 	ctx context.Context, op string, masters []Broker, includeAbsent bool, req *remoting.Command,
 ) ([]Broker, *Decision, error) {
@@ -182,6 +182,7 @@ func (a *Conn) ChangeAll(
 	deletes := req.Code == protocol.DeleteTopicInBroker || req.Code == protocol.DeleteSubscriptionGroup
 	incomplete := slices.ContainsFunc(masters, func(b Broker) bool { return b.Addr == "" }) ||
 		(includeAbsent && len(a.Absent(AllClusters)) > 0)
+	absent := a.AbsentBeside(AllClusters, masters)
 	d, err := a.Decide(ctx, masters, includeAbsent, deletes && incomplete, req)
 	if err != nil {
 		done, err := changeMasters(op, masters, func(b *Broker) error {
@@ -196,6 +197,9 @@ func (a *Conn) ChangeAll(
 		_, err := a.ChangeMaster(ctx, b, d.Request(req))
 		return err
 	})
+	if err == nil && includeAbsent && d.Position == "" {
+		err = Missed(absent)
+	}
 	return done, d, err
 }
 

@@ -118,6 +118,7 @@ func (a *Conn) Identify(ctx context.Context, addr string) string {
 		return routed
 	}
 	id, _ := strconv.ParseInt(values["brokerId"], 10, 64)
-	a.detours.unlisted.Store(addr, Node{Broker{values["brokerClusterName"], values["brokerName"], addr}, id})
+	b := Broker{Cluster: values["brokerClusterName"], Name: values["brokerName"], Addr: addr}
+	a.detours.unlisted.Store(addr, Node{b, id})
 	return addr
 }

@@ -49,11 +49,17 @@ func (e *PartialError) Unwrap() []error { return e.Errs }
 const maxParallel = 16
 
 // Each calls f for all servers, several at a time. A failure does not stop the others. Results have the order of
-// servers. If any call failed, the error is a *PartialError.
+// servers. If any call failed, the error is a *PartialError. A Broker that is unreachable fails without a call.
 func Each[S fmt.Stringer, R any](op string, servers []S, f func(S) (R, error)) ([]R, error) {
 	results := make([]R, len(servers))
 	errs := make([]error, len(servers))
-	parallel.Each(maxParallel, servers, func(i int, s S) { results[i], errs[i] = f(s) })
+	parallel.Each(maxParallel, servers, func(i int, s S) {
+		if b, ok := any(s).(Broker); ok && b.Down {
+			errs[i] = b.Unreachable()
+			return
+		}
+		results[i], errs[i] = f(s)
+	})
 	failure := &PartialError{Op: op}
 	for i, s := range servers {
 		if errs[i] == nil {

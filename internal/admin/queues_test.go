@@ -141,7 +141,7 @@ func TestClusterChangesLoseNothing(t *testing.T) {
 		t.Errorf("%d queues, %v; want one at each broker", len(stats), err)
 	}
 
-	b := admin.Broker{"DefaultCluster", "broker-b", f.cluster.Brokers[1].Addr}
+	b := admin.Broker{Cluster: "DefaultCluster", Name: "broker-b", Addr: f.cluster.Brokers[1].Addr}
 	if err := clusteradmin.SetBrokerWritable(ctx, f.Conn, b, false); err != nil {
 		t.Fatal(err)
 	}

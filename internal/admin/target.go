@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -47,6 +48,18 @@ func (t Target) Has(b Broker) bool {
 // Broker is the master of a broker group. If the group has none, Addr is empty or that of a slave: see Masters and Readable.
 type Broker struct {
 	Cluster, Name, Addr string
+
+	// Down is true if the group is unreachable. See Unreachable.
+	Down bool `json:"-"`
+}
+
+// Unreachable returns an *AbsentError if none of the group's brokers runs, and no controller could pass a change on to
+// them later. Otherwise it returns nil.
+func (b Broker) Unreachable() error {
+	if !b.Down {
+		return nil
+	}
+	return &AbsentError{[]string{b.Name}}
 }
 
 // String returns the name, and the address if there is one.
@@ -59,25 +72,46 @@ func (b Broker) String() string {
 
 // Clusters returns all brokers and clusters.
 func (a *Conn) Clusters(ctx context.Context) (*protocol.ClusterInfo, error) {
+	info, _, err := a.clusters(ctx)
+	return info, err
+}
+
+// clusters is like Clusters, but also returns the groups that are unreachable (see Broker.Unreachable).
+func (a *Conn) clusters(ctx context.Context) (info *protocol.ClusterInfo, stopped []Broker, err error) {
 	resp, err := a.AskNameServer(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo})
 	if err != nil {
-		return nil, fmt.Errorf("ask for the clusters: %w", err)
+		return nil, nil, fmt.Errorf("ask for the clusters: %w", err)
 	}
-	a.shared.Store(resp.Fields.Text(protocol.SharedField) != "")
-	a.noteAbsent(resp.Fields.Text(protocol.AbsentField))
-	return Read[protocol.ClusterInfo](resp, "the clusters")
+	if info, err = Read[protocol.ClusterInfo](resp, "the clusters"); err != nil {
+		return nil, nil, err
+	}
+	shared := resp.Fields.Text(protocol.SharedField) != ""
+	absent, _ := url.ParseQuery(resp.Fields.Text(protocol.AbsentField)) // What is invalid is left out.
+	for name := range absent {
+		if b := info.BrokerAddrTable[name]; b != nil && len(b.BrokerAddrs) > 0 {
+			absent.Del(name) // The group has started or stopped during the query.
+		} else if !shared {
+			stopped = append(stopped, Broker{Cluster: absent.Get(name), Name: name, Down: true})
+		}
+	}
+	a.shared.Store(shared)
+	a.noteAbsent(absent)
+	return info, stopped, nil
 }
 
 // Masters returns the masters of a target, sorted by name. It is an error if no broker is registered. A group that has brokers but no master
 // is included without an address, so that it is not skipped unnoticed: requests to it fail, and changeMaster waits until it has one.
+// So is a group that is unreachable (see Broker.Unreachable), for which Each fails at once.
 func (a *Conn) Masters(ctx context.Context, t Target) ([]Broker, error) {
 	masters, _, err := a.masters(ctx, t)
 	return masters, err
 }
 
 // Readable is Masters for queries that slaves answer, too. For a group without a master, it returns the address of a slave.
+// It leaves out the groups none of whose brokers runs, which a notice has named.
 func (a *Conn) Readable(ctx context.Context, t Target) ([]Broker, error) {
 	brokers, info, err := a.masters(ctx, t)
+	brokers = slices.DeleteFunc(brokers, func(b Broker) bool { return b.Down })
 	for i, b := range brokers {
 		brokers[i].Addr = a.ReadAddr(route.Broker{Name: b.Name, Addrs: info.BrokerAddrTable[b.Name].BrokerAddrs})
 	}
@@ -96,7 +130,7 @@ func (a *Conn) ReadAddr(b route.Broker) string {
 }
 
 func (a *Conn) masters(ctx context.Context, t Target) ([]Broker, *protocol.ClusterInfo, error) {
-	info, err := a.Clusters(ctx)
+	info, stopped, err := a.clusters(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -129,6 +163,12 @@ func (a *Conn) masters(ctx context.Context, t Target) ([]Broker, *protocol.Clust
 	if len(masters) == 0 {
 		return nil, nil, fmt.Errorf("no broker is registered%s", InCluster(t.Cluster))
 	}
+	for _, b := range stopped {
+		if t.Has(b) && info.ClusterAddrTable[b.Cluster] != nil {
+			masters = append(masters, b)
+		}
+	}
+	slices.SortFunc(masters, func(a, b Broker) int { return cmp.Compare(a.Name, b.Name) })
 	return masters, info, nil
 }
 
@@ -152,9 +192,16 @@ func changeMasters(op string, masters []Broker, f func(*Broker) error) (done []B
 // ChangeMaster sends a request that changes something to the master of a group. If the master does not answer, or is no longer the master, it
 // looks up the new one and tries again for electionWait. It updates the address in b. The request may be executed twice.
 func (a *Conn) ChangeMaster(ctx context.Context, b *Broker, req *remoting.Command) (*remoting.Command, error) {
+	return a.ChangeMasterWith(ctx, b, func() (*remoting.Command, error) { return a.Ask(ctx, b.Addr, req) })
+}
+
+// ChangeMasterWith is like ChangeMaster, but calls ask for each attempt. ask must send its request to b.Addr.
+func (a *Conn) ChangeMasterWith(
+	ctx context.Context, b *Broker, ask func() (*remoting.Command, error),
+) (*remoting.Command, error) {
 	notified := false
 	for end := time.Now().Add(ElectionWait); ; {
-		resp, err := a.Ask(ctx, b.Addr, req)
+		resp, err := ask()
 		if err == nil || ctx.Err() != nil || !NeedsOtherMaster(err) && a.masterOf(ctx, b) == b.Addr { // slaves refuse in several ways
 			return resp, err
 		}

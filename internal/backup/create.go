@@ -90,6 +90,9 @@ func createLocked(ctx context.Context, o CreateOptions, masters []admin.Broker, 
 	for _, c := range copiers {
 		m.Groups = append(m.Groups, c.group)
 	}
+	if !o.Admin.Shared() {
+		noticeFewerGroups(ctx, &o, m)
+	}
 	content, err := json.Marshal(m)
 	if err == nil {
 		_, err = decodeManifest(content)
@@ -175,7 +178,7 @@ func (c *copier) retry(ctx context.Context, step func(context.Context) error) er
 // begin gets a snapshot, and stores its state files.
 func (c *copier) begin(ctx context.Context) (err error) {
 	if c.master.Addr == "" {
-		return brokerError{errors.New("the broker group has no master")}
+		return brokerError{cmp.Or(c.master.Unreachable(), errors.New("the broker group has no master"))}
 	}
 	if c.snapshot, err = clusteradmin.BeginBackup(ctx, c.o.Admin, c.master.Addr); err != nil {
 		return fromBroker(err)

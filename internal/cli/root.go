@@ -105,6 +105,7 @@ func Commands() *cobra.Command {
 	)
 	broker := servercmd.NewBroker()
 	broker.AddCommand(clustercmd.NewBrokerClean(), clustercmd.NewBrokerDrain(), clustercmd.NewBrokerPromote())
+	broker.AddCommand(clustercmd.NewBrokerForget())
 	addTo(root, groupServers,
 		servercmd.NewServer(),
 		servercmd.NewNameServer(),

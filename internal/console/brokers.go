@@ -89,7 +89,14 @@ type missingBroker struct {
 	Broker string `json:"broker" doc:"address of the broker"`
 }
 
-func forgetBroker(_ context.Context, c *call, in *missingBroker) (*done, error) {
+// forgetBroker removes a missing broker from the list. With its last broker, the name servers forget a group.
+func forgetBroker(ctx context.Context, c *call, in *missingBroker) (*done, error) {
+	group := c.known.groupOfOnly(c.snap.Cluster, in.Broker)
+	if !c.admin.Shared() && slices.Contains(c.admin.Absent(c.target), group) {
+		if err := clusteradmin.ForgetGroup(ctx, c.admin, group); err != nil {
+			return nil, err
+		}
+	}
 	if !c.known.forget(c.snap.Cluster, in.Broker) {
 		return nil, missing("no broker with the address %s is missing", in.Broker)
 	}

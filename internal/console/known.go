@@ -155,6 +155,19 @@ func (k *knownBrokers) forget(cluster, address string) bool {
 	return true
 }
 
+// groupOfOnly returns the broker group whose only known broker has an address, or "".
+func (k *knownBrokers) groupOfOnly(cluster, address string) string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, b := range k.list {
+		isPeer := func(other knownBroker) bool { return other.Name == b.Name && other.Address != address }
+		if b.Cluster == cluster && b.Address == address && !slices.ContainsFunc(k.list, isPeer) {
+			return b.Name
+		}
+	}
+	return ""
+}
+
 // clusters returns the clusters of the known brokers.
 func (k *knownBrokers) clusters() []string {
 	k.mu.Lock()

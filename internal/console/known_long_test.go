@@ -67,9 +67,8 @@ func TestBrokerWithoutResponse(t *testing.T) {
 	if text := page("/messages?key=none"); !strings.Contains(text, "The message may be stored by a broker that does not respond: second") {
 		t.Errorf("a search without one broker:\n%s", text)
 	}
-	var deleted done
-	if r.must("DELETE", "/topics/jobs", nil, &deleted); !strings.Contains(deleted.Message, "may still have it: second.") {
-		t.Errorf("deleting a topic without one of its brokers: %s", deleted.Message)
+	if status, text := r.call("DELETE", "/topics/jobs", nil, nil); status < 400 || !strings.Contains(text, "no broker of second runs") {
+		t.Errorf("deleting a topic without one of its brokers: %d %s", status, text)
 	}
 	if status, _ := r.call("DELETE", "/brokers/"+r.cluster.Brokers[0].Addr, nil, nil); status != http.StatusNotFound {
 		t.Errorf("forgetting a broker that runs: status %d", status)
@@ -78,6 +77,7 @@ func TestBrokerWithoutResponse(t *testing.T) {
 	if r.must("GET", "/overview", nil, &o); len(o.Brokers) != 1 || len(o.Absent) != 0 {
 		t.Errorf("after the broker was forgotten: %+v", o)
 	}
+	r.must("POST", "/groups", map[string]any{"name": "later"}, nil)
 	var log auditPage
 	if r.must("GET", "/audit?q=forget", nil, &log); len(log.Entries) != 2 {
 		t.Errorf("the audit log has %+v", log.Entries)

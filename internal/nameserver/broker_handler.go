@@ -6,6 +6,7 @@ package nameserver
 import (
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/url"
 	"strings"
 	"time"
@@ -25,6 +26,7 @@ type brokerHandler struct {
 	metadata        *metadata.Store
 	config          *config.Live[Config]
 	table           *routeTable
+	known           *knownGroups
 	kv              *kvConfig
 	unregistrations *unregisterQueue
 	conns           *connections
@@ -65,6 +67,7 @@ func (h *brokerHandler) register(x *remoting.Exchange) (*remoting.Command, error
 	}
 	h.reportRegistration(r, &got, x.Conn.RemoteAddr())
 	h.warnIfMixing(r)
+	h.known.add(r.name, r.cluster)
 	if got.minID != nil && cfg.Brokers.NotifyMinID {
 		h.notify(got.minID)
 	}
@@ -238,9 +241,21 @@ func (h *brokerHandler) members(x *remoting.Exchange) (*remoting.Command, error)
 
 func (h *brokerHandler) clusterInfo(x *remoting.Exchange) (*remoting.Command, error) {
 	resp, mapped := h.table.addressResponse(x)
+	shared := h.metadata.Shared()
+	// A group that starts or stops right now must be in one of the two lists, so look before and after.
+	absent := h.absentGroups(shared)
 	resp.Body = h.table.clusterInfo(mapped)
-	if !h.metadata.Shared() {
-		return resp, nil
+	maps.Copy(absent, h.absentGroups(shared))
+	if len(absent) > 0 {
+		resp.Fields.Add(protocol.AbsentField, absent.Encode())
+	}
+	return mark(resp, shared), nil
+}
+
+// absentGroups returns the groups for protocol.AbsentField.
+func (h *brokerHandler) absentGroups(shared bool) url.Values {
+	if !shared {
+		return h.known.absent()
 	}
 	absent := url.Values{}
 	for group, cluster := range h.metadata.BrokerGroups() {
@@ -248,10 +263,7 @@ func (h *brokerHandler) clusterInfo(x *remoting.Exchange) (*remoting.Command, er
 			absent.Set(group, cluster)
 		}
 	}
-	if len(absent) > 0 {
-		resp.Fields.Add(protocol.AbsentField, absent.Encode())
-	}
-	return mark(resp, true), nil
+	return absent
 }
 
 func (h *brokerHandler) wipeWritePerm(x *remoting.Exchange) (*remoting.Command, error) {

@@ -111,6 +111,7 @@ func (s *Server) connClosed(conn *remoting.Conn, err error) {
 //     another name server
 func (s *Server) Run(ctx context.Context) error {
 	var others sync.WaitGroup
+	others.Go(func() { s.knownGroups.run(ctx) })
 	others.Go(func() { s.push(ctx) })
 	others.Go(func() { s.watchRoutes(ctx) })
 	others.Go(func() { s.sharedKV.run(ctx) })

@@ -22,7 +22,7 @@ func (s *Server) routes() []router.Route {
 	waiting := router.NewPool(router.PoolConfig{Name: "query", Workers: 4, Capacity: 50000, ForClient: true})
 	query := s.masterCheck.query
 	broker := &brokerHandler{config: s.config, table: s.table, kv: s.kv, unregistrations: s.unregistrations, conns: s.conns,
-		metadata: s.sharedKV.store, notify: s.notify, metrics: s.metrics, log: s.log}
+		metadata: s.sharedKV.store, known: s.knownGroups, notify: s.notify, metrics: s.metrics, log: s.log}
 	topic := &topicHandler{config: s.config, table: s.table, kv: s.kv, metrics: s.metrics, started: s.started, log: s.log}
 	kv := &kvHandler{kv: s.kv, shared: s.sharedKV, log: s.log}
 	settings := s.settings
@@ -41,6 +41,7 @@ func (s *Server) routes() []router.Route {
 		query(protocol.GetBrokerClusterInfo, "GET_BROKER_CLUSTER_INFO", router.Known.On(router.Cluster), broker.clusterInfo, waiting),
 		{Code: protocol.WipeWritePermOfBroker, Name: "WIPE_WRITE_PERM_OF_BROKER", Access: router.Update.On(router.Cluster), Handle: broker.wipeWritePerm},
 		{Code: protocol.AddWritePermOfBroker, Name: "ADD_WRITE_PERM_OF_BROKER", Access: router.Update.On(router.Cluster), Handle: broker.addWritePerm},
+		s.knownGroups.forgetRoute(disk),
 
 		query(protocol.GetRouteInfoByTopic, "GET_ROUTEINFO_BY_TOPIC", router.Open.On(router.Topic), topic.route, waiting),
 		{Code: protocol.RegisterTopicInNameServer, Name: "REGISTER_TOPIC_IN_NAMESRV", Access: router.Create.On(router.Topic), Rights: named, Handle: topic.register},

@@ -16,7 +16,7 @@ import (
 
 // Scrub verifies the files of the name server, and writes them again if they are damaged or have no checksum.
 func (s *Server) Scrub() []statefile.Finding {
-	return []statefile.Finding{s.kv.scrub(), s.redirector.scrub(), s.settings.scrub()}
+	return []statefile.Finding{s.kv.scrub(), s.redirector.scrub(), s.settings.scrub(), s.knownGroups.scrub()}
 }
 
 func (k *kvConfig) scrub() statefile.Finding {

@@ -66,6 +66,7 @@ type Server struct {
 	unregistrations *unregisterQueue
 	conns           *connections
 	masterCheck     *masterCheck
+	knownGroups     *knownGroups
 	redirector      *redirector
 	settings        *settingsHandler
 	changes         chan *minIDChange
@@ -133,6 +134,7 @@ func New(cfg Config, d Deps) (_ *Server, err error) {
 		return nil, err
 	}
 	s.masterCheck = newMasterCheck(s.table, s.started)
+	s.knownGroups = openKnownGroups(d.FS, cfg.Files.KV, s.masterCheck, log)
 	if s.metrics, err = newMetrics(d.Metrics, s.table); err != nil {
 		return nil, fmt.Errorf("name server metrics: %w", err)
 	}

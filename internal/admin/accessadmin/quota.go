@@ -98,5 +98,5 @@ func ChangeQuota(ctx context.Context, a *admin.Conn, t admin.Target, c quota.Cha
 	if len(failure.Failed) > 0 {
 		return result, failure
 	}
-	return result, nil
+	return result, admin.Missed(a.Absent(t))
 }

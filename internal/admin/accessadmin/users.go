@@ -92,6 +92,9 @@ func UsersWithSecrets(ctx context.Context, a *admin.Conn, b admin.Broker) (users
 func CopyUsers(ctx context.Context, a *admin.Conn, t admin.Target) (users []auth.User, err error) {
 	masters, err := a.Masters(ctx, t)
 	for _, b := range masters {
+		if b.Unreachable() != nil {
+			continue
+		}
 		if users, _, err = UsersWithSecrets(ctx, a, b); err == nil {
 			break
 		}

@@ -46,6 +46,10 @@ func SetBrokerSettings(ctx context.Context, a *admin.Conn, t admin.Target, slave
 	if slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.Addr == t.Broker }) {
 		return changeSettings(ctx, a, servers, values, nil)
 	}
+	var missed error
+	if !slaves || !a.Shared() {
+		missed = admin.Missed(a.Absent(t))
+	}
 	var others []admin.SettingsServer
 	var othersErr error
 	for _, slave := range WithoutMaster(nodes) {
@@ -64,7 +68,7 @@ func SetBrokerSettings(ctx context.Context, a *admin.Conn, t admin.Target, slave
 	if othersErr != nil && len(changes) > 0 {
 		othersErr = fmt.Errorf("brokers that do not run may lack the change: repeat it when the controllers have a leader: %w", othersErr)
 	}
-	return changes, errors.Join(err, othersErr)
+	return changes, errors.Join(err, othersErr, missed)
 }
 
 // errStopped is the error of a change at a broker that does not run.

@@ -41,12 +41,19 @@ func CreateGroup(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 
 // UpdateGroup is UpdateTopic for a consumer group.
 func UpdateGroup(ctx context.Context, a *admin.Conn, t admin.Target, configs GroupConfigs) ([]admin.Broker, error) {
-	return topicadmin.UpdateAll(ctx, a, t, configs, func(masters []admin.Broker, all bool, cfg *protocol.SubscriptionGroupConfig) ([]admin.Broker, error) {
+	includesAbsent := false
+	set := func(masters []admin.Broker, all bool, cfg *protocol.SubscriptionGroupConfig) ([]admin.Broker, error) {
+		includesAbsent = all
 		if protocol.IsLMQ(cfg.GroupName) { // with enableLmq, brokers neither list such a group nor store its settings
 			if listed, err := Groups(ctx, a, t); err == nil && listed[cfg.GroupName] == nil {
 				return nil, admin.Invalid("%s is a group of light message queues, which always has the default settings", cfg.GroupName)
 			}
 		}
 		return setGroupAtAll(ctx, a, masters, all, cfg)
-	})
+	}
+	done, err := topicadmin.UpdateAll(ctx, a, t, configs, set)
+	if err == nil && !includesAbsent {
+		err = admin.Missed(a.AbsentBeside(t, done))
+	}
+	return done, err
 }

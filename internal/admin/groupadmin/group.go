@@ -187,7 +187,7 @@ func DeleteGroup(ctx context.Context, a *admin.Conn, t admin.Target, group strin
 	if err == nil && protocol.IsLMQ(group) && !offsets {
 		a.Notice("a group of light message queues stays listed while it has offsets: delete the offsets, too")
 	}
-	if err == nil && d.Position != "" && len(done) < len(masters) {
+	if err == nil && d.Position != "" && (len(done) < len(masters) || len(a.Absent(t)) > 0) {
 		return done, nil // each master removes the retry topic with the group. An empty dead-letter topic stays
 	}
 	if err != nil && len(done) == 0 { // the group still exists, and needs its retry topic

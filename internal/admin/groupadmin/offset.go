@@ -5,8 +5,11 @@ package groupadmin
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/admin"
@@ -111,7 +114,13 @@ func queuesOf(ctx context.Context, a *admin.Conn, t admin.Target, group, topic s
 	if _, err := Group(ctx, a, t.Around(topic), group); err != nil {
 		return nil, err
 	}
-	brokers, err := a.MastersOfTopic(ctx, t, topic)
+	var brokers []admin.Broker
+	var err error
+	if queue == nil {
+		brokers, err = topicadmin.EveryMaster(ctx, a, t, topic)
+	} else {
+		brokers, err = a.MastersOfTopic(ctx, t, topic)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -264,7 +273,7 @@ func SetOffsets(ctx context.Context, a *admin.Conn, plan *OffsetPlan) ([]admin.B
 			brokers = append(brokers, b)
 		}
 	}
-	return admin.Change("set the offsets of group "+plan.Group, brokers, func(b admin.Broker) error {
+	done, err := admin.Change("set the offsets of group "+plan.Group, brokers, func(b admin.Broker) error {
 		var changes []*OffsetChange
 		for i := range plan.Changes {
 			switch c := &plan.Changes[i]; {
@@ -302,6 +311,17 @@ func SetOffsets(ctx context.Context, a *admin.Conn, plan *OffsetPlan) ([]admin.B
 		}
 		return setOffsetsAt(ctx, a, b, plan, changes)
 	})
+	if err == nil || len(done) == 0 {
+		return done, err
+	}
+	var flags []string
+	for _, b := range brokers {
+		if !slices.Contains(done, b) {
+			flags = append(flags, "--broker "+b.Name)
+		}
+	}
+	return done, fmt.Errorf("%w. To finish without moving the other offsets again, repeat the command with %s",
+		err, strings.Join(flags, ", and then with "))
 }
 
 // setOffsetsAt applies the changes at one broker.
@@ -354,8 +374,25 @@ func setOffsetsAt(ctx context.Context, a *admin.Conn, b admin.Broker, plan *Offs
 	return nil
 }
 
+// resetAt resets offsets at most once, even if it has to repeat its request.
+//
+// A master may pass the reset on to consumers, and fail before its slaves have it. So if one master may have received
+// the request, the next master is only asked whether it has the reset.
 func resetAt(ctx context.Context, a *admin.Conn, b admin.Broker, h *protocol.ResetOffsetHeader) (map[protocol.MessageQueue]int64, error) {
-	resp, err := a.ChangeMaster(ctx, &b, &remoting.Command{Code: protocol.InvokeBrokerToResetOffset, Header: header.Of(h)})
+	id := rand.Int64()
+	receiver := ""
+	resp, err := a.ChangeMasterWith(ctx, &b, func() (*remoting.Command, error) {
+		attempt := *h
+		attempt.RequestID = id
+		attempt.ConfirmOnly = receiver != "" && receiver != b.Addr
+		req := &remoting.Command{Code: protocol.InvokeBrokerToResetOffset, Header: header.Of(&attempt)}
+		resp, err := a.Ask(ctx, b.Addr, req)
+		_, unsent := errors.AsType[*remoting.ConnectError](err)
+		if receiver == "" && !unsent && !admin.IsCode(err, protocol.GoAway) {
+			receiver = b.Addr
+		}
+		return resp, err
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -40,10 +40,12 @@ func CreateTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 		return nil, err
 	}
 	absent, err := a.AbsentWith(ctx, t, cfg.TopicName)
-	if err != nil {
+	_, unknown := errors.AsType[*admin.AbsentError](err)
+	existsAnyway := unknown && len(there) > 0
+	if err != nil && !existsAnyway {
 		return nil, err
 	}
-	if len(absent) > 0 { // whether it has messages is not known
+	if len(absent) > 0 || existsAnyway { // whether it has messages is not known
 		for _, b := range there {
 			absent = append(absent, b.Name)
 		}

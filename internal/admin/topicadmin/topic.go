@@ -89,7 +89,12 @@ func SetTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.
 	if err != nil {
 		return nil, err
 	}
-	return setTopicAtAll(ctx, a, masters, cfg, false)
+	absent := a.AbsentBeside(t, masters)
+	done, err := setTopicAtAll(ctx, a, masters, cfg, false)
+	if err == nil {
+		err = admin.Missed(a.MayHaveTopic(ctx, absent, cfg.TopicName))
+	}
+	return done, err
 }
 
 // setTopicAtAll sets a topic at masters. isNew is protocol.CreateTopicHeader.New.
@@ -139,6 +144,9 @@ func AddTopic(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protocol.
 	windowed := route.New(cfg.TopicName, old).Dedup
 	for _, b := range masters {
 		i := slices.IndexFunc(old.QueueDatas, func(q protocol.QueueData) bool { return q.BrokerName == b.Name })
+		if b.Unreachable() != nil && len(old.QueueDatas) > 0 {
+			continue // An application that creates its topic at each start must be able to start during an outage.
+		}
 		if i < 0 && windowed { // it stays on its groups
 			continue
 		} else if i < 0 {

@@ -35,14 +35,39 @@ func TopicConfigsToChange(ctx context.Context, a *admin.Conn, t admin.Target, to
 
 // UpdateTopic is SetTopic with settings for each broker, by its name. Brokers that get the same settings are changed in one step.
 func UpdateTopic(ctx context.Context, a *admin.Conn, t admin.Target, configs map[string]*protocol.TopicConfig) ([]admin.Broker, error) {
+	topic := ""
 	for _, name := range admin.SortedKeys(configs) {
+		topic = configs[name].TopicName
 		if err := checkTopic(configs[name]); err != nil {
 			return nil, err
 		}
 	}
-	return UpdateAll(ctx, a, t, configs, func(masters []admin.Broker, _ bool, cfg *protocol.TopicConfig) ([]admin.Broker, error) {
+	set := func(masters []admin.Broker, _ bool, cfg *protocol.TopicConfig) ([]admin.Broker, error) {
 		return setTopicAtAll(ctx, a, masters, cfg, false)
-	})
+	}
+	done, err := UpdateAll(ctx, a, t, configs, set)
+	if err != nil {
+		return done, err
+	}
+	others := slices.DeleteFunc(a.AbsentBeside(t, done), func(group string) bool { return configs[group] != nil })
+	return done, admin.Missed(a.MayHaveTopic(ctx, others, topic))
+}
+
+// DropFinishedRemovals lets a command be repeated that has removed an attribute at only some brokers. A broker refuses
+// to remove an attribute that it lacks, so the removal is deleted from its changes. If no broker has the attribute, the
+// removal stays, and the brokers report the mistake. The keys of both maps are the names of the brokers.
+func DropFinishedRemovals(changes, attributes map[string]map[string]string) {
+	somewhere := map[string]string{}
+	for _, at := range attributes {
+		maps.Copy(somewhere, at)
+	}
+	for key := range somewhere {
+		for broker := range changes {
+			if _, has := attributes[broker][key]; !has {
+				delete(changes[broker], "-"+key)
+			}
+		}
+	}
 }
 
 // UpdateAll calls set once for each set of masters that get the same settings, and returns the masters that were changed.

@@ -58,6 +58,10 @@ func Change[U any](
 		return out, err
 	}
 	var faults []error
+	if absent := a.Absent(t); len(absent) > 0 {
+		faults = append(faults, &admin.AbsentError{Groups: absent})
+	}
+	var notDeleted error
 	var done []string
 	for _, b := range brokers {
 		one, err := Ask[Outcome[U]](ctx, a, b, &remoting.Command{Code: protocol.ChangeUser}, command)
@@ -67,15 +71,21 @@ func Change[U any](
 		case err == nil:
 			one.SecretSet = one.SecretSet || out.SecretSet
 			out, done = one, append(done, b.String())
+		case deletes && admin.IsCode(err, protocol.InvalidParameter) && (len(done) > 0 || !a.Shared()):
+			// An earlier run may have deleted the user here, or another broker of the same server has just done so.
+			notDeleted = err
 		case len(done) == 0 && (IsRefusal(err) || admin.IsCode(err, protocol.ServiceNotAvailable)):
 			return out, err
-		case deletes && admin.IsCode(err, protocol.InvalidParameter): // the brokers of a server have the same users
 		default:
 			faults = append(faults, fmt.Errorf("%s: %w", b, err))
 		}
 	}
+	if len(done) == 0 {
+		faults = append(faults, notDeleted)
+	}
 	if len(faults) > 0 && len(done) > 0 {
-		faults = append(faults, fmt.Errorf("the change was made at %s only", strings.Join(done, ", ")))
+		faults = append(faults, fmt.Errorf("the change was made at %s only: repeat it with --broker for the others",
+			strings.Join(done, ", ")))
 	}
 	return out, errors.Join(faults...)
 }

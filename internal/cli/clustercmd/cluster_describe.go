@@ -103,6 +103,10 @@ func newClusterDescribe() *cobra.Command {
 				if inSync != nil && noteRedirect(cmd, a) { // these controllers do not know the listed brokers
 					inSync = nil
 				}
+				if absent := a.Absent(f.Target); len(absent) > 0 && !a.Shared() {
+					cmd.PrintErrf("goddard: no broker of %s runs: start it, or retire it with 'goddard broker forget'\n",
+						strings.Join(absent, ", "))
+				}
 				head, err := servers+controllers, errors.Join(err, syncErr)
 				if f.Output.Value != "json" {
 					head += upgradeLines(ctx, a, infos)

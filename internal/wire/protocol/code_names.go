@@ -218,6 +218,7 @@ var requestNames = map[int32]string{
 	SetFence:                             "SET_FENCE",
 	GetPromotedQueues:                    "GET_PROMOTED_QUEUES",
 	BeginBackup:                          "BEGIN_BACKUP",
+	ForgetBrokerGroup:                    "FORGET_BROKER_GROUP",
 	BackupNameServer:                     "BACKUP_NAMESRV",
 	ReadCompacted:                        "READ_COMPACTED",
 	ReadBackup:                           "READ_BACKUP",

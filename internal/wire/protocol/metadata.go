@@ -19,9 +19,11 @@ type ChangeMetadataResponse struct {
 // other name servers of the cluster also make the change.
 const SharedField = "goddardShared"
 
-// AbsentField is a header field in a response to GET_BROKER_CLUSTER_INFO that also has SharedField. It is present
+// AbsentField is a header field in a response to GET_BROKER_CLUSTER_INFO. It is present
 // if the cluster has broker groups without any registered broker. Its value maps the name of each such group to the
 // name of its cluster, encoded like the query of a URL: broker-b=DefaultCluster.
+//
+// With SharedField, the controllers know these groups. Without it, the name server remembers their registrations.
 const AbsentField = "goddardAbsent"
 
 // Scope holds header fields that Goddard's tools add to a request in order to have the controllers decide a change.
