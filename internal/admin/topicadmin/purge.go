@@ -48,6 +48,11 @@ func PlanPurge(ctx context.Context, a *admin.Conn, t admin.Target, topic string,
 		}
 		request.Before = new(before.UnixMilli())
 	}
+	return planPurge(ctx, a, t, request)
+}
+
+func planPurge(ctx context.Context, a *admin.Conn, t admin.Target, request protocol.PlanPurgeHeader) (Purges, error) {
+	topic := request.Topic
 	masters, err := a.Masters(ctx, t)
 	if err != nil {
 		return nil, err
@@ -98,7 +103,7 @@ func oldBrokersFirst(err error) error {
 }
 
 // Purge removes the messages that PlanPurge has selected, and no others. It returns the parts that are done, also
-// together with an error.
+// together with an error. The error names the command that removes the rest.
 func Purge(ctx context.Context, a *admin.Conn, topic string, planned Purges) (Purges, error) {
 	// An empty plan is sent, too. It completes an earlier purge that the replicas have not confirmed.
 	done, err := admin.Each("purge topic "+topic, planned, func(p BrokerPurge) (BrokerPurge, error) {
@@ -109,5 +114,8 @@ func Purge(ctx context.Context, a *admin.Conn, topic string, planned Purges) (Pu
 		}
 		return p, nil
 	})
+	if err != nil {
+		err = withResumeCommand(err, topic, planned, done)
+	}
 	return slices.DeleteFunc(done, BrokerPurge.isZero), err
 }

@@ -21,6 +21,7 @@ type purgeFlags struct {
 	command.ClusterFlags
 	confirm command.Confirmation
 	before  string
+	resume  []string
 	dryRun  bool
 }
 
@@ -43,6 +44,8 @@ func newTopicPurge() *cobra.Command {
 	f.AddTo(cmd)
 	cmd.Flags().StringVar(&f.before, "before", "",
 		"remove only the messages stored before this time, or older than a duration such as 2d")
+	cmd.Flags().StringArrayVar(&f.resume, "resume", nil,
+		"finish a failed purge at the cut-off that it has printed; can be repeated")
 	cmd.Flags().BoolVarP(&f.confirm.Yes, "yes", "y", false, "do not ask for confirmation")
 	command.DryRunFlag(cmd, &f.dryRun)
 	return cmd
@@ -57,12 +60,21 @@ func (f *purgeFlags) run(cmd *cobra.Command, topic string) error {
 		}
 		before = &at
 	}
+	cutOffs, err := f.cutOffs()
+	if err != nil {
+		return err
+	}
 	a, done, err := f.Open()
 	if err != nil {
 		return err
 	}
 	defer done()
-	planned, err := topicadmin.PlanPurge(cmd.Context(), a, f.Target, topic, before)
+	var planned topicadmin.Purges
+	if len(cutOffs) > 0 {
+		planned, err = topicadmin.PlanRestOfPurge(cmd.Context(), a, topic, cutOffs)
+	} else {
+		planned, err = topicadmin.PlanPurge(cmd.Context(), a, f.Target, topic, before)
+	}
 	if errors.Is(err, admin.ErrInvalid) {
 		return command.AsUsage(err)
 	}
@@ -85,6 +97,21 @@ func (f *purgeFlags) run(cmd *cobra.Command, topic string) error {
 	}
 	purged, err := topicadmin.Purge(cmd.Context(), a, topic, planned)
 	return errors.Join(f.report(cmd, topic, "purged", purged), f.Explain(err))
+}
+
+// cutOffs returns the values of --resume.
+func (f *purgeFlags) cutOffs() (all []topicadmin.PurgeCutOff, err error) {
+	if len(f.resume) > 0 && (f.before != "" || f.Target.Broker != "") {
+		return nil, command.Usagef("--resume selects the brokers and the messages: leave out --before and --broker")
+	}
+	for _, text := range f.resume {
+		c, err := topicadmin.ParsePurgeCutOff(text)
+		if err != nil {
+			return nil, command.Usagef("--resume %s: %w", text, err)
+		}
+		all = append(all, c)
+	}
+	return all, nil
 }
 
 // report prints one line for each broker group.

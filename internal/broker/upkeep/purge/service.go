@@ -52,7 +52,9 @@ func (s *Service) Plan(h *protocol.PlanPurgeHeader) (plan *protocol.PurgePlan, e
 		return nil, err
 	}
 	position := s.d.Store.LogEnd()
-	if h.Before != nil {
+	if h.Position != nil {
+		position = min(position, *h.Position)
+	} else if h.Before != nil {
 		if position, err = positionOfTime(s.d.Store, h.Topic, *h.Before); err != nil {
 			return nil, err
 		}
