@@ -45,6 +45,13 @@ func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 	if err != nil {
 		return nil, nil, err
 	}
+	unfinished, err := unfinishedExpansions(ctx, a, masters, configs)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, name := range unfinished {
+		delete(configs, name)
+	}
 	var template *protocol.TopicConfig
 	highest := int32(0)
 	for _, c := range configs {
@@ -107,7 +114,13 @@ func Expand(ctx context.Context, a *admin.Conn, topic string, changes []topicadm
 		c := changes[slices.IndexFunc(changes, func(c topicadmin.QueueChange) bool { return c.Broker == b })]
 		// The broker may have more queues than the plan knows: a producer may have auto-created the topic since, or the
 		// route was outdated. These queues must stay. The request fails if the broker does not have the topic.
+		attributes := topicadmin.Creation(c.Config.Attributes)
 		if now, err := topicadmin.TopicConfigAt(ctx, a, b.Addr, topic); err == nil {
+			for key, value := range now.Attributes {
+				if attributes["+"+key] == value {
+					delete(attributes, "+"+key) // Some attributes cannot be set a second time.
+				}
+			}
 			c.Config = c.Config.Clone()
 			c.Config.ReadQueueNums = max(c.Config.ReadQueueNums, now.ReadQueueNums)
 			c.To = max(c.To, now.WriteQueueNums)
@@ -118,7 +131,9 @@ func Expand(ctx context.Context, a *admin.Conn, topic string, changes []topicadm
 		readable := final.Clone()
 		readable.WriteQueueNums = c.From
 		if c.From == 0 {
-			readable.WriteQueueNums, readable.Perm, readable.Attributes = c.To, final.Perm&^protocol.PermWrite, topicadmin.Creation(c.Config.Attributes)
+			readable.WriteQueueNums = c.To
+			readable.Perm &^= protocol.PermWrite
+			readable.Attributes = attributes
 		}
 		if err := topicadmin.SetTopicAt(ctx, a, &b, readable); err != nil {
 			return err

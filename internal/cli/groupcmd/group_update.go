@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 )
 
@@ -51,13 +52,18 @@ func updateGroup(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *
 	}
 	configs, err := groupadmin.Group(cmd.Context(), a, f.Target, group)
 	errs := []error{err}
+	changes := map[string]map[string]string{}
+	attributes := map[string]map[string]string{}
 	for _, broker := range slices.Sorted(maps.Keys(configs)) {
 		cfg := configs[broker].Clone()
 		if err := s.apply(flags, cfg); err != nil {
 			return err
 		}
+		changes[broker] = cfg.Attributes
+		attributes[broker] = configs[broker].Attributes
 		configs[broker] = cfg
 	}
+	topicadmin.DropFinishedRemovals(changes, attributes)
 	brokers, done, err := command.UpdateAt(cmd.Context(), a, configs, dryRun, func() ([]admin.Broker, error) { return groupadmin.UpdateGroup(cmd.Context(), a, f.Target, configs) })
 	for _, b := range brokers {
 		errs = append(errs, command.ReportDone(cmd, f.Output.Value, done, group, []admin.Broker{b}, ": "+groupText(configs[b.Name])))

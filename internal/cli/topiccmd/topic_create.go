@@ -70,6 +70,10 @@ func createTopic(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *
 		}
 		return errors.Join(command.ReportDone(cmd, f.Output.Value, "created", topic, brokers, ": "+topicText(cfg, nil)), err)
 	case ifNotExists:
+		if len(exists.Missing) > 0 {
+			a.Notice("topic %s exists, but not at %s: 'goddard topic expand %[1]s' adds it there",
+				topic, strings.Join(exists.Missing, ", "))
+		}
 		return nil
 	case len(exists.Missing) > 0:
 		return fmt.Errorf("%w: use 'goddard topic update' to change it, or 'goddard topic expand' to add it to %s", err, strings.Join(exists.Missing, ", "))

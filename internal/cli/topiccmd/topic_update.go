@@ -59,6 +59,8 @@ func updateTopic(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *
 	}
 	configs, err := topicadmin.TopicConfigsToChange(cmd.Context(), a, f.Target, topic)
 	errs := []error{err}
+	changes := map[string]map[string]string{}
+	attributes := map[string]map[string]string{}
 	texts := map[string]string{}
 	for broker, old := range configs {
 		cfg := old.Clone()
@@ -66,7 +68,10 @@ func updateTopic(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, s *
 			return err
 		}
 		configs[broker], texts[broker] = cfg, topicText(cfg, old.Attributes)
+		changes[broker] = cfg.Attributes
+		attributes[broker] = old.Attributes
 	}
+	topicadmin.DropFinishedRemovals(changes, attributes)
 	warnings := safety.TopicUpdate(cmd.Context(), a, f.Target, topic, configs)
 	if err := command.RefuseLoss(warnings); err != nil && !force {
 		return err
