@@ -40,6 +40,15 @@ func (w *world) verify(name string) {
 	})
 }
 
+// verifyFacts checks that each command that has reported success has had its effect.
+func (w *world) verifyFacts() {
+	var names []string
+	w.model.locked(func() { names = slices.Sorted(maps.Keys(w.model.facts)) })
+	for _, name := range names {
+		w.verify(name)
+	}
+}
+
 // awaitConsumers waits until all groups have handled the messages that are due now.
 func (w *world) awaitConsumers() {
 	now := time.Now()
@@ -49,9 +58,7 @@ func (w *world) awaitConsumers() {
 // audit compares all that the healed cluster stores with the model.
 func (w *world) audit() {
 	w.checkMemory()
-	for _, name := range slices.Sorted(maps.Keys(w.model.facts)) {
-		w.verify(name)
-	}
+	w.verifyFacts()
 	for _, t := range w.allTopics() {
 		w.eventually("topic "+t.name+" has its attributes and messages", func() error { return errors.Join(w.checkAttributes(t), w.auditTopic(t)) })
 	}

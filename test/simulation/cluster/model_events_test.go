@@ -64,16 +64,15 @@ func (list periods) around(from, to time.Time) (whole period, found bool) {
 
 // events are the causes on which rules depend. Topics and groups have further ones.
 type events struct {
-	faults      periods // also planned changes of masters
-	starts      periods // of server processes, since the applications run
-	exits       periods // of server processes that were killed, were stopped or lost power
-	elections   periods // of masters, also those that the controllers hold without a fault, to spread the masters
-	lostRoutes  periods // from the start of a server while no broker of some group ran, until each group has a broker again
-	restarts    periods // starts of the applications
-	drains      periods
-	growths     periods // rebalances that give topics further queues
-	masterWaits periods // when commands of the operator have repeated a request that no master had confirmed
-	losses      []loss
+	faults     periods // also planned changes of masters
+	starts     periods // of server processes, since the applications run
+	exits      periods // of server processes that were killed, were stopped or lost power
+	elections  periods // of masters, also those that the controllers hold without a fault, to spread the masters
+	lostRoutes periods // from the start of a server while no broker of some group ran, until each group has a broker again
+	restarts   periods // starts of the applications
+	drains     periods
+	growths    periods // rebalances that give topics further queues
+	losses     []loss
 }
 
 // loss is a period whose changes the cluster may have lost.

@@ -78,14 +78,6 @@ func (o *model) repeatLocked(g *group, m *message, d delivery) *rule {
 	case r.handled < expected:
 		return ruleReset
 	}
-	for _, reset := range g.resets {
-		if reset.overlaps(m.sent, now) && o.masterWaits.overlap(reset.from, cmp.Or(reset.to, now)) {
-			expected += copies
-		}
-	}
-	if r.handled < expected {
-		return ruleResetTwice
-	}
 	if pops { // no fault excuses a delivery after an ack, unless the ack is lost with the log
 		acks := 0
 		for _, at := range r.acks {

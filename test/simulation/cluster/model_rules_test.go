@@ -53,7 +53,6 @@ var (
 	ruleQueueMoved   = newRule("queue moved to another member", "develop/duplicates.md", "a queue moves to another member, which starts at the committed offset")
 	ruleForcedSite   = newRule("election after a forced promotion", "operate/disaster-drill.md", "If a new master is elected during the 72 hours, the group again goes back to its committed offsets")
 	ruleReset        = newRule("reset", "develop/pop.md", "including those that the group has already acknowledged")
-	ruleResetTwice   = newRule("reset twice", "develop/pop.md", "the command repeats the reset")
 )
 
 // Why a message of a deleted topic may be seen.

@@ -135,7 +135,11 @@ func (w *world) reset(g *group) {
 }
 
 func (w *world) resetOffsets(g *group) {
-	w.doEverywhere("reset group "+g.name, func() error {
+	do := w.do
+	if w.has("created-by-use") || g.topic.name == "recreated" {
+		do = w.doEverywhere // A broker may stop before it tells the controllers that it has auto-created the topic.
+	}
+	do("reset group "+g.name, func() error {
 		plan, err := groupadmin.PlanReset(w.ctx, w.admin(), everywhere, g.name, g.topic.name, nil, groupadmin.Position{})
 		if err != nil {
 			return err

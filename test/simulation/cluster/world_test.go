@@ -171,9 +171,6 @@ func (w *world) startCluster() {
 func (w *world) connectOperator() {
 	a, err := admin.New(admin.Config{NameServers: w.nameServers(), Dial: w.operatorDialer(), Credentials: operatorKey, Patience: time.Second, Notice: func(text string) {
 		w.model.locked(func() { w.model.notices = append(w.model.notices, text) })
-		if strings.HasPrefix(text, "waiting for a master") {
-			w.model.note(&w.model.masterWaits)
-		}
 		w.logf("notice: %s", text)
 	}})
 	w.must(err)
@@ -202,6 +199,7 @@ func (w *world) operate() {
 	rng := w.random("operations")
 	for f := range w.schedule(w.random("order of operations"), func(f *feature) bool { return f.operation != nil }) {
 		f.operation(w, rng)
+		w.verifyFacts()
 	}
 }
 
