@@ -79,7 +79,7 @@ func TestBrokerWithoutResponse(t *testing.T) {
 	}
 	r.must("POST", "/groups", map[string]any{"name": "later"}, nil)
 	var log auditPage
-	if r.must("GET", "/audit?q=forget", nil, &log); len(log.Entries) != 2 {
+	if r.must("GET", "/audit?q=forget+a+missing", nil, &log); len(log.Entries) != 2 {
 		t.Errorf("the audit log has %+v", log.Entries)
 	}
 }
