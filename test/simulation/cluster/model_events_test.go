@@ -65,7 +65,6 @@ func (list periods) around(from, to time.Time) (whole period, found bool) {
 // events are the causes on which rules depend. Topics and groups have further ones.
 type events struct {
 	faults     periods // also planned changes of masters
-	starts     periods // of server processes, since the applications run
 	exits      periods // of server processes that were killed, were stopped or lost power
 	elections  periods // of masters, also those that the controllers hold without a fault, to spread the masters
 	lostRoutes periods // from the start of a server while no broker of some group ran, until each group has a broker again
@@ -92,15 +91,6 @@ func (o *model) begin(list *periods) (end func()) {
 
 // note adds the present moment to a list of the model.
 func (o *model) note(list *periods) { o.begin(list)() }
-
-// serverStarts records the start of a server process.
-func (o *model) serverStarts() {
-	o.locked(func() {
-		if len(o.restarts) > 0 {
-			o.starts = append(o.starts, period{time.Now(), time.Now()})
-		}
-	})
-}
 
 // disturbed runs a fault, and records its period.
 func (o *model) disturbed(fault func()) {

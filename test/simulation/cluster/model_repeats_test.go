@@ -57,8 +57,6 @@ func (o *model) copiesLocked(m *message) (int, *rule) {
 		return m.requests, cmp.Or(m.excused, ruleForgotten)
 	case window && m.requests > 1 && m.topic.tiered() && o.cleanedAt.After(m.sent):
 		return m.requests, ruleOnlyTiered
-	case m.kind == timed && o.timersRepeat && o.starts.overlap(m.due, now) && o.faults.overlap(m.due.Add(-healingTime), m.due.Add(commitTime)):
-		return 1 + o.starts.count(m.due, now), ruleTimerCrash
 	case !window && m.requests > 1 && o.faults.overlap(m.sent.Add(-aftermath), cmp.Or(m.acked, now)):
 		return m.requests, ruleRepeatedSend
 	case !window && m.requests > 1 && o.elections.overlap(m.sent.Add(-healingTime), cmp.Or(m.acked, now)):

@@ -44,7 +44,6 @@ var (
 // Why a message may be stored or delivered again.
 var (
 	ruleRepeatedSend = newRule("repeated send", "develop/duplicates.md", "the response is lost or late, and the client repeats the request")
-	ruleTimerCrash   = newRule("crash during a timed delivery", "develop/duplicates.md", "a broker crashes while it delivers delayed or timed messages")
 	ruleForgotten    = newRule("first message removed", "develop/duplicates.md", "A message that retention has removed")
 	ruleOnlyTiered   = newRule("first message only tiered", "develop/duplicates.md", "forgets the messages in that file, even if the tiered store still has them")
 	ruleResent       = newRule("resent dead letter", "develop/duplicates.md", "are always stored")

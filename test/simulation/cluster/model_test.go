@@ -22,8 +22,6 @@ import (
 // model knows what clients and the operator were told, and judges what they see later. It knows nothing about the insides of servers.
 type model struct {
 	failf func(format string, args ...any)
-	// timersRepeat is set if a crash can lose the progress of timed messages. Replicas find it in their logs.
-	timersRepeat bool
 
 	mu            sync.Mutex // guards the model with its topics, groups and messages
 	topics        map[string]*topic

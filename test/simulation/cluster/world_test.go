@@ -91,7 +91,7 @@ func newWorld(t *testing.T, p *plan, h *history) *world {
 	}
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	w.model, w.operator = newModel(w.failf), w.network.Process(operatorHost)
-	w.model.timersRepeat, h.reader = !replicated(p.shape) || p.has("lost-file") || p.has("stale-file"), w.readLog
+	h.reader = w.readLog
 	for _, f := range p.features {
 		maps.Copy(w.settings, f.settings)
 	}

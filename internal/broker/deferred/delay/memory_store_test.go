@@ -68,6 +68,14 @@ func (s *memoryStore) ReadRecord(_ []byte, at int64, _ *message.Record) ([]byte,
 	return s.records[at], nil
 }
 
+func (s *memoryStore) ReadProperties(_ []byte, at int64, r *message.Record) ([]byte, error) {
+	record, err := s.ReadRecord(nil, at, r)
+	if err == nil {
+		_, err = message.DecodeRecord(record, r, false)
+	}
+	return nil, err
+}
+
 func (s *memoryStore) Append(m *store.Message, w store.Waiter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,7 +108,8 @@ func (s *memoryStore) putLocked(m *store.Message, now int64) {
 	r := message.Record{
 		Topic: []byte(m.Topic), QueueID: m.QueueID, Flag: m.Flag, SysFlag: m.SysFlag, BornTimestamp: m.BornTimestamp,
 		BornHost: m.BornHost, StoreHost: m.StoreHost, StoreTimestamp: now, ReconsumeTimes: m.ReconsumeTimes,
-		Body: m.Body, Properties: m.Properties, QueueOffset: int64(len(s.queues[name])), PhysicalOffset: int64(len(s.records)),
+		PreparedOffset: m.PreparedOffset,
+		Body:           m.Body, Properties: m.Properties, QueueOffset: int64(len(s.queues[name])), PhysicalOffset: int64(len(s.records)),
 	}
 	e := store.QueueEntry{PhysicalOffset: r.PhysicalOffset, Size: int32(message.RecordSize(&r))}
 	if m.Topic == protocol.TopicSchedule {

@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
+	"github.com/goddard-mq/goddard/internal/wire/message"
 )
 
 // Config configures a Scheduler.
@@ -60,7 +61,7 @@ func Open(cfg Config) (*Scheduler, error) {
 		return nil, err
 	}
 	if from != "" && from != cfg.Path {
-		cfg.Logger.Warn("progress of delayed messages was damaged; the backup is used, and the messages delivered since it was written come twice", "backup", from)
+		cfg.Logger.Warn("progress of delayed messages was damaged; the backup is used, and the messages delivered since it was written may come twice", "backup", from)
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -114,6 +115,8 @@ func (s *Scheduler) Run(ctx context.Context, st redelivery.Store) error {
 	s.store = st
 	s.deliverer = redelivery.NewDeliverer(redelivery.DelivererConfig{
 		Store: st, Logger: s.cfg.Logger, Before: s.delivered, Restore: restore, TopicExists: s.cfg.TopicExists, QueueFor: s.cfg.QueueFor, Dropped: s.cfg.Dropped,
+		Started:   s.cfg.Now().UnixMilli(),
+		Due:       func(e store.QueueEntry, _ *message.Record) int64 { return e.TagsCode },
 		Delivered: func(from store.QueueName, m *store.Message) { s.cfg.Delivered(int(from.QueueID)+1, m) },
 	})
 	s.start = func(l *level) { running.Go(func() { l.follower.Run(ctx, st) }) }

@@ -387,3 +387,25 @@ func TestManyDueTogether(t *testing.T) {
 		}
 	})
 }
+
+// The first message is at physical offset 0, which a delivery cannot name.
+func TestLostProgressRepeatsNothing(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newBench(t)
+		b.s.stageRaw(1, "a", message.AppendProperties(nil, map[string]string{
+			message.PropRealTopic: "T", message.PropRealQueueID: "0", message.PropUniqueKey: "A",
+		}))
+		b.s.stage(1, "T", 0, "b")
+		time.Sleep(5 * time.Second)
+		b.s.stage(1, "T", 0, "c")
+		b.stop()
+		b.want("T", 0, "a b")
+
+		b.path += ".lost"
+		b.start()
+		defer b.stop()
+		time.Sleep(time.Minute)
+		b.want("T", 0, "a b c")
+	})
+}

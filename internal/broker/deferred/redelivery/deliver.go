@@ -29,6 +29,9 @@ type DelivererConfig struct {
 	// Restore returns the message that a record of the system topic stands for. After an error the record is skipped, and the
 	// error is logged unless it is ErrNothing.
 	Restore func(e store.QueueEntry, record []byte) (store.Message, error)
+	// Due returns when the message of a record is due, and Started is the present time. Both are in milliseconds.
+	Due     func(e store.QueueEntry, r *message.Record) int64
+	Started int64
 	// TopicExists reports whether a topic exists and did so already when the record at a physical offset was written.
 	// Messages to other topics are dropped.
 	TopicExists func(topic string, physicalOffset int64) bool
@@ -52,12 +55,15 @@ var ErrLater = errors.New("cannot be delivered now")
 // goroutines.
 type Deliverer struct {
 	cfg     DelivererConfig
+	arrived *arrivals
 	refused faultlog.Fault // the store accepts no messages
 	dropped faultlog.Fault // topics were deleted
 }
 
 // NewDeliverer returns a Deliverer.
-func NewDeliverer(cfg DelivererConfig) *Deliverer { return &Deliverer{cfg: cfg} }
+func NewDeliverer(cfg DelivererConfig) *Deliverer {
+	return &Deliverer{cfg: cfg, arrived: newArrivals(cfg.Store, cfg.Started)}
+}
 
 // Deliver appends the messages of consecutive entries of a queue and waits until they are stored. It returns how many
 // entries, counted from the first, are settled, and how long to wait before the next ones.
@@ -179,7 +185,11 @@ func (b *batch) read(ctx context.Context, e store.QueueEntry) (d delivery, reada
 	default:
 		d.checkTarget()
 	}
-	return d, true
+	if d.settled || d.message.PreparedOffset != e.PhysicalOffset { // A rolled timed message is not delivered yet.
+		return d, true
+	}
+	d.settled, err = b.deliverer.arrived.has(ctx, &d.message, e.PhysicalOffset, cfg.Due(e, &r))
+	return d, err == nil
 }
 
 // checkTarget drops the message if its topic was deleted, and chooses another queue if its queue was removed.

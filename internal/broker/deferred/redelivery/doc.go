@@ -17,7 +17,8 @@
 //   - [Requests] notices when a client asks twice for the retry of the same message, so that only one copy is stored.
 //   - [Copy] builds a retry or a dead letter from the original message.
 //
-// After a crash, some delayed messages may be delivered twice, but none is lost (see [Position]).
+// After a crash, the saved [Position] may be too low. The Deliverer therefore looks for an overdue message in the queue
+// that it was sent to, before it appends the message (see arrivals.go).
 //
 // After a failover, the new master should not deliver the same delayed messages again. So each delivered copy holds the
 // physical offset of its original. The new master finds these offsets in its log with [FindDelivered].

@@ -20,6 +20,7 @@ type Store interface {
 	QueueRange(topic string, queueID int32) (begin, end int64)
 	Entries(topic string, queueID int32, from int64, count int) []store.QueueEntry
 	ReadRecord(dst []byte, physicalOffset int64, r *message.Record) ([]byte, error)
+	ReadProperties(buffer []byte, physicalOffset int64, r *message.Record) ([]byte, error)
 	Append(m *store.Message, w store.Waiter)
 	Commit()
 	Sync() error

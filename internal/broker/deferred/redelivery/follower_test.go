@@ -72,3 +72,5 @@ func TestQueueOffsetWithAFiller(t *testing.T) {
 		}
 	}
 }
+
+func (*slowSlaves) LogEnd() int64 { return 0 }

@@ -141,11 +141,19 @@ func (s *Scheduler) takeAhead(end int64) (batch []Entry) {
 			}
 		}
 	}
-	if len(batch) > 0 && s.state.LogOffset == 0 {
+	if len(batch) > 0 {
+		s.beginDeliveriesLocked(end)
+	}
+	return batch
+}
+
+// beginDeliveriesLocked saves that the log gets deliveries after a physical offset. It must be called before they are
+// appended, so that the start after a kill looks for them.
+func (s *Scheduler) beginDeliveriesLocked(end int64) {
+	if s.state.LogOffset == 0 {
 		s.state.LogOffset = end
 		s.saveLocked()
 	}
-	return batch
 }
 
 // deliverAhead delivers one batch of the waiting topics. A message that cannot be delivered now returns to its place in the queue.

@@ -174,9 +174,8 @@ func (s *Scheduler) take(end int64) (batch []Entry, wait time.Duration) {
 		return batch, wait
 	}
 	if batch, wait = s.takeFrom(&s.queue, now); len(batch) > 0 {
-		if s.batchFrom = end; s.state.LogOffset == 0 {
-			s.state.LogOffset = end
-		}
+		s.batchFrom = end
+		s.beginDeliveriesLocked(end)
 		s.taken = keyOf(&batch[len(batch)-1])
 		s.index.Begin(s.taken.due)
 	}

@@ -47,7 +47,6 @@ type Config struct {
 type Store interface {
 	redelivery.Store
 	IndexStore
-	ReadProperties(buffer []byte, physicalOffset int64, r *message.Record) ([]byte, error)
 	EachRecord(from int64, use func(r *message.Record) bool) error
 	Query(ctx context.Context, topic, key string, most int, begin, end int64) (store.QueryResult, error)
 }
@@ -222,6 +221,11 @@ func (s *Scheduler) runUntilDamaged(ctx context.Context) (damage error) {
 	s.deliverer = redelivery.NewDeliverer(redelivery.DelivererConfig{
 		Store: s.store, Logger: s.cfg.Logger, Before: s.before, TopicExists: s.cfg.TopicExists, QueueFor: s.cfg.QueueFor, Dropped: s.cfg.Dropped,
 		Restore: func(e store.QueueEntry, record []byte) (store.Message, error) { return s.restore(ctx, e, record) },
+		Started: s.cfg.Now().UnixMilli(),
+		Due: func(_ store.QueueEntry, r *message.Record) int64 {
+			t, _ := decodeTimed(r, s.cfg.Precision) // Restore has decoded the same record.
+			return t.due
+		},
 		Delivered: func(_ store.QueueName, m *store.Message) {
 			if m.Topic != wheelQueue.Topic {
 				s.cfg.Delivered(m)
