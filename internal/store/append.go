@@ -218,7 +218,7 @@ func (a *appender) checkMessage(m *Message) error {
 	if strings.HasPrefix(m.Topic, retryPrefix) || strings.HasPrefix(m.Topic, deadPrefix) {
 		limit = maxRetryTopic
 	}
-	maxBody := int(a.cfg.Load().MaxMessageBytes)
+	maxBody := a.cfg.Load().BodyLimit()
 	switch {
 	case len(m.Topic) == 0 || len(m.Topic) > limit:
 		return fmt.Errorf("topic name has %d bytes, it must have 1 to %d", len(m.Topic), limit)

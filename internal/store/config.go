@@ -141,6 +141,14 @@ func DefaultConfig() Config {
 	}
 }
 
+// MaxDeliverableBody is the size of the largest body that consumers can receive, in bytes. A frame has 16 MiB. The rest
+// is for the header of the response and the other fields of the record, whose properties grow when a message is
+// delayed or retried.
+const MaxDeliverableBody = 16<<20 - 64<<10
+
+// BodyLimit returns how many bytes the body of a new message may have.
+func (c *Config) BodyLimit() int { return min(int(c.MaxMessageBytes), MaxDeliverableBody) }
+
 // PropertyLimit returns how many bytes of properties a message may have when it is appended: the store adds a checksum to
 // them if it is configured to (enabledAppendPropCRC).
 func (c *Config) PropertyLimit() int {

@@ -18,7 +18,7 @@ import (
 // These are the bounds for ReadRequest.MaxBytes. If a positive MaxBytes is outside them, a read uses the nearer bound.
 const (
 	minReadBytes = 100
-	maxReadBytes = 128 << 20
+	maxReadBytes = MaxDeliverableBody // so that the result fits into a response
 )
 
 // readStats holds statistics on the reads since the store was opened.

@@ -158,7 +158,7 @@ func (t *tieredReader) readArchived(dst []byte, r *ReadRequest, res *ReadResult,
 		res.Next = max(next, r.Offset)
 	}
 	limits := &t.cfg.Load().Limits
-	maxCount, maxBytes := min(r.MaxCount, limits.memoryCount(r)), int(limits.MemoryBytes)
+	maxCount, maxBytes := min(r.MaxCount, limits.memoryCount(r)), min(int(limits.MemoryBytes), maxReadBytes)
 	if r.MaxBytes > 0 {
 		maxBytes = min(maxBytes, r.MaxBytes)
 	}

@@ -53,7 +53,7 @@ func (h *Sender) prepareBatch(s *sending, t *topic.Config) error {
 	}
 	// Copy some properties from the request's header to each message, such as the producer's trace context.
 	s.shareProperties()
-	limit := int(s.cfg.Store.MaxMessageBytes)
+	limit := s.cfg.Store.BodyLimit()
 	if m.InnerBatch {
 		if len(m.Body) > limit {
 			return h.illegal(s.cfg)

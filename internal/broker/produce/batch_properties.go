@@ -39,7 +39,7 @@ func (s *sending) shareProperties() {
 	if len(shared) == 0 {
 		return
 	}
-	limit := int(s.cfg.Store.MaxMessageBytes)
+	limit := s.cfg.Store.BodyLimit()
 	body, properties := make([]byte, 0, len(m.Body)), []byte(nil)
 	err := message.EachBatchItem(m.Body, func(it message.BatchItem) error {
 		properties = appendMissing(properties[:0], it.Properties, shared)

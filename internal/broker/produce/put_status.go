@@ -48,7 +48,7 @@ func (h *Sender) outcome(a *store.Appended) (code int32, remark string) {
 func (h *Sender) illegal(c *Settings) *protocol.Error {
 	return protocol.Errorf(protocol.MessageIllegal,
 		"the message is illegal, maybe msg body or properties length not matched. msg body length limit %dB, msg properties length limit 32KB.",
-		c.Store.MaxMessageBytes)
+		c.Store.BodyLimit())
 }
 
 // appendIDs appends the offset ids of the stored messages to dst, separated by commas.

@@ -138,7 +138,7 @@ func (h *Sender) deadLettered(group, topic string) {
 //   - The message names light message queues (LMQs), and fails checkLMQs. This applies only if LMQs are enabled.
 func (h *Sender) checkLimits(s *sending) error {
 	m := &s.message
-	if len(m.Body) > int(s.cfg.Store.MaxMessageBytes) || s.sent.innerNum || m.SysFlag&message.FlagInnerBatch != 0 {
+	if len(m.Body) > s.cfg.Store.BodyLimit() || s.sent.innerNum || m.SysFlag&message.FlagInnerBatch != 0 {
 		return h.illegal(s.cfg)
 	}
 	if s.sent.lmqs != nil && s.cfg.Store.LMQ.Enable {
@@ -155,9 +155,9 @@ func (h *Sender) checkLMQs(s *sending) error {
 	m := &s.message
 	err := store.CheckLMQs(m.Topic, s.sent.lmqs)
 	size := len(m.Body) + len(s.req.Properties)
-	if err == nil && size > int(s.cfg.Store.MaxMessageBytes) {
+	if err == nil && size > s.cfg.Store.BodyLimit() {
 		err = fmt.Errorf("%d bytes of body and properties for light queues, %d are allowed (maxMessageSize)", size,
-			s.cfg.Store.MaxMessageBytes)
+			s.cfg.Store.BodyLimit())
 	}
 	if err != nil {
 		e := h.illegal(s.cfg)

@@ -97,11 +97,15 @@ func (s *Service) Peek(h *protocol.PeekHeader, from Peer, memory *budget.Reserva
 		offset, _, _ := s.position(from.key, r, c)
 		if r.limit > 0 && len(records) < maxResponse {
 			var res store.ReadResult
+			had := len(records)
 			records, res, _ = s.d.Sides.Read(s.d.Store, records, c.group, &store.ReadRequest{
 				Topic: from.topic, QueueID: from.id, Offset: offset, MaxCount: r.limit, Filter: r.filterFor(from), Inspection: true, Memory: memory,
 			})
 			if res.Status == store.Unreadable && (len(records) == 0 || !errors.Is(res.Err, budget.ErrNoMemory)) {
 				return nil, 0, unreadable(from.key, offset, res.Err)
+			}
+			if overflows(had, len(records)-had) {
+				records, res = records[:had], store.ReadResult{}
 			}
 			offset, r.limit = max(offset, res.Next), r.limit-res.Count
 		}

@@ -243,6 +243,10 @@ func (t *taking) room() int {
 	return t.allowed - len(t.result.Messages)
 }
 
+// overflows reports whether more bytes of records must wait for the next pop, because the response has some already
+// and would not fit into a frame.
+func overflows(taken, more int) bool { return taken > 0 && taken+more > protocol.MaxBody }
+
 // spareLocked returns how many more messages of a queue may be in flight.
 func (s *Service) spareLocked(q *queue) int {
 	cfg := s.d.Config()
@@ -316,6 +320,10 @@ func (t *taking) readFresh(from source, cursor int64, count int) (next int64, er
 			return r.Offset, unreadable(from.key, r.Offset, res.Err)
 		case res.Next <= r.Offset: // also at a new master whose last messages are not readable yet
 			return r.Offset, nil
+		case overflows(len(t.body), len(t.records)):
+			t.records = t.records[:0]
+			t.unfinished = true
+			return r.Offset, nil
 		case res.Status == store.Found || res.Next >= res.Max:
 			return res.Next, nil
 		case time.Since(began) >= maxScan:
@@ -370,6 +378,10 @@ func (t *taking) readAgain(q *queue, from source, planned []lease) (err error) {
 		}
 		if err != nil {
 			return err
+		}
+		if overflows(len(t.body)+size, len(t.records)-size) {
+			t.records = t.records[:size]
+			break
 		}
 		t.skipPurgedRetries(from, size)
 		if len(t.records) == size {
