@@ -18,7 +18,10 @@ func (x *reading) matchesUnit(u consumequeue.Unit) (may, checkTags bool) {
 	if f == nil {
 		return true, false
 	}
-	if !consumequeue.IsExtAddress(u.TagsCode) || x.layout != consumequeue.Simple {
+	if x.layout == consumequeue.Batch { // The unit lacks the tags of the messages in an inner batch.
+		return true, true
+	}
+	if !consumequeue.IsExtAddress(u.TagsCode) {
 		return f.MatchTags(u.TagsCode), false
 	}
 	ext, ok := x.ext(u.TagsCode)

@@ -364,6 +364,9 @@ func (x *reading) readRecord(u consumequeue.Unit, n int64, remainingUnits []byte
 	if !x.q.isAt(x.dst[had:], n) && x.q.recordsHavePosition() {
 		x.q.setPosition(x.dst[had:], n)
 	}
+	if checkTags && x.filterInner(had, u) {
+		return false
+	}
 	if checkTags && !x.matchesTags(x.dst[had:]) {
 		x.dst = x.dst[:had]
 		return false

@@ -172,20 +172,25 @@ func (t *tieredReader) readArchived(dst []byte, r *ReadRequest, res *ReadResult,
 		if res.Count > 0 && (res.Count+int(to-from) > maxCount || res.Bytes+size > maxBytes) {
 			break
 		}
-		f := r.Filter
-		matches := f == nil || f.MatchTags(t.units.tagsCodeOf(&rec))
-		if matches && f != nil && f.NeedsProperties() {
-			matches = matchRecord(f, &rec)
+		selected, count := records[:size], int(to-from)
+		switch f := r.Filter; {
+		case f == nil:
+		case isInner(&rec):
+			if s := selectInner(f, &rec, maxReadBytes-res.Bytes); !s.whole {
+				selected, count = s.records, s.count
+			}
+		case !f.MatchTags(t.units.tagsCodeOf(&rec)), f.NeedsProperties() && !matchRecord(f, &rec):
+			selected = nil
 		}
-		if matches {
-			if !r.Memory.Grow(size) {
+		if len(selected) > 0 {
+			if !r.Memory.Grow(len(selected)) {
 				err = budget.ErrNoMemory
 				break
 			}
-			dst = append(dst, records[:size]...)
+			dst = append(dst, selected...)
 			res.Status = Found
-			res.Count += int(to - from)
-			res.Bytes += size
+			res.Count += count
+			res.Bytes += len(selected)
 		}
 		res.Next = to
 		records = records[size:]

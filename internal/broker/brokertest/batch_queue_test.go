@@ -142,3 +142,31 @@ func TestInnerBatchRefusals(t *testing.T) {
 		t.Errorf("the topic has %d messages", end)
 	}
 }
+
+func TestInnerBatchIsFiltered(t *testing.T) {
+	t.Parallel()
+	r := start(t)
+	r.success(protocol.UpdateBrokerConfig, nil, text("enablePropertyFilter=true")...)
+	topic := r.topic(batchQueues)
+	more := props("UNIQ_KEY=OUTER")
+	more["m"] = true
+	for _, batch := range []string{
+		batchOf(item("a", "TAGS=paid n=1"), item("b", "TAGS=new n=2"), item("c", "TAGS=paid n=3")),
+		batchOf(item("d", "TAGS=paid n=4")),
+	} {
+		r.success(protocol.SendBatchMessage, sendExt(topic, more), text(batch)...)
+	}
+	r.send(topic, "e", props("TAGS=new n=5"))
+	for _, tt := range []struct{ kind, expression, want string }{
+		{"TAG", "paid", "0:a 2:c 3:0xc0(1 from 3)d"},
+		{"TAG", "new", "1:b 4:e"},
+		{"TAG", "other", ""},
+		{"SQL92", "n < 4", "0:0xc0(3 from 0)abc"},
+		{"SQL92", "n = 3 OR n = 5", "2:c 4:e"},
+	} {
+		a := r.pull(topic, protocol.GroupTools, 0, ext{"expressionType": tt.kind, "subscription": tt.expression})
+		if got := outline(a.records()); got != tt.want || a.ext("nextBeginOffset") != "5" {
+			t.Errorf("%s: %q up to %s, want %q", tt.expression, got, a.ext("nextBeginOffset"), tt.want)
+		}
+	}
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/budget"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -92,7 +93,8 @@ func (h *Reader) newHeld(p *attempt) *heldPull {
 	// PendingPulls can apply only a tag filter. It learns of a new message on the goroutine that writes the log, and
 	// sees only the message's tag. So a pull with an SQL92 expression is resumed for every new message in its queue.
 	// The pull then evaluates the expression itself, and is held again if no message matches.
-	if !held.filter.MatchesAll() && !held.filter.NeedsProperties() {
+	// The same applies to a batch queue, where one record can hold messages with different tags.
+	if !held.filter.MatchesAll() && !held.filter.NeedsProperties() && p.topic.QueueType != topic.BatchQueue {
 		held.Pull.Filter = &held.filter
 	}
 	return held

@@ -91,15 +91,10 @@ func (v *View) status(group string, r *message.Record) string {
 	if f := v.Backlog.Filter(group, topic); f != nil && selecting == nil && status != protocol.StatusAcknowledged {
 		selecting = f
 	}
-	if status != protocol.StatusWaiting && selecting != nil && !selects(selecting, r) {
+	if status != protocol.StatusWaiting && selecting != nil && !store.Matches(selecting, r) {
 		return protocol.StatusFiltered
 	}
 	return status
-}
-
-func selects(f store.Filter, r *message.Record) bool {
-	tags, _ := message.FindProperty(r.Properties, message.PropTags)
-	return f.MatchTags(message.TagsCode(tags)) && (!f.NeedsProperties() || f.MatchProperties(r.Properties))
 }
 
 // newestCopy returns the last retry or dead letter of a group that was made of a message, or nil. complete is false if copies cannot be

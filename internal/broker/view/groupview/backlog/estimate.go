@@ -111,6 +111,9 @@ func (e *Estimator) count(topic string, queue int32, from, end, limit int64, sel
 
 // selects reports whether a filter selects the message of an entry. A message that cannot be read counts as selected.
 func (e *Estimator) selects(f *filter.Filter, u store.QueueEntry, buffer *[]byte) bool {
+	if !u.Filler() && u.Messages() > 1 { // Only the body of a batch shows which of its messages match.
+		return true
+	}
 	if u.Filler() || !f.MatchTags(u.TagsCode) {
 		return false
 	}
