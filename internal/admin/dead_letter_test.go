@@ -504,7 +504,7 @@ func TestResendFailures(t *testing.T) {
 			t.Errorf("%v (-want +got):\n%s", err, diff)
 		}
 	})
-	t.Run("ordered members end it", func(t *testing.T) {
+	t.Run("ordered members do not end it", func(t *testing.T) {
 		g := newGraves(t, 1)
 		g.bury(0, "a", nil)
 		job := g.job(g.dead(1), messageadmin.Selection{})
@@ -519,7 +519,7 @@ func TestResendFailures(t *testing.T) {
 			}
 		}
 		summary, err := messageadmin.Resend(t.Context(), g.Conn, job, func(messageadmin.Resent) error { return nil })
-		if !errors.Is(err, messageadmin.ErrOrdered) || len(summary.Next) != 1 || summary.Sent != 0 || summary.Unknown {
+		if err != nil || len(summary.Next) != 0 || summary.Sent != 1 || summary.Unknown {
 			t.Errorf("%+v, %v", summary, err)
 		}
 	})

@@ -97,7 +97,9 @@ func (h *Sender) deadLetterTopic(s *sending) (*topic.Config, error) {
 	// The message becomes a dead letter if it has used up its retries, or if its group consumes in order. Ordered
 	// consumers do all retries in their own process, and send a message to the broker only after they have given up.
 	// The broker recognizes such a group by the queues that its members have locked.
-	if s.req.ReconsumeTimes <= limit && !h.d.Locks.Ordered(name, h.d.Members.Consumers(name), s.req.Arrived) {
+	givenUp := s.req.ReconsumeTimes > limit ||
+		(!s.isResend() && h.d.Locks.Ordered(name, h.d.Members.Consumers(name), s.req.Arrived))
+	if !givenUp {
 		if g.LiteParent() != "" {
 			return nil, protocol.ErrLiteRetry
 		}
@@ -105,6 +107,13 @@ func (h *Sender) deadLetterTopic(s *sending) (*topic.Config, error) {
 	}
 	h.deadLettered(name, s.message.Topic)
 	return h.d.Topics.EnsureDLQ(name)
+}
+
+// isResend reports whether an operator's tool sends the message again. The broker replaces the mark of such a message,
+// so a consumer that later gives up on it does not send the mark back.
+func (s *sending) isResend() bool {
+	mark, _ := message.FindProperty(s.req.Properties, message.PropCluster)
+	return s.req.ReconsumeTimes == 0 && string(mark) == protocol.ResendAlways
 }
 
 // errNoMessageBody refuses an empty message. Its response code is SYSTEM_ERROR, because RocketMQ's broker throws an
