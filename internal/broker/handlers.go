@@ -46,6 +46,10 @@ type handlers struct {
 	assign       *clients.AssignHandler
 }
 
+func (b *Broker) resendHandler() *admin.ResendHandler {
+	return &admin.ResendHandler{Broker: b.sharing.Group, Sharing: b.sharing, Topics: b.topics, Store: b.store}
+}
+
 func (b *Broker) newHandlers(d *Deps) *handlers {
 	send := &clients.SendHandler{Gate: b.gate, Sender: b.sender}
 	return &handlers{
@@ -238,5 +242,5 @@ func (b *Broker) timerHandler() *clients.TimerHandler {
 func (b *Broker) newTopicHandler() *admin.TopicHandler {
 	return &admin.TopicHandler{Config: b.cfg, Topics: b.topics, State: b.state, Role: b.role, Sharing: b.sharing, Registrar: b.registrar,
 		DeletesLater: func(topic string) bool { return b.canary.DeletesLater(topic) },
-		Resends:      &admin.ResendHandler{Broker: b.cfg.Load().Identity.Name, Sharing: b.sharing, Topics: b.topics, Store: b.store}}
+		Resends:      b.resendHandler()}
 }

@@ -97,6 +97,7 @@ func (b *Broker) createTransactions(fsys vfs.FS, path string) {
 			_, err := b.topics.Ensure(c)
 			return err
 		},
-		Ended: b.metrics.TransactionEnded,
+		Resends: func() protocol.Resends { return b.resendHandler().Of(protocol.TopicTransCheckMax) },
+		Ended:   b.metrics.TransactionEnded,
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/testcluster"
@@ -91,4 +92,43 @@ func TestTransactionCommands(t *testing.T) {
 	if slices.Sort(got); strings.Join(got, " ") != "m0 m2 m3" {
 		t.Errorf("the topic has %q, want what was committed", got)
 	}
+}
+
+func TestResumeTransactions(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, testcluster.Config{})
+	do := func(args string) string { return must(t, c, "", strings.Fields(args)...) }
+	do("topic create orders --queues 1")
+	do("config set transactionTimeOut=1 transactionCheckInterval=100 transactionCheckMax=1")
+	undecided := func(context.Context, *client.Received) (bool, error) { return false, client.ErrUndecided }
+	p, err := client.NewProducer(client.NameServers(c.NameServerText()), client.SendTimeout(patience),
+		client.ProducerGroup("shop"), client.CheckTransaction(undecided))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = p.Close() }()
+	var ids []string
+	for range 3 {
+		r, _ := p.SendInTransaction(t.Context(), &client.Message{Topic: "orders", Body: []byte("m")},
+			func(context.Context) error { return client.ErrUndecided })
+		ids = append(ids, r.ID)
+	}
+	for end := time.Now().Add(patience); strings.Count(do("transaction list --given-up -o json"), "orders") < 3; {
+		if time.Now().After(end) {
+			t.Fatal("the transactions are not given up")
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
+	do("config set transactionCheckMax=1000000")
+	do("message resend " + ids[2] + " -t TRANS_CHECK_MAX_TIME_TOPIC")
+	runSteps(t, c, []step{
+		{"nothing selected", "transaction resume", nil, "use an ID or --group"},
+		{"by id", "transaction resume " + ids[0], []string{ids[0] + "  topic orders  resumed"}, ""},
+		{"commit", "transaction commit " + ids[0], []string{"committed"}, ""},
+		{"again", "transaction resume " + ids[0], nil, "no such given-up transaction"},
+		{"resent", "transaction resume " + ids[2], nil, "no such given-up transaction"},
+		{"the first that is left", "transaction list --given-up --limit 1", []string{ids[1]}, ""},
+		{"by group", "transaction resume --group shop -o json", []string{ids[1], `"done":"resumed"`}, ""},
+		{"none is left", "transaction list --given-up -o json", nil, ""},
+	})
 }

@@ -36,6 +36,8 @@ type TransactionQuery struct {
 	// Before excludes transactions that began later; zero means no limit.
 	Before time.Time
 	Max    int // of each broker; 0 means no limit
+	// GivenUp selects the transactions that can be resumed, instead of the pending ones.
+	GivenUp bool
 }
 
 func (q *TransactionQuery) matches(t *protocol.PendingTransaction) bool {
@@ -57,6 +59,9 @@ func Transactions(ctx context.Context, a *admin.Conn, t admin.Target, q Transact
 	results, err := admin.Each("list transactions", brokers, func(b admin.Broker) ([]Transaction, error) {
 		found, err := transactionsAt(ctx, a, b, &q)
 		if admin.IsCode(err, protocol.RequestCodeNotSupported) {
+			if q.GivenUp {
+				return nil, errNoGivenUpList
+			}
 			found, err = transactionsInLog(ctx, a, b, &q)
 		}
 		return found, err
@@ -70,7 +75,9 @@ func transactionsAt(ctx context.Context, a *admin.Conn, b admin.Broker, q *Trans
 	var found []Transaction
 	for from := int64(0); ; {
 		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{Code: protocol.ListTransactions, Header: header.Of(
-			&protocol.ListTransactionsHeader{Topic: q.Topic, Group: q.Group, From: from, Max: pageOf(q.Max, transactionPage)},
+			&protocol.ListTransactionsHeader{
+				Topic: q.Topic, Group: q.Group, From: from, Max: pageOf(q.Max, transactionPage), GivenUp: q.GivenUp,
+			},
 		)})
 		if err != nil {
 			return found, err
@@ -78,6 +85,9 @@ func transactionsAt(ctx context.Context, a *admin.Conn, b admin.Broker, q *Trans
 		list, err := admin.Read[protocol.TransactionList](resp, "the transactions")
 		if err != nil {
 			return found, err
+		}
+		if list.GivenUp != q.GivenUp {
+			return nil, errNoGivenUpList
 		}
 		for i := range list.Transactions {
 			t := &list.Transactions[i]
@@ -122,6 +132,23 @@ func EndTransaction(ctx context.Context, a *admin.Conn, t *Transaction, commit b
 	}
 	if _, err := a.Ask(ctx, t.Broker.Addr, &remoting.Command{Code: protocol.EndTransaction, Header: header.Of(h)}); err != nil {
 		return fmt.Errorf("%s transaction %s at %s: %w", what, t.ID, t.Broker, err)
+	}
+	return nil
+}
+
+var errNoGivenUpList = errors.New("only brokers of Goddard 1.2 or later list given-up transactions: " +
+	"read the topic " + protocol.TopicTransCheckMax)
+
+// ResumeTransaction makes a transaction that was given up pending again.
+func ResumeTransaction(ctx context.Context, a *admin.Conn, t *Transaction) error {
+	m, err := HalfMessage(ctx, a, t)
+	if err != nil {
+		return err
+	}
+	h := header.Of(&protocol.ResumeCheckHeader{MsgID: m.OffsetID()})
+	_, err = a.Ask(ctx, t.Broker.Addr, &remoting.Command{Code: protocol.ResumeCheckHalfMessage, Header: h})
+	if err != nil {
+		return fmt.Errorf("resume transaction %s at %s: %w", t.ID, t.Broker, err)
 	}
 	return nil
 }

@@ -94,7 +94,12 @@ func TestPropertiesOfABatchRequest(t *testing.T) {
 
 func TestResumedChecks(t *testing.T) {
 	t.Parallel()
-	r := start(t, quickChecks)
+	for _, indexed := range []bool{true, false} {
+		resumeChecks(t, start(t, quickChecks, func(c *broker.Config) { c.Store.Index.Enable = indexed }))
+	}
+}
+
+func resumeChecks(t *testing.T, r *running) {
 	topic, group := r.topic(), name("P")
 	h, p := r.sendHalf(topic, group, "x", ""), r.producer("p", group)
 	for range 3 {
@@ -122,6 +127,9 @@ func TestResumedChecks(t *testing.T) {
 		if a := resume(at); a.Code != protocol.SystemError || !strings.Contains(a.Remark, want) {
 			t.Errorf("%d %s, want %q", a.Code, a.Remark, want)
 		}
+	}
+	if a := resume(givenUp.PhysicalOffset); a.Code != protocol.SystemError {
+		t.Errorf("resumed again after the commit: %d %s", a.Code, a.Remark)
 	}
 	if r.end(topic) != 1 || len(r.transactionsOf(topic)) != 0 {
 		t.Errorf("%d messages, pending: %+v", r.end(topic), r.transactionsOf(topic))

@@ -83,6 +83,8 @@ type Sender struct {
 	d        Deps
 	sentBack redelivery.Requests
 	inFlight atomic.Int64 // the number of appends that the store has not answered yet
+	// resumedEnd is above the physical offset of the last half message that ResumeChecks has appended.
+	resumedEnd int64
 }
 
 // New returns a Sender. It has no goroutines and does not have to be closed.

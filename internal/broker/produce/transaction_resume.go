@@ -16,6 +16,9 @@ func (h *Sender) ResumeChecks(physicalOffset int64) error {
 	if err := h.admit(); err != nil {
 		return err
 	}
+	if h.d.Store.Released() < h.resumedEnd { // Resume would not find the half message of the last call.
+		return protocol.Errorf(protocol.SystemBusy, "the last resumed transaction is not stored safely yet: try again")
+	}
 	var r message.Record
 	encoded, err := h.d.Store.View(h.d.Transactions.Locate(physicalOffset))
 	if err == nil {
@@ -39,6 +42,9 @@ func (h *Sender) ResumeChecks(physicalOffset int64) error {
 	h.d.Store.Append(again, result)
 	h.d.Store.Commit()
 	appended := <-result
+	if appended.Status.Stored() || appended.Unconfirmed() {
+		h.resumedEnd = appended.PhysicalOffset + 1
+	}
 	if code, remark := h.outcome(&appended); code != protocol.Success {
 		return &protocol.Error{Code: code, Remark: remark}
 	}

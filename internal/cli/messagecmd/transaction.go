@@ -21,14 +21,15 @@ import (
 func NewTransaction() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "transaction",
-		Short: "List, show, commit and roll back pending transactions",
+		Short: "List, show, commit, roll back and resume transactions",
 		Long: "A transaction is pending until its producer commits it or rolls it back. Consumers receive the\n" +
 			"message only after a commit. If the producer does neither, the broker asks the producers of the same\n" +
 			"group for the outcome, every 30 seconds, up to 15 times (broker settings transactionCheckInterval\n" +
-			"and transactionCheckMax). After that, it rolls the transaction back and stores the message in the\n" +
+			"and transactionCheckMax). After that, it gives the transaction up and stores the message in the\n" +
 			"topic TRANS_CHECK_MAX_TIME_TOPIC.",
 	}
-	cmd.AddCommand(newTransactionList(), newTransactionShow(), newTransactionEnd(true), newTransactionEnd(false))
+	cmd.AddCommand(newTransactionList(), newTransactionShow(), newTransactionEnd(true), newTransactionEnd(false),
+		newTransactionResume())
 	return cmd
 }
 
@@ -53,7 +54,11 @@ func newTransactionList() *cobra.Command {
 				found = found[:min(len(found), q.Max)]
 			}
 			if len(found) == 0 && err == nil {
-				render.ReportNone(cmd, f.Output.Value, "pending transactions")
+				what := "pending transactions"
+				if q.GivenUp {
+					what = "given-up transactions"
+				}
+				render.ReportNone(cmd, f.Output.Value, what)
 			}
 			return errors.Join(printTransactions(cmd, f.Output.Value, found), f.Explain(err))
 		},
@@ -62,6 +67,7 @@ func newTransactionList() *cobra.Command {
 	flags := cmd.Flags()
 	flags.StringVarP(&q.Topic, "topic", "t", "", "only messages of this topic")
 	flags.StringVarP(&q.Group, "group", "g", "", "only transactions of this producer group")
+	flags.BoolVar(&q.GivenUp, "given-up", false, "list those that the brokers have given up, and that can be resumed")
 	flags.IntVarP(&q.Max, "limit", "m", 0, "maximum number of transactions (default: no limit)")
 	return cmd
 }
@@ -257,7 +263,7 @@ func (f *endFlags) run(cmd *cobra.Command, a *admin.Conn, q messageadmin.Transac
 			errs = append(errs, err)
 			continue
 		}
-		if err := f.report(cmd, t); err != nil {
+		if err := reportTransaction(cmd, f.Output.Value, t, f.done()); err != nil {
 			return err
 		}
 	}
@@ -268,15 +274,15 @@ func (f *endFlags) run(cmd *cobra.Command, a *admin.Conn, q messageadmin.Transac
 	return f.Explain(errors.Join(errs...))
 }
 
-func (f *endFlags) report(cmd *cobra.Command, t *messageadmin.Transaction) error {
-	if f.Output.Value == "json" {
+func reportTransaction(cmd *cobra.Command, format string, t *messageadmin.Transaction, done string) error {
+	if format == "json" {
 		return render.PrintJSON(cmd.OutOrStdout(), struct {
 			ID     string `json:"id"`
 			Topic  string `json:"topic"`
 			Broker string `json:"broker"`
-			Done   string `json:"done"` // committed, rolled back
-		}{t.ID, t.Topic, t.Broker.Name, f.done()})
+			Done   string `json:"done"` // committed, rolled back, resumed
+		}{t.ID, t.Topic, t.Broker.Name, done})
 	}
-	_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s  topic %s  %s\n", render.Readable(t.ID), render.Readable(t.Topic), f.done())
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s  topic %s  %s\n", render.Readable(t.ID), render.Readable(t.Topic), done)
 	return err
 }

@@ -77,12 +77,17 @@ type ListTransactionsHeader struct {
 	Group string `header:"group"` // producer group; "": all
 	From  int64  `header:"from"`  // queue offset of the first half message
 	Max   int32  `header:"max"`   // transactions to return; 0: 1000
+	// GivenUp asks for the transactions that were given up, instead of the pending ones. From and the offsets in the
+	// response then refer to TRANS_CHECK_MAX_TIME_TOPIC.
+	GivenUp bool `header:"givenUp"`
 }
 
 // TransactionList is the response to LIST_TRANSACTIONS.
 type TransactionList struct {
 	Total        int                  `json:"total"` // number of matching transactions, of which Transactions may be a part
 	Transactions []PendingTransaction `json:"transactions"`
+	// GivenUp repeats the field of the request, which earlier releases ignore. If it is set, Total is an upper bound.
+	GivenUp bool `json:"givenUp,omitempty"`
 }
 
 // PendingTransaction is a transaction that is neither committed nor rolled back.

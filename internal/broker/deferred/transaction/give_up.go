@@ -122,7 +122,7 @@ func (m *Manager) giveUp(ctx context.Context, list []due) {
 		default:
 			m.cfg.Logger.Warn("transaction is given up: no producer has committed it or rolled it back",
 				"topic", string(half.Topic), "producer_group", string(half.Group), "transaction", string(half.ID), "checks", d.checks,
-				"remedy", "its message is in "+protocol.TopicTransCheckMax+"; send it again if it is needed")
+				"remedy", "its message is in "+protocol.TopicTransCheckMax+"; see 'goddard transaction resume'")
 			e.append(d.queueOffset, []store.Message{half.undecided(d.checks, limit), op})
 		}
 	}

@@ -53,7 +53,9 @@ type Config struct {
 	Namespaces func() bool
 	// CreateTopic creates TRANS_CHECK_MAX_TIME_TOPIC if it does not exist, and waits until it is on disk.
 	CreateTopic func() error
-	Ended       func(d Decision) // called for each transaction that ended
+	// Resends returns the messages of TRANS_CHECK_MAX_TIME_TOPIC that an operator has sent again. It may be nil.
+	Resends func() protocol.Resends
+	Ended   func(d Decision) // called for each transaction that ended
 }
 
 // Manager holds the transactions that are neither committed nor rolled back. It asks producers for the outcome of old ones, and gives

@@ -12,31 +12,31 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-// Resume starts the checks of a transaction again. r is its half message, or the copy in TRANS_CHECK_MAX_TIME_TOPIC. If the transaction is
-// pending, its count of checks begins at 0, and again is nil. If it was given up, the caller must append again, a new half message, before the
-// next call.
+// Resume starts the checks of a transaction again. r is its half message, or the copy in TRANS_CHECK_MAX_TIME_TOPIC. If
+// the transaction is pending, its count of checks begins at 0, and again is nil. If it was given up, again is a new
+// half message, which must be in its queue before the next call. Resume refuses a transaction that has had another
+// outcome since, or whose message was resent.
 func (m *Manager) Resume(r *message.Record) (again *store.Message, err error) {
-	givenUp, asHalf := string(r.Topic) == protocol.TopicTransCheckMax, *r
-	if givenUp {
-		asHalf.Topic = []byte(protocol.TopicTransHalf)
-	}
-	h, err := Decode(&asHalf)
+	h, err := decodeGivenUp(r)
 	if err != nil {
 		return nil, protocol.Errorf(protocol.SystemError, "%v", err)
 	}
-	if !givenUp {
-		if givenUp, err = m.pending.restartChecks(position{h.First.QueueOffset, h.First.PhysicalOffset}); !givenUp {
-			return nil, err
-		}
-	}
-	resumed, found, err := m.findResumed(&h)
+	lastHalf, lastCopy := h.trail(), h.trail()
+	err = errors.Join(m.findNewest(protocol.TopicTransHalf, lastHalf),
+		m.findNewest(protocol.TopicTransCheckMax, lastCopy))
 	if err != nil {
-		return nil, fmt.Errorf("read the pending transactions: %w", err)
+		return nil, fmt.Errorf("find out whether the transaction was resumed before: %w", err)
 	}
-	if found { // a second half message would be delivered, too
-		if givenUp, err = m.pending.restartChecks(resumed); !givenUp {
+	// The newest record of the transaction decides.
+	givenUp := lastCopy.physicalOffset > lastHalf.physicalOffset ||
+		(string(r.Topic) == protocol.TopicTransCheckMax && lastHalf.physicalOffset == r.PhysicalOffset)
+	if !givenUp {
+		if givenUp, err = m.pending.restartChecks(lastHalf.position); !givenUp {
 			return nil, err
 		}
+	} else if m.resends().Find(0, lastCopy.queueOffset) != nil {
+		return nil, protocol.Errorf(protocol.SystemError,
+			"the message of the transaction was resent, so a commit would deliver it twice")
 	}
 	copied := h.copyTo(protocol.TopicTransHalf, 0, appendWithout(nil, r.Properties, message.PropCheckTimes, message.PropPreparedQueueOff, message.PropCRC32))
 	copied.SysFlag = message.WithTransaction(r.SysFlag, 0)
@@ -58,30 +58,8 @@ func (p *pending) restartChecks(first position) (givenUp bool, err error) {
 	case decision == Discard:
 		return true, nil
 	case decision == 0:
-		return false, protocol.Errorf(protocol.SystemError, "the transaction has ended. If it was given up, use the offset id of its message in %s", protocol.TopicTransCheckMax)
+		return false, protocol.Errorf(protocol.SystemError, "the transaction has ended with a commit or a rollback")
 	default:
 		return false, protocol.Errorf(protocol.SystemError, "%s%s before", protocol.ErrDecided, decision)
 	}
-}
-
-// findResumed returns the pending half message that an earlier Resume has made of a transaction.
-func (m *Manager) findResumed(of *Half) (at position, found bool, err error) {
-	id := of.identity()
-	var later []position
-	m.pending.each(func(h *half) {
-		if a := h.about; h.physicalOffset > of.Record.PhysicalOffset && (a == nil || a.topic == id.topic && a.group == id.group) {
-			later = append(later, position{h.queueOffset, h.physicalOffset})
-		}
-	})
-	var r record
-	for _, at := range later {
-		h, err := m.read(&r, at.physicalOffset)
-		if err != nil && !errors.Is(err, store.ErrNoMessage) {
-			return at, false, err
-		}
-		if err == nil && h.identity() == id && r.BornTimestamp == of.Record.BornTimestamp {
-			return at, true, nil
-		}
-	}
-	return position{}, false, nil
 }

@@ -46,11 +46,26 @@ func (h *ResendHandler) read(x *remoting.Exchange) (name string, r resent, revis
 	if c == nil || !protocol.IsDeadLetterTopic(req.Topic) && req.Topic != protocol.TopicTransCheckMax {
 		return "", r, 0, protocol.Errorf(protocol.TopicNotExist, "this broker has no dead-letter topic %.200s", req.Topic)
 	}
-	e, exists := h.Sharing.Store.Get(metadata.Resends, h.key(req.Topic))
+	r, revision = h.stored(c)
+	return req.Topic, r, revision, nil
+}
+
+func (h *ResendHandler) stored(c *topic.Config) (r resent, revision int64) {
+	e, exists := h.Sharing.Store.Get(metadata.Resends, h.key(c.TopicName))
 	if !exists || e.Decode(&r) != nil || r.Since != c.Since {
 		r = resent{Since: c.Since}
 	}
-	return req.Topic, r, e.Revision, nil
+	return r, e.Revision
+}
+
+// Of returns the messages of a topic that were sent again. It does not block.
+func (h *ResendHandler) Of(name string) protocol.Resends {
+	c := h.Topics.Get(name)
+	if c == nil {
+		return protocol.Resends{}
+	}
+	r, _ := h.stored(c)
+	return r.Resends
 }
 
 // Get serves protocol.GetResends.

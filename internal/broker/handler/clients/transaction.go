@@ -60,7 +60,11 @@ func (h *TransactionHandler) List(x *remoting.Exchange) (*remoting.Command, erro
 	if err := header.Decode(x.Request.Fields, &req); err != nil {
 		return nil, err
 	}
-	list, err := h.Transactions.List(req.Topic, req.Group, req.From, int(req.Max))
+	read := h.Transactions.List
+	if req.GivenUp {
+		read = h.Transactions.ListGivenUp
+	}
+	list, err := read(req.Topic, req.Group, req.From, int(req.Max))
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package transaction
+
+// A transaction that was given up has a copy of its message in TRANS_CHECK_MAX_TIME_TOPIC. It has been resumed if the
+// log has a later half message of it. That record outlives the copy, and reaches replicas, mirrors and backups with it.
+
+import (
+	"context"
+	"errors"
+	"math"
+	"strconv"
+
+	"github.com/goddard-mq/goddard/internal/broker/deferred/redelivery"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// sent identifies the message of a transaction in all its records.
+type sent struct {
+	identity
+	born int64
+}
+
+// trail is the newest known record of a transaction.
+type trail struct {
+	position
+	of sent
+}
+
+func (h *Half) trail() *trail {
+	r := h.Record
+	return &trail{position{r.QueueOffset, r.PhysicalOffset}, sent{h.identity(), r.BornTimestamp}}
+}
+
+// decodeGivenUp is like Decode, but also accepts the copy in TRANS_CHECK_MAX_TIME_TOPIC.
+func decodeGivenUp(r *message.Record) (Half, error) {
+	asHalf := *r
+	if string(r.Topic) == protocol.TopicTransCheckMax {
+		asHalf.Topic = []byte(protocol.TopicTransHalf)
+	}
+	return Decode(&asHalf)
+}
+
+func (m *Manager) resends() *protocol.Resends {
+	if m.cfg.Resends == nil {
+		return &protocol.Resends{}
+	}
+	return new(m.cfg.Resends())
+}
+
+// findNewest moves each trail to the newest record of its transaction in a topic, if there is a later one. It asks the
+// key index, and reads the topic where the index is off or incomplete.
+func (m *Manager) findNewest(topic string, trails ...*trail) error {
+	wanted := map[sent][]*trail{}
+	for _, t := range trails {
+		wanted[t.of] = append(wanted[t.of], t)
+	}
+	note := func(h *Half) bool {
+		found := h.trail()
+		for _, t := range wanted[found.of] {
+			if found.physicalOffset > t.physicalOffset {
+				t.position = found.position
+			}
+		}
+		return true
+	}
+	readFrom := int64(math.MaxInt64)
+	for _, t := range trails {
+		res, err := m.store.Query(context.Background(), topic, t.of.id, math.MaxInt32, 0, math.MaxInt64)
+		if err != nil || res.AllFrom > t.physicalOffset {
+			readFrom = min(readFrom, t.physicalOffset)
+			continue
+		}
+		var r message.Record
+		for rest := res.Records; len(rest) > 0; rest = rest[r.Size:] {
+			if _, err := message.DecodeRecord(rest, &r, false); err != nil {
+				return err
+			}
+			if h, err := decodeGivenUp(&r); err == nil {
+				note(&h)
+			}
+		}
+	}
+	if readFrom == math.MaxInt64 {
+		return nil
+	}
+	return m.eachMessage(topic, redelivery.QueueOffset(m.store, store.QueueName{Topic: topic}, readFrom), note)
+}
+
+// errEnough ends Manager.each early.
+var errEnough = errors.New("enough messages were read")
+
+// eachMessage calls use for the half messages or copies in a topic, from a queue offset on, until use returns false.
+// The records have no bodies.
+func (m *Manager) eachMessage(topic string, from int64, use func(*Half) bool) error {
+	var r record
+	err := m.each(topic, from, func(_ int64, e store.QueueEntry) (err error) {
+		if e.Filler() {
+			return nil
+		}
+		r.memory, err = m.store.ReadProperties(r.memory[:0], e.PhysicalOffset, &r.Record)
+		if errors.Is(err, store.ErrNoMessage) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if h, err := decodeGivenUp(&r.Record); err == nil && !use(&h) {
+			return errEnough
+		}
+		return nil
+	})
+	if errors.Is(err, errEnough) {
+		return nil
+	}
+	return err
+}
+
+// ListGivenUp is like List for the transactions that were given up, and neither resumed nor resent since.
+func (m *Manager) ListGivenUp(topic, group string, from int64, most int) (protocol.TransactionList, error) {
+	if most <= 0 || most > defaultList {
+		most = defaultList
+	}
+	list := protocol.TransactionList{GivenUp: true, Transactions: []protocol.PendingTransaction{}}
+	resends := m.resends()
+	for more := true; more && len(list.Transactions) == 0; {
+		var page []protocol.PendingTransaction
+		var trails []*trail
+		text := 0
+		more = false
+		err := m.eachMessage(protocol.TopicTransCheckMax, from, func(h *Half) bool {
+			t := h.listed()
+			from = t.QueueOffset + 1
+			selected := (topic == "" || topic == t.Topic) && (group == "" || group == t.Group)
+			if selected && resends.Find(0, t.QueueOffset) == nil {
+				page = append(page, t)
+				trails = append(trails, h.trail())
+				text += len(t.ID) + len(t.Topic) + len(t.Group)
+			}
+			more = len(page) >= most || text > protocol.MaxListText
+			return !more
+		})
+		if err != nil {
+			return list, err
+		}
+		if err := m.findNewest(protocol.TopicTransHalf, trails...); err != nil {
+			return list, err
+		}
+		for i, t := range page {
+			if trails[i].physicalOffset == t.PhysicalOffset {
+				list.Transactions = append(list.Transactions, t)
+			}
+		}
+	}
+	_, end := m.store.QueueRange(protocol.TopicTransCheckMax, 0)
+	list.Total = len(list.Transactions) + int(max(end-from, 0))
+	return list, nil
+}
+
+// listed describes a copy in TRANS_CHECK_MAX_TIME_TOPIC.
+func (h *Half) listed() protocol.PendingTransaction {
+	checks, _ := strconv.ParseInt(string(h.checks), 10, 32) // The property is missing if it did not fit.
+	return protocol.PendingTransaction{
+		ID:             string(h.ID),
+		Topic:          string(h.Topic),
+		Group:          string(h.Group),
+		QueueOffset:    h.Record.QueueOffset,
+		PhysicalOffset: h.Record.PhysicalOffset,
+		StoreTimestamp: h.Record.BornTimestamp,
+		Checks:         int32(checks),
+	}
+}
