@@ -143,7 +143,8 @@ func (a *Conn) Decide(
 //
 // It always returns false for a change of broker settings, because slaves accept that request too.
 func (a *Conn) isNoLongerMaster(ctx context.Context, b Broker, req *remoting.Command) bool {
-	return req.Code != protocol.UpdateBrokerConfig && a.masterOf(ctx, &b) != b.Addr
+	ofSettings := req.Code == protocol.UpdateBrokerConfig || req.Code == protocol.UnsetBrokerConfig
+	return !ofSettings && a.masterOf(ctx, &b) != b.Addr
 }
 
 // Notice formats a message for the user and passes it to Config.Notice, if that function is set.

@@ -134,7 +134,9 @@ type Broker struct {
 	settings    *admin.SettingsHandler
 	sharing     *admin.Sharing
 	inherited   *datasettings.Settings[Config]
-	isolation   *isolation.Policy
+	// unsetAtStart has the keys of the settings that were unset while the broker did not run.
+	unsetAtStart []string
+	isolation    *isolation.Policy
 
 	pools *handler.Pools
 	ports *ports

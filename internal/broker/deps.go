@@ -71,6 +71,8 @@ type Deps struct {
 	// InFile holds the names of the settings in the configuration file. A slave does not inherit these settings from
 	// its master.
 	InFile []string
+	// Original loads the settings without the changes that requests have made. If it is nil, they are the defaults.
+	Original func() (*Config, error)
 
 	// Gate performs the access control for requests. Gate.Key need not be set, because the broker fills it from
 	// Deps.Key.

@@ -8,6 +8,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"time"
@@ -29,6 +30,7 @@ func (b *Broker) inheritSettings(_ context.Context, d *Deps) error {
 	deps := datasettings.Deps[Config]{
 		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Config: b.cfg, Defaults: new(DefaultConfig()),
 		Chosen: slices.Concat(d.Pinned, d.InFile), Reopened: d.reopened != nil, Decides: cfg.Identity.Role != brokerconfig.Slave,
+		Unset: b.unsetAtStart,
 		Apply: b.applySettings, Mirrors: b.mirrors, Leads: func() bool { return b.state.Leads() },
 		Announce: func(kind string) {
 			b.state.OptionalRecorder(kind)(nil)
@@ -77,6 +79,14 @@ func (b *Broker) followSettings(_ context.Context, d *Deps) error {
 	b.sharing = &admin.Sharing{Group: cfg.Identity.Name, Store: d.Metadata, Running: b.background.Context, Settings: metasync.NewSettings(metasync.SettingsDeps{
 		Logger: b.log, Store: d.Metadata, Cluster: cfg.Identity.Cluster, Group: cfg.Identity.Name, Controlled: cfg.Replication.Controller,
 		FS: d.FS, ChangesPath: cfg.Identity.ChangesPath, Pinned: d.Pinned, Refused: func(key string) bool { return admin.CheckSetting(b.cfg, key) != nil },
+		Original: d.originalValues,
+		Discarded: func(keys []string) {
+			if b.inherited == nil {
+				b.unsetAtStart = keys
+				return
+			}
+			b.inherited.Disown(keys, slices.Concat(d.Pinned, d.InFile))
+		},
 	})}
 	err := b.sharing.Settings.Follow(func(changes []config.KV) []string {
 		return admin.SetEach(changes, func(kv config.KV) error {
@@ -90,6 +100,22 @@ func (b *Broker) followSettings(_ context.Context, d *Deps) error {
 		b.log.Error("cannot save the settings of the cluster, retrying", "err", err)
 	}
 	return nil
+}
+
+// originalValues returns the values that settings have without the changes by requests. It leaves out unknown keys.
+func (d *Deps) originalValues(keys []string) (values []config.KV, err error) {
+	original := new(DefaultConfig())
+	if d.Original != nil {
+		if original, err = d.Original(); err != nil {
+			return nil, fmt.Errorf("read the server's configuration: %w", err)
+		}
+	}
+	for _, key := range keys {
+		if value, known := config.Get(original, key); known {
+			values = append(values, config.KV{Key: key, Value: value})
+		}
+	}
+	return values, nil
 }
 
 // openAgreements adds the replicated table whose task compares the topics and groups of a master with the metadata.

@@ -322,6 +322,12 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Handle: h.config.Update,
 		},
 		{
+			Code:   protocol.UnsetBrokerConfig,
+			Name:   "unset broker config",
+			Access: router.Update.On(router.Cluster),
+			Handle: h.config.Unset,
+		},
+		{
 			Code:   protocol.GetSharedSettings,
 			Name:   "shared settings",
 			Access: router.Get.On(router.Cluster),

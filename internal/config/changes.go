@@ -21,13 +21,14 @@ const changesHeader = "# Settings changed by requests while the server was runni
 	"# change, stop the server and remove its line.\n"
 
 // SaveChanges writes settings that were changed at run time to the file at path, for LoadChanges at the next start. It
-// replaces older values of the same keys. Calls for the same path must not run at the same time.
+// replaces older values of the same keys, and removes the keys in discarded. Calls for the same path must not run at
+// the same time.
 //
 // RocketMQ rewrites the whole configuration file instead: comments are lost, and the defaults of that version become
 // explicit settings.
-func SaveChanges(fsys vfs.FS, path string, changes []KV) error {
+func SaveChanges(fsys vfs.FS, path string, changes []KV, discarded ...string) error {
 	// Load moves a damaged file aside, so that it does not become the backup.
-	return saveChanges(fsys, path, changes, statefile.Load, writeTwice)
+	return saveChanges(fsys, path, changes, statefile.Load, writeTwice, discarded...)
 }
 
 // changesReader reads a file of changes as statefile.Load does.
@@ -36,7 +37,9 @@ type changesReader func(fsys vfs.FS, path string, decode func([]byte) error) (fr
 // changesWriter replaces a file of changes.
 type changesWriter func(fsys vfs.FS, path string, content []byte) error
 
-func saveChanges(fsys vfs.FS, path string, changes []KV, read changesReader, write changesWriter) error {
+func saveChanges(
+	fsys vfs.FS, path string, changes []KV, read changesReader, write changesWriter, discarded ...string,
+) error {
 	layer, err := readChanges(fsys, path, read)
 	if err != nil {
 		return err
@@ -44,6 +47,9 @@ func saveChanges(fsys vfs.FS, path string, changes []KV, read changesReader, wri
 	values := map[string]string{}
 	for _, s := range layer.Settings {
 		values[s.Key] = s.Value
+	}
+	for _, key := range discarded {
+		delete(values, key)
 	}
 	for _, kv := range changes {
 		values[kv.Key] = WithoutUnit(kv.Key, kv.Value)

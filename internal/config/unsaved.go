@@ -22,11 +22,12 @@ func (u *Unsaved) Save(fsys vfs.FS, path string, changes []KV) error {
 	if u.keys == nil {
 		u.keys = map[string]bool{}
 	}
-	save := SaveChanges
+	var err error
 	if u.Sealed {
-		save = SaveSealedChanges
+		err = SaveSealedChanges(fsys, path, changes)
+	} else {
+		err = SaveChanges(fsys, path, changes)
 	}
-	err := save(fsys, path, changes)
 	for _, kv := range changes {
 		u.keys[kv.Key] = err != nil
 	}

@@ -157,6 +157,7 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 		Routes:    n.brokerRoutes(),
 		Pinned:    n.cfg.Pinned,
 		InFile:    n.cfg.InFile,
+		Original:  n.originalSettings(own),
 
 		ScrubParts:  []scrub.Part{n.scrubPart()},
 		Metrics:     metrics.ForBroker(n.registry, cfg.Identity.Cluster, cfg.Identity.Name),
@@ -176,6 +177,19 @@ func (n *node) startBroker(ctx context.Context, name string, cfg *broker.Config,
 	opened.Store(true)
 	n.health.ask(name, n.readiness(started))
 	return nil
+}
+
+// originalSettings returns broker.Deps.Original for a broker with some own settings.
+func (n *node) originalSettings(own []config.KV) func() (*broker.Config, error) {
+	load := n.cfg.LoadFurther
+	if load == nil {
+		return nil
+	}
+	withoutChanges := append(slices.Clone(own), config.KV{Key: "brokerConfigPath"})
+	return func() (*broker.Config, error) {
+		loaded, err := load(withoutChanges)
+		return loaded.Broker, err
+	}
 }
 
 // inServerGroup reports whether the broker belongs to the first group of the cluster. Otherwise, this server has a group of its own,

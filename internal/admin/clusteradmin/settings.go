@@ -26,6 +26,7 @@ type SettingsChange struct {
 	Server  string // as in Settings
 	Addr    string
 	Old     map[string]string // the changed settings before
+	New     map[string]string // their values after UnsetBrokerSettings
 	Restart bool              // the change takes effect after a restart of the server
 }
 
@@ -33,6 +34,17 @@ type SettingsChange struct {
 // does not have, or an invalid value, is an error. So is a master that does not run, and such a slave if the cluster has controllers: others are not known.
 // With slaves and shared metadata, the controllers decide the change, and brokers that do not run get it later.
 func SetBrokerSettings(ctx context.Context, a *admin.Conn, t admin.Target, slaves bool, values map[string]string) ([]SettingsChange, error) {
+	set := func(servers []admin.SettingsServer, shared *admin.Target) ([]SettingsChange, error) {
+		return changeSettings(ctx, a, servers, values, shared)
+	}
+	return changeBrokers(ctx, a, t, slaves, set)
+}
+
+// changeBrokers finds the brokers of a target, and passes them to change. Its arguments are those of changeSettings.
+func changeBrokers(
+	ctx context.Context, a *admin.Conn, t admin.Target, slaves bool,
+	change func(servers []admin.SettingsServer, shared *admin.Target) ([]SettingsChange, error),
+) ([]SettingsChange, error) {
 	nodes, err := a.Nodes(ctx, t)
 	if err != nil {
 		return nil, err
@@ -44,7 +56,7 @@ func SetBrokerSettings(ctx context.Context, a *admin.Conn, t admin.Target, slave
 		}
 	}
 	if slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.Addr == t.Broker }) {
-		return changeSettings(ctx, a, servers, values, nil)
+		return change(servers, nil)
 	}
 	var missed error
 	if !slaves || !a.Shared() {
@@ -64,7 +76,7 @@ func SetBrokerSettings(ctx context.Context, a *admin.Conn, t admin.Target, slave
 	if slaves {
 		shared = &t
 	}
-	changes, err := changeSettings(ctx, a, append(servers, others...), values, shared)
+	changes, err := change(append(servers, others...), shared)
 	if othersErr != nil && len(changes) > 0 {
 		othersErr = fmt.Errorf("brokers that do not run may lack the change: repeat it when the controllers have a leader: %w", othersErr)
 	}
@@ -154,7 +166,7 @@ func changeSettings(ctx context.Context, a *admin.Conn, servers []admin.Settings
 		if resp == nil && err == nil {
 			resp, err = a.Ask(ctx, s.Addr, d.Request(&remoting.Command{Code: s.Update, Body: []byte(body.String())}))
 		}
-		if err != nil && d.Covers(s.Group) && ctx.Err() == nil && !errors.Is(err, ErrNoSetting) && (admin.NeedsOtherMaster(err) || admin.IsCode(err, protocol.SystemBusy)) {
+		if getsItLater(ctx, d, s, err) {
 			later <- s.Name
 			return nil, nil
 		}
@@ -182,6 +194,12 @@ func changeSettings(ctx context.Context, a *admin.Conn, servers []admin.Settings
 		}
 	}
 	return done, err
+}
+
+// getsItLater reports whether err only means that a server applies a decided change when it runs again.
+func getsItLater(ctx context.Context, d *admin.Decision, s admin.SettingsServer, err error) bool {
+	return err != nil && d.Covers(s.Group) && ctx.Err() == nil && !errors.Is(err, ErrNoSetting) &&
+		(admin.NeedsOtherMaster(err) || admin.IsCode(err, protocol.SystemBusy))
 }
 
 func unknownSetting(key string, known map[string]string) error {

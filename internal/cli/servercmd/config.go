@@ -7,6 +7,6 @@ import "github.com/spf13/cobra"
 
 func NewConfig() *cobra.Command {
 	cmd := &cobra.Command{Use: "config", Short: "Show, explain, change and convert settings"}
-	cmd.AddCommand(newConfigGet(), newConfigSet(), newConfigDescribe(), newConfigConvert())
+	cmd.AddCommand(newConfigGet(), newConfigSet(), newConfigUnset(), newConfigDescribe(), newConfigConvert())
 	return cmd
 }

@@ -182,6 +182,7 @@ var requestNames = map[int32]string{
 	TriggerLiteDispatch:                  "TRIGGER_LITE_DISPATCH",
 	BatchAckMessage:                      "BATCH_ACK_MESSAGE",
 	CheckConsumerGroups:                  "CHECK_CONSUMER_GROUPS",
+	UnsetBrokerConfig:                    "UNSET_BROKER_CONFIG",
 	ListTransactions:                     "LIST_TRANSACTIONS",
 	ListTimers:                           "LIST_TIMERS",
 	GetState:                             "GET_STATE",

@@ -187,6 +187,7 @@ const (
 	TriggerLiteDispatch                  int32 = 200079 // sent from proxy or admin to broker
 	BatchAckMessage                      int32 = 200151 // sent from consumer or proxy to broker
 	CheckConsumerGroups                  int32 = 900001 // sent from admin to broker (Goddard only)
+	UnsetBrokerConfig                    int32 = 902050 // sent from admin to broker (Goddard only)
 	ListTransactions                     int32 = 900002 // sent from admin to broker (Goddard only)
 	ListTimers                           int32 = 900003 // sent from admin to broker (Goddard only)
 	CancelTimer                          int32 = 900004 // sent from admin to broker (Goddard only)

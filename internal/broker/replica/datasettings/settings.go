@@ -35,6 +35,8 @@ type Deps[T any] struct {
 	Defaults *T
 	// Chosen has the keys that an operator has set, possibly to their defaults. Other values than the default count as chosen, too.
 	Chosen []string
+	// Unset has the keys that an operator has unset while the broker did not run. Their saved values are not used.
+	Unset []string
 	// Reopened is set if Config comes from an earlier broker of this process, and so has inherited values.
 	Reopened bool
 	// Decides is set for a master without controllers. Its removed settings return to their defaults at once.
@@ -89,6 +91,7 @@ func Open[T any](d Deps[T]) *Settings[T] {
 		case value != s.defaults[key] && (!d.Reopened || wasOwn), chosen && !index:
 			s.own[key] = true
 		case wasOwn && (d.Decides || chosen): // removed, or an index that the operator has switched off
+		case slices.Contains(d.Unset, key):
 		case found && inherited != s.defaults[key]:
 			if !index && (wasOwn || slices.Contains(last.Removed, key)) {
 				s.removed[key] = true
@@ -257,6 +260,19 @@ func (s *Settings[T]) Changed(keys []string) {
 	if slices.ContainsFunc(keys, config.OfData) {
 		background.Notify(s.changed)
 	}
+}
+
+// Disown is called after an operator has unset settings. Those that have their defaults now are inherited again,
+// unless the broker's flags or file choose the default.
+func (s *Settings[T]) Disown(keys, chosen []string) {
+	s.update(func() {
+		for _, key := range keys {
+			if s.values[key] == s.defaults[key] && !slices.Contains(chosen, key) {
+				delete(s.own, key)
+			}
+		}
+	})
+	s.Changed(keys)
 }
 
 // AwaitReopen blocks until a setting was inherited that is read at the start only, and returns its key. It returns "" when ctx ends.

@@ -52,6 +52,10 @@ type SettingsDeps struct {
 	Pinned []string
 	// Refused reports whether requests cannot change a setting.
 	Refused func(key string) bool
+	// Original returns the values that settings have without changes by requests. It may read files.
+	Original func(keys []string) ([]config.KV, error)
+	// Discarded is called after settings have returned to these values.
+	Discarded func(keys []string)
 }
 
 // Settings keeps the settings of a broker the same as in the metadata.
@@ -117,6 +121,10 @@ func (s *Settings) desired() map[string]metadata.Setting {
 func (s *Settings) Follow(set func([]config.KV) (refused []string)) error {
 	s.Lock()
 	defer s.Unlock()
+	return errors.Join(s.followUnsetsLocked(set), s.followValuesLocked(set))
+}
+
+func (s *Settings) followValuesLocked(set func([]config.KV) (refused []string)) error {
 	desired := s.desired()
 	if len(desired) == 0 {
 		return nil
@@ -265,6 +273,9 @@ func (s *Settings) Import(ctx context.Context, first bool) error {
 		kept[key] = last.Value
 	}
 	maps.DeleteFunc(kept, func(key, value string) bool {
+		if strings.HasPrefix(key, unsetPrefix) || len(s.newUnsetsLocked()[key]) > 0 {
+			return true
+		}
 		_, shared := s.seen[key]
 		return !shared && (!first || slices.Contains(s.d.Pinned, key)) || !mayPublish(key, value) || s.d.Refused(key)
 	})

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package servercmd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/cli/command"
+	"github.com/goddard-mq/goddard/internal/config"
+)
+
+func newConfigUnset() *cobra.Command {
+	var f command.ClusterFlags
+	var confirm command.Confirmation
+	cmd := &cobra.Command{
+		Use:   "unset KEY...",
+		Short: "Discard changes of the brokers' settings",
+		Long: "Discard the values that 'goddard config set' or other tools have given to settings of brokers. Each\n" +
+			"broker returns to the value in its flags, environment or configuration file, or else to the default.\n" +
+			"On a terminal, the command asks for confirmation if a setting limits how many messages are kept.\n\n" +
+			"With --broker, only the value of one broker group or one broker is discarded, and a value of the\n" +
+			"cluster applies again. In a cluster that was started with --join, brokers that do not run follow\n" +
+			"when they start.",
+		Example: "  goddard config unset maxMessageSize\n  goddard config unset brokerPermission --broker broker-b",
+		RunE: func(cmd *cobra.Command, keys []string) error {
+			for _, key := range keys {
+				if key == "" || strings.ContainsAny(key, "=: ") {
+					return fmt.Errorf("%q: want the name of a setting, without a value", config.ShownText(key))
+				}
+			}
+			a, done, err := f.Open()
+			if err != nil {
+				return err
+			}
+			defer done()
+			for _, key := range keys {
+				if !slices.Contains(config.StorageLimits, key) || !confirm.Needed(cmd) {
+					continue
+				}
+				question := "If " + key + " returns to a lower value, brokers soon delete older messages. Unset it?"
+				if err := confirm.Ask(cmd, question); err != nil {
+					return err
+				}
+			}
+			changes, failed := clusteradmin.UnsetBrokerSettings(cmd.Context(), a, f.Target, keys)
+			for i, c := range changes {
+				if err := printSettingsChanges(cmd, f.Output.Value, c.New, changes[i:i+1]); err != nil {
+					return err
+				}
+			}
+			return f.Explain(failed)
+		},
+	}
+	f.AddTo(cmd)
+	confirm.AddTo(cmd)
+	return cmd
+}
