@@ -101,7 +101,14 @@ func assemble(cfg Config, s *storage) *Controller {
 	// The following parts talk to the other controllers.
 	prober := &prober{id: s.nodeID, client: c.client, key: cfg.Key, wire: wire}
 	c.joiner = &joiner{cfg: &cfg, log: log, view: v, storage: s, client: c.client}
-	c.conflicts = &conflictFinder{view: v, prober: prober, join: cfg.Join, dir: cfg.Dir}
+	c.conflicts = &conflictFinder{
+		log:      log,
+		view:     v,
+		prober:   prober,
+		join:     cfg.Join,
+		dir:      cfg.Dir,
+		answered: map[string]*remoting.Conn{},
+	}
 	c.locator = &locator{
 		log:            log,
 		view:           v,

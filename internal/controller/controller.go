@@ -108,12 +108,13 @@ func (c *Controller) Run(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	asked := map[string]bool{}
+	when := afterJoin
 	if member {
+		when = afterRestart
 		// The cluster may have continued without this server. That must be known before its brokers start.
 		state, err := c.storage.state()
 		if err == nil {
-			err = c.conflicts.findConflict(ctx, state, asked, false)
+			err = c.conflicts.findConflict(ctx, state, c.conflicts.everybody(state), beforeStart)
 		}
 		if err != nil {
 			close(c.consensus.done)
@@ -127,13 +128,10 @@ func (c *Controller) Run(ctx context.Context) (err error) {
 	c.admissions.takesPart.Store(true)
 	c.links.running.Go(func() { c.stalls.detectPauses(c.links.ctx) })
 	c.links.running.Go(func() { c.locator.locate(c.links.ctx) })
-	if !member {
-		return c.consensus.run(ctx)
-	}
 	running, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	c.links.running.Go(func() {
-		if err := c.conflicts.watchConflicts(c.links.ctx, asked); err != nil {
+		if err := c.conflicts.watchConflicts(c.links.ctx, when); err != nil {
 			stop(err)
 		}
 	})

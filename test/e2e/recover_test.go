@@ -87,3 +87,36 @@ func (s *server) isReady() bool {
 	_ = resp.Body.Close()
 	return resp.StatusCode == http.StatusOK
 }
+
+// The smaller of two recovered clusters stops, including the server that has joined it and has never restarted.
+func TestSmallerRecoveryStops(t *testing.T) { virtual.Test(t, testSmallerRecoveryStops) }
+
+func testSmallerRecoveryStops(t *testing.T) {
+	old := startCluster(t, 3)
+	dial(t, old.master().broker).createTopic("forced", 1)
+	for _, s := range old.servers {
+		s.kill()
+	}
+	recoverAndGrow := func(first *server, size int) *cluster {
+		mustRun(t, "", "cluster", "recover", "--data", first.data)
+		first.startReady()
+		c := &cluster{t: t, servers: []*server{first}}
+		for len(c.servers) < size {
+			c.servers = append(c.servers, start(t, setup{command: "server", join: []string{first.nameServer}}))
+		}
+		c.master()
+		return c
+	}
+	larger := recoverAndGrow(old.servers[0], 3)
+	for _, s := range larger.servers {
+		s.kill()
+	}
+	smaller := recoverAndGrow(old.servers[1], 2)
+	larger.startAll()
+	for _, s := range smaller.servers {
+		eventually(t, "the server stops", func() bool { return strings.Contains(s.log.String(), "there are two clusters") })
+		_, exited := s.running()
+		<-exited
+	}
+	acceptedBy(t, larger.clients(), "one cluster is left")
+}
