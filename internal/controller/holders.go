@@ -58,7 +58,7 @@ func (s *State) addHolders(servers []protocol.ControllerJoinResponse) {
 	for _, h := range servers {
 		for name := range strings.SplitSeq(h.Groups, ";") {
 			i := slices.Index(possible, name)
-			if i < 0 {
+			if i < 0 && (s.Placement == nil || !isPlacedName(name)) {
 				continue // a group of that server alone, see waitsForHolderLocked
 			}
 			if i > 0 {

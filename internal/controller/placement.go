@@ -350,8 +350,7 @@ func (s *State) groupNames(n int) []string {
 	return names
 }
 
-// possibleGroups returns the names of the groups whose existing stores a new cluster can take over. The index is the
-// number of the group.
+// possibleGroups returns the names that a new cluster could give to its groups. The index is the number of the group.
 func (s *State) possibleGroups() []string {
 	if s.Placement != nil {
 		return s.groupNames(2 * MaxPlacedGroups)

@@ -152,7 +152,7 @@ func (p *planning) found() {
 		hosts := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(append([]string{g.Origin}, g.Holders...)))), func(id string) bool {
 			return id == "" || p.responds(id) && next.server(id) == nil // it has a group of its own
 		})
-		if number < 0 || len(hosts) == 0 || len(next.Groups) == MaxPlacedGroups {
+		if !isPlacedName(g.Name) || len(hosts) == 0 || len(next.Groups) == MaxPlacedGroups {
 			continue
 		}
 		for _, id := range hosts {
@@ -162,6 +162,13 @@ func (p *planning) found() {
 		}
 		next.Groups = append(next.Groups, PlacedGroup{Name: g.Name, Number: number, Hosts: hosts, Target: slices.Clone(hosts)})
 		next.NextNumber = max(next.NextNumber, number+1)
+	}
+	// Groups with custom names follow the others. Number 0 is reserved for the default group.
+	for i := range next.Groups {
+		if g := &next.Groups[i]; g.Number < 0 {
+			g.Number = max(next.NextNumber, 1)
+			next.NextNumber = g.Number + 1
+		}
 	}
 	slices.SortFunc(next.Groups, func(a, b PlacedGroup) int { return a.Number - b.Number })
 	p.addGroups(next.Founding.Groups, len(next.Groups) > 0)

@@ -18,8 +18,7 @@ import (
 // has a setting.
 const restoredReplicas = 3
 
-// fitToStores gives a new cluster the groups of which its first servers have messages. Groups whose names the servers
-// cannot share are left out, see sharesGroup.
+// fitToStores gives a new cluster the groups of which its first servers have messages.
 func (s *State) fitToStores(cfg *Config, servers []protocol.ControllerJoinResponse) {
 	stored := []string{cfg.Group}
 	for _, h := range servers {
@@ -40,13 +39,13 @@ func (s *State) fitToStores(cfg *Config, servers []protocol.ControllerJoinRespon
 	}
 	shared := sharedWith(s.DefaultGroup)
 	s.GroupCount = min(max(len(shared), cfg.PlacedGroups), MaxGroups)
-	// Without a placement, the names have no gaps, so groups that were removed would return.
-	if s.Placement == nil && slices.ContainsFunc(shared,
-		func(name string) bool { return !slices.Contains(s.ServerGroups(), name) }) {
+	// Without a placement, the names must be consecutive, and only the first one can be chosen freely.
+	needsPlacement := func(name string) bool { return isPlacedName(name) && !slices.Contains(s.ServerGroups(), name) }
+	if s.Placement == nil && slices.ContainsFunc(stored, needsPlacement) {
 		s.Placement = newPlacement(restoredReplicas, cfg.PlacedGroups, servers)
 	}
 	if p := s.Placement; p != nil {
-		p.Founding.Groups = cmp.Or(p.Founding.Groups, min(len(shared), MaxPlacedGroups))
+		p.Founding.Groups = cmp.Or(p.Founding.Groups, 1) // All stored groups are placed anyway, so this adds none.
 	}
 }
 
@@ -57,7 +56,7 @@ func (s *State) sharesGroup(server, group string) bool {
 	case p == nil:
 		return slices.Contains(s.ServerGroups(), group)
 	case p.Founding != nil:
-		return s.Group(group) != nil && slices.Contains(s.possibleGroups(), group)
+		return s.Group(group) != nil && isPlacedName(group)
 	default:
 		return p.server(server) != nil || p.Group(group) != nil
 	}

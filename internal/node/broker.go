@@ -51,6 +51,9 @@ func (n *node) startBrokers(ctx context.Context) error {
 	if cfg == nil {
 		return nil
 	}
+	if err := n.checkRestoredName(); err != nil {
+		return err
+	}
 	if len(cfg.Names.Addrs) == 0 && n.cfg.NameServer != nil {
 		own := n.cfg.NameServer.Listen
 		cfg.Names.Addrs = []string{reachable(own.Bind, own.Port)}

@@ -68,10 +68,10 @@ func (n *node) newController() (*controller.Controller, error) {
 		if c.Named || cfg.HasData {
 			cfg.Group = firstGroupOf(cfg.FS, b, c.Named)
 		}
-		if n.restored = restoredGroup(cfg.FS, b, c.Named); n.restored != "" {
+		if n.restored = restoredGroup(cfg.FS, b); n.restored != "" {
 			cfg.Restored, cfg.HasData, cfg.Group = true, true, n.restored
 		}
-		if cfg.Stored = furtherGroupsWithLog(cfg.FS, b); cfg.HasData {
+		if cfg.Stored = furtherGroupsToRun(cfg.FS, b); cfg.HasData {
 			cfg.Stored = append(cfg.Stored, cfg.Group)
 		}
 		cfg.Replicas, cfg.PlacedGroups, cfg.Report = c.Replicas, c.Groups, n.serverReport(protocol.AnyGroup)

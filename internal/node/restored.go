@@ -5,9 +5,9 @@ package node
 
 import (
 	"cmp"
+	"fmt"
 	"net"
 	"path/filepath"
-	"slices"
 
 	"github.com/goddard-mq/goddard/internal/backup"
 	"github.com/goddard-mq/goddard/internal/broker"
@@ -48,7 +48,7 @@ func (n *node) acceptRestoredEdit() error {
 }
 
 // restoredGroup returns the group whose messages the first store has, if a restore has made the data directory. Otherwise it returns "".
-func restoredGroup(fsys vfs.FS, b *broker.Config, named bool) string {
+func restoredGroup(fsys vfs.FS, b *broker.Config) string {
 	text, err := backup.ReadSettings(fsys, filepath.Dir(b.Store.Root))
 	if _, deleted := fsys.Stat(logDirs(b, "")[0]); err != nil || deleted != nil {
 		return ""
@@ -64,10 +64,26 @@ func restoredGroup(fsys vfs.FS, b *broker.Config, named bool) string {
 	if replication.StoredName(fsys, b.Store.Root+"-"+group) != "" { // the group has left this server and returned, and the first store is a new one
 		return ""
 	}
-	if named && !slices.Contains(GroupsWith(b.Identity.Name), group) { // the setting renames the group, and is not that of the cluster's first one
-		return b.Identity.Name
-	}
 	return group
+}
+
+// checkRestoredName returns an error if brokerName would rename a restored group in a cluster. Two groups could then
+// have one name, and the messages of one would replace those of the other. A broker without controllers only warns,
+// because it removes no messages, and may have run under the new name for a long time.
+func (n *node) checkRestoredName() error {
+	b := n.cfg.Broker
+	group := restoredGroup(n.cfg.Env.FS(), b)
+	if group == "" || group == b.Identity.Name || n.assigned() {
+		return nil
+	}
+	file := filepath.Join(filepath.Dir(b.Store.Root), backup.SettingsFile)
+	if n.controller == nil {
+		n.log.Warn("brokerName renames the restored group: make sure that no other group has the new name, "+
+			"and write it into the file too", "restored", group, "brokerName", b.Identity.Name, "file", file)
+		return nil
+	}
+	return fmt.Errorf("the restored messages belong to the broker group %s, but brokerName is %s: remove the setting. "+
+		"To rename a group, change brokerName in %s directly after the restore", group, b.Identity.Name, file)
 }
 
 // inFirstStore reports whether the broker of a group uses the directories in the settings. The others add the name of their group to these.

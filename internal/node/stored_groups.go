@@ -5,6 +5,7 @@ package node
 
 import (
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -51,4 +52,14 @@ func furtherGroupsWithLog(fsys vfs.FS, b *broker.Config) (groups []string) {
 		}
 	}
 	return groups
+}
+
+// letteredGroup matches the names that a cluster gives to its groups.
+var letteredGroup = regexp.MustCompile(`^broker-[a-z]{1,2}$`)
+
+// furtherGroupsToRun is like furtherGroupsWithLog, but leaves out an operator's copies, such as "store-old".
+func furtherGroupsToRun(fsys vfs.FS, b *broker.Config) []string {
+	return slices.DeleteFunc(furtherGroupsWithLog(fsys, b), func(group string) bool {
+		return !letteredGroup.MatchString(group) && replication.StoredName(fsys, b.Store.Root+"-"+group) != group
+	})
 }
