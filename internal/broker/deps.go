@@ -24,6 +24,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/environ"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/clusterkey"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // Deps holds the dependencies of a broker. A field is optional unless its comment says otherwise.
@@ -56,6 +57,8 @@ type Deps struct {
 	// Copying, if set, reports whether a replica of the broker group is being moved to this server. It also returns the
 	// maximum rate at which that replica may copy the log, in bytes per second. A rate of 0 means no limit.
 	Copying func() (moving bool, rate int64)
+	// Refusal, if set, returns why the server must accept no messages now, or nil. It must not block.
+	Refusal func() *protocol.Error
 	// Key is the cluster key, with which servers authenticate each other. It is nil if the cluster has no key.
 	Key *clusterkey.Key
 	// Memory limits the memory for requests and responses. The broker shares this limit with the other roles of the

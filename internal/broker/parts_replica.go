@@ -72,6 +72,7 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 		Server:  d.Server,
 		Groups:  d.Groups,
 		Copying: d.Copying,
+		Refusal: d.Refusal,
 		Config:  func() *role.Config { return &b.cfg.Load().Replication },
 		Broker:  func() registration.Broker { return b.cfg.Load().Registered() },
 		Identity: func() (running, configured role.Identity) {

@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/controller"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/environ"
+	"github.com/goddard-mq/goddard/internal/node/stray"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/transport/tlsconfig"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -57,6 +58,22 @@ func (n *node) canGrow() bool {
 	return n.cfg.Cluster == nil && n.cfg.ControllerDir != "" && n.cfg.NameServer != nil && b != nil && len(b.Names.Addrs) == 0 && b.Identity.Role != brokerconfig.Slave
 }
 
+// startStrayDetector lets a single server notice that it has the address of a member of a cluster.
+func (n *node) startStrayDetector() {
+	n.stray = stray.New(stray.Deps{
+		Logger: n.log,
+		ServersAt: func(ctx context.Context, addr string) ([]string, error) {
+			client := remoting.NewClient(nil, n.key.Dial, n.signedWire())
+			defer func() { _ = client.Close() }()
+			return controller.ServersAt(ctx, client, addr)
+		},
+		IsSelf: func(ctx context.Context, addr string) bool {
+			return n.self.controller.Load() == nil && n.reachesItself(ctx, addr)
+		},
+	})
+	n.background("check for a former cluster", n.stray.Run)
+}
+
 // growRoutes returns placeholders for the controller's routes, for a server that starts alone. Such a server starts its
 // controller only when a second server asks to join.
 //
@@ -75,6 +92,11 @@ func (n *node) growRoutes() []router.Route {
 				return &remoting.Command{}, nil // to the name server
 			case protocol.ControllerJoin:
 				return n.joinRequest(x)
+			case protocol.ControllerRaftMessage:
+				var q protocol.ControllerRaftHeader
+				if header.Decode(x.Request.Fields, &q) == nil {
+					n.stray.CalledBy(q.FromAddr)
+				}
 			}
 			return nil, protocol.Errorf(protocol.RequestCodeNotSupported, " request type %d not supported", code)
 		}
@@ -89,7 +111,11 @@ func (n *node) joinRequest(x *remoting.Exchange) (*remoting.Command, error) {
 		return nil, err
 	}
 	if q.Check {
+		n.stray.CalledBy(q.Addr)
 		return &remoting.Command{Header: header.Of(&protocol.ControllerJoinResponse{NodeID: n.ownID, Joined: true})}, nil
+	}
+	if refusal := n.stray.Refusal(); refusal != nil {
+		return nil, refusal // The other server is looking for the existing cluster.
 	}
 	if host, port, err := net.SplitHostPort(q.ToAddr); err != nil || host == "" || port == "" {
 		return nil, protocol.Errorf(protocol.ControllerInvalidRequest, "toAddress %q is not HOST:PORT", q.ToAddr)

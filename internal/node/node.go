@@ -40,6 +40,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/node/diagnostics"
 	"github.com/goddard-mq/goddard/internal/node/metrics"
 	"github.com/goddard-mq/goddard/internal/node/mirrorsite"
+	"github.com/goddard-mq/goddard/internal/node/stray"
 	"github.com/goddard-mq/goddard/internal/observe/events"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/proxy"
@@ -144,6 +145,7 @@ type node struct {
 	nameServer *nameserver.Server     // nil if the process has no name server
 	controller *controller.Controller // nil if the process has no controller
 	proxy      *proxy.Server          // nil if the process has no gRPC endpoint
+	stray      *stray.Detector        // nil unless the process has started as a single server
 	listeners  *listener.Server
 	local      localBrokers
 	mirror     mirrorsite.Site
@@ -481,6 +483,7 @@ func (n *node) startNameServer(context.Context) (err error) {
 		}
 		routes = n.controller.Routes()
 	} else if n.canGrow() {
+		n.startStrayDetector()
 		routes = n.growRoutes()
 	}
 	if n.cfg.NameServer == nil {

@@ -66,6 +66,8 @@ type Deps struct {
 	// broker is the new replica, and must first copy the master's log. The result "rate" limits the speed of that copy,
 	// in bytes per second. A rate of 0 means no limit. The function may be nil.
 	Copying func() (moving bool, rate int64)
+	// Refusal returns why the whole server must accept no messages now, or nil. The function may be nil.
+	Refusal func() *protocol.Error
 	// ClockOffset returns how far the clock of this machine is ahead of the clocks of most other servers. The function
 	// may be nil.
 	ClockOffset func() time.Duration
@@ -413,7 +415,12 @@ func (r *Role) ApplyIdentity() bool { return r.mode.applyIdentity() }
 
 // Unready returns the reason why the broker is not ready, for example that it is not in sync with its master. It
 // returns "" if the broker is ready.
-func (r *Role) Unready() string { return r.mode.unready() }
+func (r *Role) Unready() string {
+	if refusal := r.serverRefusal(); refusal != nil {
+		return refusal.Remark
+	}
+	return r.mode.unready()
+}
 
 // HandOver prepares the broker for a planned stop, but does not stop it from serving clients. It announces the stop to
 // the controllers, which then prefer other, equally suitable brokers in elections. If the broker is the master,

@@ -63,7 +63,19 @@ func (m *member) Leads() bool { return m.status.Load().phase == leading }
 func (m *member) Resigned() bool { return m.status.Load().phase == resigned }
 
 // Refusal returns why the broker accepts no messages now, or nil.
-func (m *member) Refusal() *protocol.Error { return m.status.Load().refusal }
+func (m *member) Refusal() *protocol.Error {
+	if refusal := m.status.Load().refusal; refusal != nil {
+		return refusal
+	}
+	return m.serverRefusal()
+}
+
+func (m *member) serverRefusal() *protocol.Error {
+	if m.d.Refusal == nil {
+		return nil
+	}
+	return m.d.Refusal()
+}
 
 // Isolation returns ErrIsolated if the broker is a master that another one may have replaced, else nil.
 func (m *member) Isolation() *protocol.Error {
