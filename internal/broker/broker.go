@@ -59,6 +59,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
+	"github.com/goddard-mq/goddard/internal/disk/provenance"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/routing/route"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -81,6 +82,7 @@ type Broker struct {
 
 	// The following parts keep files in the data directory. storage.go opens and closes them.
 	lock         io.Closer
+	provenance   provenance.Record
 	inventory    *inventory.Inventory
 	format       *dataformat.Gate
 	topics       *topic.Table
@@ -198,6 +200,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.createRegistrar,
 		b.createIsolation,
 		b.addLocalTables,
+		b.openProvenance,
 		b.openTier,
 		b.createCompactor,
 		b.createMirror,

@@ -24,6 +24,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/scrub"
 	"github.com/goddard-mq/goddard/internal/broker/upkeep/tier"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/disk/provenance"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/store/compactfile"
@@ -143,6 +144,19 @@ func partOf(name string, check func(context.Context, store.CheckProgress) error)
 	return scrub.Part{Name: name, Check: func(ctx context.Context, p *scrub.Progress) error { return check(ctx, p) }}
 }
 
+// openProvenance finds out whether the store is a copy of another one.
+func (b *Broker) openProvenance(_ context.Context, d *Deps) (err error) {
+	root := b.cfg.Load().Store.Root
+	if b.provenance, err = provenance.Open(d.FS, root); err != nil {
+		b.log.Warn("cannot record the directory of the store, so a copy of it may not be recognized", "err", err)
+	}
+	if b.provenance.IsCopy() {
+		b.log.Warn("this store is a copy, so it deletes no tiered objects or backups of its original. "+
+			"If it replaces the original, see 'goddard cluster declare --help'", "store", root)
+	}
+	return nil
+}
+
 // openTier opens the catalog of tiered topics.
 func (b *Broker) openTier(_ context.Context, d *Deps) (err error) {
 	cfg, a := b.cfg.Load(), d.Archive
@@ -152,7 +166,8 @@ func (b *Broker) openTier(_ context.Context, d *Deps) (err error) {
 		}
 	}
 	deps := tier.Deps{
-		Logger: b.log, FS: d.FS, Root: cfg.Store.Root, Group: cfg.Identity.Name, Archive: a, Topics: b.topics, Log: tierLog{b.state, b.format, b.offsets},
+		Provenance: b.provenance,
+		Logger:     b.log, FS: d.FS, Root: cfg.Store.Root, Group: cfg.Identity.Name, Archive: a, Topics: b.topics, Log: tierLog{b.state, b.format, b.offsets},
 		Config: func() *tier.Config { return &b.shares.Load().Tier }, AllowJournal: b.state.AllowJournal,
 	}
 	if d.Mirror != nil {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker"
+	"github.com/goddard-mq/goddard/internal/disk/provenance"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -135,6 +136,7 @@ func TestCatalogThatIsAheadOfTheLog(t *testing.T) {
 	if err := errors.Join(
 		os.Rename(filepath.Join(cfg.Store.Root, protocol.BackupCatalogFile), filepath.Join(behind, protocol.BackupCatalogFile)),
 		os.RemoveAll(cfg.Store.Root), os.Rename(behind, cfg.Store.Root),
+		provenance.DeclareOriginal(vfs.OS, cfg.Store.Root),
 	); err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
+	"github.com/goddard-mq/goddard/internal/disk/provenance"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
@@ -35,6 +36,8 @@ type Deps struct {
 	Metadata *metadata.Store
 	Tier     Tier
 	Leads    func() bool // reports whether the broker is the master, and all messages of earlier masters are readable
+	// Provenance gives the backups of a copied store other ids than those of its original.
+	Provenance provenance.Record
 	// ReadSegment returns a part of a segment of a compacted topic.
 	ReadSegment func(name string, from, size int64) ([]byte, error)
 	// Describe sets the fields of a snapshot that come from the settings.

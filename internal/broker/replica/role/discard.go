@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
+	"github.com/goddard-mq/goddard/internal/disk/provenance"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
 )
@@ -20,7 +21,7 @@ import (
 // ownFiles are the files that a broker writes in the directory of its store, apart from its messages and the directory config.
 var ownFiles = append(dataformat.PeerFiles(),
 	"brokerIdentity", epochFileName, "retention.json", "scrub.json", "abort", "lock", "formatVersion",
-	inventory.FileName, inventory.DuplicatesDir)
+	inventory.FileName, inventory.DuplicatesDir, provenance.FileName)
 
 // Discard deletes the store of a closed broker that has left its group. It keeps messages that were set aside, and files that are not a
 // broker's: the directory is a setting. config/replica.json goes last, so that a start after a crash finds out whose files the rest are.

@@ -6,8 +6,6 @@ package tier
 import (
 	"context"
 	"errors"
-	"fmt"
-	"path"
 	"slices"
 	"time"
 
@@ -89,8 +87,8 @@ func (u *uploader) sweep(ctx context.Context) error {
 	}
 	var dead []string
 	if err := u.d.Archive.List(ctx, c.place, func(ref archive.Ref) {
-		var number int64
-		if _, err := fmt.Sscanf(path.Base(ref.Name), "%016d-", &number); err != nil || !archive.HasHash(ref.Name) || listed[ref.Name[len(c.place):]] {
+		number, own := u.ownObject(c.place, ref.Name)
+		if !own || listed[ref.Name[len(c.place):]] {
 			return
 		}
 		if number > c.number {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/disk/archive"
+	"github.com/goddard-mq/goddard/internal/disk/provenance"
 	"github.com/goddard-mq/goddard/internal/disk/statefile"
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -41,6 +42,8 @@ type Deps struct {
 	// that was never a mirror.
 	Site     string
 	Mirrored func() int64
+
+	Provenance provenance.Record // decides which objects the broker may delete; see writer.go
 
 	AllowJournal func() error // is passed on to the catalog's file; see statefile.TableOptions
 }

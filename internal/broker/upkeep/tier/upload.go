@@ -169,9 +169,6 @@ func (u *uploader) commitUntilDone(ctx context.Context, c *change, name string) 
 	}
 }
 
-// objectStem is the format of the name of an object in the place, without its hash: topic and number.
-const objectStem = "%s/%016d-"
-
 // upload uploads the next object of a topic that has about so many bytes to upload. advanced reports whether there was anything.
 func (u *uploader) upload(ctx context.Context, name string, bytes int64) (advanced bool, err error) {
 	u.setUploading(name)
@@ -194,7 +191,7 @@ func (u *uploader) upload(ctx context.Context, name string, bytes int64) (advanc
 	if b.bytes > 0 {
 		o := b.finish()
 		o.Number = c.number + 1
-		ref, err := u.d.Archive.PutVerified(ctx, c.place+fmt.Sprintf(objectStem, archive.Escape(name), o.Number), &b.out)
+		ref, err := u.d.Archive.PutVerified(ctx, u.objectStem(c.place, name, o.Number), &b.out)
 		if err != nil {
 			return false, err
 		}
