@@ -93,6 +93,16 @@ groups:
           description: "The other servers do its work, possibly with one copy less. goddard cluster describe has the remedy."
           runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#servers
 
+      - alert: GoddardReplicaIncomplete
+        expr: max by (job, namespace, cluster, node_id) (goddard_controller_group_incomplete_brokers) > 0
+        for: 10m
+        keep_firing_for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A replica of {{ $labels.node_id }} lacks old or tiered messages"
+          description: "goddard cluster elect {{ $labels.node_id }} names it. Correct its tieredStoreURL, or let it copy the group again."
+          runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#servers
+
       - alert: GoddardRefusesMessages
         # Not while one of the two rules above names the cause.
         expr: >

@@ -120,6 +120,17 @@ tests:
         exp_samples:
           - {labels: 'ALERTS{alertname="GoddardServerImpaired", alertstate="firing", severity="warning", cluster="C", server="s:9876", cause="slow_disk"}', value: 1}
 
+  - name: an incomplete replica is reported if that lasts
+    interval: 1m
+    input_series:
+      - {series: 'goddard_controller_group_incomplete_brokers{cluster="C", node_id="a"}', values: 1x12}
+      - {series: 'goddard_controller_group_incomplete_brokers{cluster="C", node_id="b"}', values: 0x8 1x3}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 11m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="GoddardReplicaIncomplete", alertstate="firing", severity="warning", cluster="C", node_id="a"}', value: 1}
+
   - name: dead slaves are missed for hours, also after a change of the leader, but not after their removal
     interval: 1m
     input_series:

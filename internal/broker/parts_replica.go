@@ -98,6 +98,7 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 		Inherit:      b.inherited.Fetch,
 		ClockOffset:  d.ClockOffset,
 		Tier:         b.tier.Use,
+		ProbeTier:    b.tier.ProbeArchive,
 		Mirror:       b.mirror,
 	}, forStore)
 	return err

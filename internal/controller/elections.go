@@ -124,6 +124,9 @@ func (el *elections) checkMaster(now time.Time, g *Group) {
 func (el *elections) elect(e *Elect, reason string, failover bool, done func(Result)) {
 	old := el.view.state.Group(e.Group)
 	previous, set := old.addrsOf([]int64{old.Master}, nil), slices.Clone(old.InSync)
+	el.view.mu.Lock()
+	lacks := el.view.live.shortfallInGroup(time.Now(), old, old.Replica(e.Master))
+	el.view.mu.Unlock()
 	el.electing[e.Group] = true
 	el.proposer.propose(Event{Elect: e}, func(r Result) {
 		delete(el.electing, e.Group)
@@ -140,6 +143,10 @@ func (el *elections) elect(e *Elect, reason string, failover bool, done func(Res
 			el.log.Log(el.links.ctx, level, "master elected", "group", g.Name, "epoch", g.Epoch, "broker_id", g.Master,
 				"addr", g.Replica(g.Master).Addr, "in_sync", g.InSync, "lossy", e.Lossy, "previous", previous, "reason",
 				reason, events.Election.Attr())
+			if lacks != lacksNothing {
+				el.log.Warn("the new master is less complete than another replica: keep the data of that replica",
+					"group", g.Name, "lacks", lacks.at(g.Replica(g.Master)))
+			}
 			if len(set) > 0 {
 				logSet(el.log, g, set)
 			}

@@ -202,5 +202,9 @@ func (reg *registry) cleanBrokerData(x *remoting.Exchange, done func(*remoting.C
 			return
 		}
 	}
+	if err := reg.view.checkRemoval(time.Now(), e); err != nil {
+		done(nil, err)
+		return
+	}
 	reg.proposer.propose(Event{Remove: e}, func(r Result) { done(nil, r.Err) })
 }

@@ -5,6 +5,7 @@ package controller
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"time"
 
@@ -35,7 +36,7 @@ func (el *elections) electMaster(x *remoting.Exchange, done func(*remoting.Comma
 	}
 	el.view.mu.Lock()
 	now := time.Now()
-	e, err := el.electionFor(now, g, &q)
+	e, err := el.electionAccepting(now, g, &q)
 	r, cause := el.requested[g.Name], el.resignationLocked(now, g, &q)
 	waited := q.Designate && r.To == q.BrokerID && x.Arrived.Before(r.until) && g.Epoch == r.Epoch+1
 	// The master may still acknowledge messages that the others lack, or have done so. Or it may still resign by
@@ -43,7 +44,8 @@ func (el *elections) electMaster(x *remoting.Exchange, done func(*remoting.Comma
 	early := e != nil && q.ResignedEpoch == 0 &&
 		!(el.view.live.EndLease(now, g) && el.view.live.CanReplace(now, g, e.Master) && el.askToResignLocked(now, g, e))
 	el.view.mu.Unlock()
-	if early {
+	_, incomplete := errors.AsType[incompleteError](err)
+	if early || (incomplete && q.Designate && now.Sub(x.Arrived) < reportWait) {
 		time.AfterFunc(tick, func() { el.consensus.call(func() { el.electMaster(x, done) }) })
 		return
 	}
@@ -110,6 +112,52 @@ func (el *elections) askToResignLocked(now time.Time, g *Group, e *Elect) bool {
 	return now.After(r.until)
 }
 
+// reportWait is how long an administrator's request waits for a chosen broker to report that it is complete. A broker
+// that has just started needs a moment for that.
+const reportWait = 1500 * time.Millisecond
+
+// electionAccepting is electionFor, after giving up the messages whose loss the request accepts. A refused request
+// gives up nothing.
+func (el *elections) electionAccepting(now time.Time, g *Group, q *protocol.ElectMasterRequest) (*Elect, error) {
+	chosen := g.Replica(q.BrokerID)
+	if !q.Designate || !q.AcceptLoss || chosen == nil {
+		return el.electionFor(now, g, q)
+	}
+	revert := el.view.live.waive(now, g, chosen)
+	e, err := el.electionFor(now, g, q)
+	if chosen.ID == g.Master && isCode(err, protocol.ControllerMasterStillExist) {
+		return nil, nil
+	}
+	if err != nil {
+		revert()
+	}
+	return e, err
+}
+
+// successionOf returns the election that replaces a master that resigns.
+func (el *elections) successionOf(now time.Time, g *Group, q *protocol.ElectMasterRequest) (*Elect, error) {
+	live := el.view.live
+	e, err := el.choose(now, g, g.Master)
+	if err != nil {
+		return nil, err
+	}
+	if h := el.handoverLocked(g); h != nil && slices.Contains(e.InSync, h.To) {
+		e.Master = h.To
+	}
+	if incomplete := live.checkSuccessor(now, g, g.Replica(e.Master)); incomplete != nil {
+		// If all followers have the end of the log, it does not matter which of them has reported the longest log.
+		if next := live.best(now, g, live.completeFollowers(now, g), 0); next != nil && q.Copied {
+			e.Master = next.ID
+		} else if q.Planned {
+			return nil, incomplete
+		}
+	}
+	if q.Stops {
+		e.InSync = slices.DeleteFunc(e.InSync, func(id int64) bool { return id == q.BrokerID })
+	}
+	return e, nil
+}
+
 // electionFor returns the election that a request leads to, or nil if another master was elected already.
 func (el *elections) electionFor(now time.Time, g *Group, q *protocol.ElectMasterRequest) (*Elect, error) {
 	master := g.Replica(g.Master)
@@ -121,14 +169,7 @@ func (el *elections) electionFor(now time.Time, g *Group, q *protocol.ElectMaste
 		if q.Stops && master != nil {
 			el.view.live.Stops(now, g, master)
 		}
-		e, err := el.choose(now, g, g.Master)
-		if h := el.handoverLocked(g); err == nil && h != nil && slices.Contains(e.InSync, h.To) {
-			e.Master = h.To
-		}
-		if err == nil && q.Stops {
-			e.InSync = slices.DeleteFunc(e.InSync, func(id int64) bool { return id == q.BrokerID })
-		}
-		return e, err
+		return el.successionOf(now, g, q)
 	case master != nil && el.view.live.Alive(now, g, master) && (!q.Designate || q.BrokerID == master.ID):
 		return nil, protocol.Errorf(protocol.ControllerMasterStillExist, "The old master %s is still alive",
 			master.Addr)
@@ -151,6 +192,9 @@ func (el *elections) electionFor(now time.Time, g *Group, q *protocol.ElectMaste
 		case !g.IsInSync(r.ID) || r.Suspect != "":
 			return nil, protocol.Errorf(protocol.ControllerElectMasterFailed,
 				"broker %d of group %s may lack acknowledged messages", q.BrokerID, g.Name)
+		}
+		if err := el.view.live.checkSuccessor(now, g, r); err != nil {
+			return nil, err
 		}
 		e, err := el.choose(now, g, 0)
 		if err == nil {

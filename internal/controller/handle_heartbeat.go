@@ -50,6 +50,7 @@ func (hb *heartbeats) heartbeat(x *remoting.Exchange) (*remoting.Command, error)
 		IsMaster:      q.IsMaster,
 		Full:          q.Full,
 		Health:        q.HealthReport,
+		Holdings:      q.Holdings,
 		Formats:       q.Formats,
 		SinceResponse: time.Duration(q.SinceResponse) * time.Millisecond,
 	}

@@ -54,6 +54,10 @@ func (ms *membership) removeStopped(addr string, began time.Time, done func(*rem
 		}
 	case !ms.isChanging(now):
 		if e := ms.stoppedBrokers(now, &ms.view.state.Nodes[i]); e != nil {
+			if err := ms.view.checkRemoval(now, e); err != nil {
+				done(nil, err)
+				return
+			}
 			ms.log.Info("removing brokers of a server that is removed", "addr", addr, "group", e.Group, "broker_ids",
 				e.IDs)
 			ms.proposer.propose(Event{Remove: e}, func(r Result) {

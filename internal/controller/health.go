@@ -58,6 +58,7 @@ func (qs *queries) clusterStateLocked(now time.Time) *protocol.ClusterState {
 			Epoch:   g.Epoch,
 			Brokers: []protocol.BrokerState{},
 		}
+		group.Succession = qs.view.live.successionForStop(now, g)
 		placed := qs.view.state.Placement.Group(g.Name)
 		for _, r := range g.Replicas {
 			runs := qs.view.live.Alive(now, g, r)
@@ -120,6 +121,10 @@ var (
 			"measurement, in the unit of the cause. "+
 			"Reported by the controller leader, and by controllers that know no leader.",
 		[]string{"cluster", "server", "cause"}, nil)
+	incompleteMetric = prometheus.NewDesc("goddard_controller_group_incomplete_brokers",
+		"In-sync brokers of a group that lack old or tiered messages which another replica has. "+
+			"Reported by the controller leader, and by controllers that know no leader.",
+		[]string{"cluster", "node_id"}, nil)
 	brokersMetric = prometheus.NewDesc("goddard_controller_group_brokers",
 		"Brokers of a group by state: in_sync, behind or down. A replica that is being moved does"+
 			" not count as behind. Reported by the controller leader, and by controllers that know no"+
@@ -139,6 +144,7 @@ func (healthCollector) Describe(out chan<- *prometheus.Desc) {
 	out <- hasLeaderMetric
 	out <- hasMasterMetric
 	out <- brokersMetric
+	out <- incompleteMetric
 	out <- impairedMetric
 }
 
@@ -167,6 +173,8 @@ func (c healthCollector) Collect(out chan<- prometheus.Metric) {
 	}
 	for _, g := range s.Groups {
 		flag(hasMasterMetric, g.HasMaster(), g.Cluster, g.Name)
+		incomplete := float64(c.queries.incompleteBrokers(g.Name))
+		out <- prometheus.MustNewConstMetric(incompleteMetric, prometheus.GaugeValue, incomplete, g.Cluster, g.Name)
 		counts := map[string]float64{"in_sync": 0, "behind": 0, "down": 0}
 		for _, b := range g.Brokers {
 			switch {
@@ -190,4 +198,20 @@ func (qs *queries) canJoinSet(group string, id int64) bool {
 	defer qs.view.mu.Unlock()
 	g := qs.view.state.Group(group)
 	return g != nil && g.Replica(id) != nil && g.Replica(id).Registration > 0
+}
+
+// incompleteBrokers counts the in-sync brokers of a group that have a lasting shortfall.
+func (qs *queries) incompleteBrokers(group string) (n int) {
+	qs.view.mu.Lock()
+	defer qs.view.mu.Unlock()
+	g := qs.view.state.Group(group)
+	if g == nil {
+		return 0
+	}
+	for _, r := range g.Replicas {
+		if g.IsInSync(r.ID) && qs.view.live.shortfallInGroup(time.Now(), g, r) != lacksNothing {
+			n++
+		}
+	}
+	return n
 }

@@ -52,6 +52,7 @@ type Heartbeat struct {
 	// have saved its id yet, and would get another id after a crash.
 	Registering bool
 	Health      health.Report
+	Holdings    protocol.Holdings
 	protocol.Formats
 }
 
@@ -110,6 +111,12 @@ type contact struct {
 	ended time.Time
 	// stopped is true if the broker has announced that it is shutting down.
 	stopped bool
+	// confirmedBefore is the value of Confirmed in the previous heartbeat.
+	confirmedBefore int64
+	// lastCopy is true if another in-sync replica lacked old messages of this broker when the broker last ran.
+	lastCopy bool
+	// waived is the offset below which an operator has given up the messages that only this broker has.
+	waived int64
 }
 
 // groupTime holds the timers of a group. They begin again whenever the epoch or the master changes.
@@ -157,6 +164,9 @@ func (l *Liveness) Heard(now time.Time, group string, id int64, h Heartbeat) {
 			c.sent = last.sent
 		}
 		c.stopped = last.stopped
+		c.confirmedBefore = last.Confirmed
+		c.lastCopy = last.lastCopy
+		c.waived = last.waived
 	}
 	l.brokers[key] = c
 }
@@ -434,7 +444,7 @@ func (l *Liveness) Choose(now time.Time, g *Group, except int64) (*Elect, error)
 // remains. The criteria are, in this order:
 //
 //  1. A heartbeat of the broker has arrived.
-//  2. The broker has the best health and the longest log, see compareCandidates.
+//  2. The broker is the most complete, and has the best health and the longest log, see compareCandidates.
 //  3. The broker has not announced that it stops.
 //  4. The broker has the lowest priority value.
 //  5. The placement prefers the broker.

@@ -43,7 +43,8 @@ func (l *Liveness) NextMove(now time.Time, s *State, responds func(server string
 			setAdding(i, "")
 			continue
 		}
-		if server := placed.surplus(master.Server, inSync, responds); server != "" {
+		stays := func(server string) bool { return server == master.Server || !l.mayRelease(now, g, server) }
+		if server := placed.surplus(stays, inSync, responds); server != "" {
 			return Event{Release: &Release{Group: g.Name, Server: server, SetEpoch: g.SetEpoch}}, true
 		}
 		at := slices.IndexFunc(placed.Target, func(id string) bool {
@@ -77,14 +78,14 @@ func (g *PlacedGroup) complete() bool {
 	})
 }
 
-// surplus returns a server that can give up its replica of the group now, or "". master is the server of the master.
-// inSync holds the servers whose brokers run and are in sync.
-func (g *PlacedGroup) surplus(master string, inSync map[string]bool, responds func(server string) bool) string {
+// surplus returns a server that can give up its replica of the group now, or "". stays reports whether a server
+// has to keep its replica. inSync holds the servers whose brokers run and are in sync.
+func (g *PlacedGroup) surplus(stays func(string) bool, inSync map[string]bool, responds func(string) bool) string {
 	caughtUp := !slices.ContainsFunc(g.Target, func(id string) bool { return responds(id) && !inSync[id] })
 	found := ""
 	for _, id := range g.Hosts {
 		switch {
-		case id == master || slices.Contains(g.Target, id):
+		case slices.Contains(g.Target, id) || stays(id):
 		case inSync[id]:
 			if len(inSync) > len(g.Target) && found == "" {
 				found = id

@@ -71,6 +71,7 @@ func (pl *placer) describeGroupLocked(now time.Time, p *Placement, placed *Place
 		switch {
 		case i >= len(placed.Target):
 			r.Move = protocol.MoveLeaving
+			r.LastCopy = g.newestOn(id) != nil && pl.view.live.hasLastCopy(now, g, g.newestOn(id))
 		case !slices.Contains(placed.Hosts, id):
 			r.Move = protocol.MovePlanned
 		case id == placed.Adding:
@@ -104,6 +105,7 @@ func (pl *placer) describeReplicaLocked(now time.Time, g *Group, r *Replica) pro
 	if r == nil {
 		return protocol.PlacedReplica{}
 	}
+	master := g.Replica(g.Master)
 	heard := pl.view.live.contactOf(now, g, r)
 	return protocol.PlacedReplica{
 		Addr:       r.Addr,
@@ -112,7 +114,7 @@ func (pl *placer) describeReplicaLocked(now time.Time, g *Group, r *Replica) pro
 		Master:     g.Master == r.ID,
 		LogEnd:     heard.LogEnd,
 		Full:       heard.Full,
-		Incomplete: heard.Health.Incomplete,
+		Incomplete: heard.Health.Incomplete || (master != nil && pl.view.live.shortfallOf(now, g, r, master).lasts()),
 	}
 }
 

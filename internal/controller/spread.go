@@ -14,7 +14,8 @@ import (
 const (
 	spreadWait    = time.Minute
 	newSpreadWait = 3 * time.Second
-	leaveWait     = time.Second // if the group leaves the server of its master
+	leaveWait     = time.Second      // if the group leaves the server of its master
+	restoreWait   = 15 * time.Second // if the master lacks old messages; brokers renew their holdings sooner
 )
 
 // Handover is a planned switch of the master of a group.
@@ -58,6 +59,12 @@ func (l *Liveness) Spread(now time.Time, groups []*Group) (next *Handover) {
 			if r.Registration == 1 {
 				wait = newSpreadWait
 			}
+			switch l.shortfallOf(now, g, g.Replica(g.Master), r) {
+			case lacksLog:
+				wait = restoreWait
+			case lacksTier:
+				wait = spreadWait // The master may only be the first to notice an outage of the tiered store.
+			}
 			if l.masterLeaves(g) {
 				wait = leaveWait
 			}
@@ -88,6 +95,12 @@ func (l *Liveness) isBetter(now time.Time, g *Group, r *Replica) bool {
 	}
 	if !l.Alive(now, g, master) || !l.Alive(now, g, r) || next.assumed || l.handicapOf(now, g, r) != healthy || l.preferable(now, g, master, r) {
 		return false
+	}
+	if !l.canSucceed(now, g, r) {
+		return false
+	}
+	if l.shortfallOf(now, g, master, r).lasts() {
+		return true // Consumers get back the messages that a failover has taken from them.
 	}
 	if l.masterLeaves(g) && l.preference(g, r) < 2 {
 		return true

@@ -44,6 +44,7 @@ func (l *Liveness) Judge(now time.Time, s *State) bool {
 		cluster.Servers = append(cluster.Servers, nodeName(n.ID))
 	}
 	for _, g := range s.Groups {
+		l.noteLastCopies(now, g)
 		var brokers []health.Broker
 		for _, r := range g.Replicas {
 			if r.Registration == 0 || g.successorOf(r) != nil {
@@ -150,7 +151,11 @@ func (l *Liveness) relieve(now time.Time, g *Group) *Handover {
 	stranded := l.stranded(now, g)
 	var next *Replica
 	if stranded || l.handicapOf(now, g, master) != healthy || health.LacksRoom(&l.contactOf(now, g, master).Health) {
-		candidates := slices.DeleteFunc(l.electable(now, g), func(r *Replica) bool {
+		candidates := l.completeFollowers(now, g)
+		if stranded || l.handicapOf(now, g, master) == disabled {
+			candidates = l.electable(now, g) // The master cannot do its work, so this is a failover.
+		}
+		candidates = slices.DeleteFunc(candidates, func(r *Replica) bool {
 			return l.healthier(now, g, master, r) || (!stranded && !l.healthier(now, g, r, master))
 		})
 		next = l.best(now, g, candidates, 0)
@@ -205,7 +210,12 @@ func (l *Liveness) advice(now time.Time, g *Group) protocol.HealthAdvice {
 	roomElsewhere := slices.ContainsFunc(l.electable(now, g), func(r *Replica) bool {
 		return health.HasRoom(&l.contactOf(now, g, r).Health)
 	})
-	return protocol.HealthAdvice{Judged: true, Avoid: strings.Join(avoid, ","), RoomElsewhere: roomElsewhere}
+	return protocol.HealthAdvice{
+		Judged:        true,
+		Avoid:         strings.Join(avoid, ","),
+		RoomElsewhere: roomElsewhere,
+		Succession:    l.succession(now, g),
+	}
 }
 
 // checkDesignated returns an error if r, which an operator has chosen as the new master, is less healthy than the
@@ -225,27 +235,28 @@ func (l *Liveness) checkDesignated(now time.Time, g *Group, r *Replica) error {
 			"see 'goddard cluster describe'", r.ID, g.Name, cause)
 }
 
-// compareCandidates compares two members of the in-sync set by their health and by the length of their logs. The result
+// compareCandidates compares two members of the in-sync set by their holdings, health and ends of the log. The result
 // is negative if the first replica would be the better master, and positive if the second would.
 func (l *Liveness) compareCandidates(now time.Time, g *Group, a, b *Replica) int {
 	x, y := l.contactOf(now, g, a), l.contactOf(now, g, b)
 	byLog := cmp.Or(cmp.Compare(y.Epoch, x.Epoch), cmp.Compare(y.LogEnd, x.LogEnd))
+	byHoldings := l.compareHoldings(now, g, a, b)
 	byHealth := 0
 	if l.preferable(now, g, a, b) {
 		byHealth = -1
 	} else if l.preferable(now, g, b, a) {
 		byHealth = 1
 	}
-	// Normally every in-sync replica has all acknowledged messages, so choose by health first. But if any broker of the
-	// group has allAckInSyncStateSet=false, a shorter log may lack acknowledged messages. Then choose by the length of
-	// the log first.
+	// Normally every in-sync replica has all acknowledged messages, so the end of the log counts last. But if any
+	// broker of the group has allAckInSyncStateSet=false, a shorter log may lack acknowledged messages. Then choose by
+	// the end of the log first.
 	//
 	// r.Lease identifies such a broker, because only with that setting does a master need a lease: a permission to
 	// acknowledge messages for a limited time.
 	if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return r.Lease }) {
-		return cmp.Or(byLog, byHealth)
+		return cmp.Or(byLog, byHoldings, byHealth)
 	}
-	return cmp.Or(byHealth, byLog)
+	return cmp.Or(byHoldings, byHealth, byLog)
 }
 
 // MissesMajority reports whether this controller has recently stopped receiving the heartbeats of most servers. It is

@@ -32,6 +32,9 @@ func (s *Store) maintain(ctx context.Context) {
 			lastMinute = time.Now()
 			s.putTimes.begin(&s.log.Stats)
 		}
+		if s.deps.OnlyForDelivery != nil {
+			s.cleaner.Survey(s.deps.OnlyForDelivery)
+		}
 		if time.Since(lastClean) >= s.config().Retention.Interval {
 			lastClean = time.Now()
 			s.cleaner.Clean(ctx)

@@ -34,6 +34,9 @@ func (s *Store) newCleaner() *retention.Cleaner {
 // day (RocketMQ: DELETE_EXPIRED_COMMITLOG).
 func (s *Store) CleanLog() { s.cleaner.CleanSoon() }
 
+// Extent describes the beginning of the log. It does not block.
+func (s *Store) Extent() retention.Extent { return s.cleaner.Extent() }
+
 // CleanExpired removes files of queues and index whose messages are no longer in the log.
 func (s *Store) CleanExpired() error { return s.derived.RemoveExpired(context.Background()) }
 

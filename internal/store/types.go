@@ -41,6 +41,8 @@ type Deps struct {
 	// last records of the log, so these records are not readable after Open. The store starts with the policy
 	// Release{Wait: true, Keep: true}, and the records wait for Confirm or for another policy.
 	Replicated bool
+	// OnlyForDelivery reports whether consumers never read a topic. If it is nil, Store.Extent is never surveyed.
+	OnlyForDelivery func(topic string) bool
 	// SameBoot is true if the machine is known to have been running since the store was last open. The files then have
 	// everything that was written to them, even without a sync.
 	SameBoot bool

@@ -168,6 +168,12 @@ func ElectMaster(ctx context.Context, a *admin.Conn, cluster, broker string, id 
 	return elect(ctx, a, &protocol.ElectMasterRequest{ClusterName: cluster, BrokerName: broker, BrokerID: id}, addrs)
 }
 
+// ElectShortMaster is ElectMaster for a replica that may lack old messages: the group gives them up. The replica may be
+// the master already.
+func ElectShortMaster(ctx context.Context, a *admin.Conn, broker string, id int64) (*protocol.MasterInfo, error) {
+	return elect(ctx, a, &protocol.ElectMasterRequest{BrokerName: broker, BrokerID: id, AcceptLoss: true}, nil)
+}
+
 // ForceMaster is ElectMaster for a replica that may lack acknowledged messages: the group loses them. The controllers refuse this
 // while there is a master, or if a replica with all messages can be elected.
 func ForceMaster(ctx context.Context, a *admin.Conn, broker string, id int64) (*protocol.MasterInfo, error) {

@@ -37,6 +37,8 @@ func checkTakeover(ctx context.Context, a *admin.Conn, addr string, accepted []s
 	resp, err := admin.SuccessOf(a.CallUntilDone(ctx, addr, &remoting.Command{Code: protocol.CheckTakeover}))
 	if admin.IsCode(err, protocol.RequestCodeNotSupported) {
 		return nil
+	} else if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("%s %w: the comparison with its master has not ended in time", addr, ErrIncomplete)
 	} else if err != nil {
 		return fmt.Errorf("ask %s whether it can take over: %w", addr, err)
 	}

@@ -21,6 +21,7 @@ const (
 	Quorum         Kind = "quorum"         // The controllers would lose their majority.
 	ReplicaMissing Kind = "replicaMissing" // Another replica of a group is down, impaired or not in sync.
 	TooFewReplicas Kind = "tooFewReplicas" // A group needs all of its replicas to accept messages.
+	NoSuccessor    Kind = "noSuccessor"    // The other replicas of a group lack messages that its master has.
 )
 
 // Obstacle is a reason why a server may not stop.
@@ -163,6 +164,7 @@ func (s *survey) groupObstacles(server string, g protocol.GroupState) []Obstacle
 	if present < needed {
 		absent = append(absent, moving...)
 	}
+	isMasterHere := func(b protocol.BrokerState) bool { return b.Master && b.Server == server }
 	switch {
 	case len(absent) > 0:
 		text := fmt.Sprintf("group %s lacks another replica: %s", g.Name, strings.Join(absent, ", "))
@@ -170,6 +172,9 @@ func (s *survey) groupObstacles(server string, g protocol.GroupState) []Obstacle
 	case present < needed:
 		text := fmt.Sprintf("group %s would have %d in-sync replicas, but needs %d", g.Name, present, needed)
 		return []Obstacle{{Kind: TooFewReplicas, Group: g.Name, Permanent: true, Text: text}}
+	case g.Succession != nil && slices.ContainsFunc(g.Brokers, isMasterHere):
+		text := fmt.Sprintf("the master of group %s has no complete successor: %s", g.Name, g.Succession.Lack)
+		return []Obstacle{{Kind: NoSuccessor, Group: g.Name, Permanent: !g.Succession.Expected, Text: text}}
 	}
 	return nil
 }

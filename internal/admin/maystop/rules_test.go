@@ -59,6 +59,13 @@ func TestObstacles(t *testing.T) {
 		"another is about to stop": {3, 3, func(s *survey) {
 			s.reports["c"].Stop = protocol.StopReserved
 		}, "quorum replicaMissing"},
+		"it has no successor": {3, 3, func(s *survey) {
+			replica(s, 0).Master, replica(s, 1).Master = false, true
+			s.Groups[0].Succession = &protocol.Succession{Lack: "old messages"}
+		}, "noSuccessor!"},
+		"another has no successor": {3, 3, func(s *survey) {
+			s.Groups[0].Succession = &protocol.Succession{Lack: "old messages"}
+		}, ""},
 		"another is impaired": {3, 3, func(s *survey) {
 			s.Impaired = []protocol.Impairment{{Server: "c", Brokers: []string{"c:1"}}}
 		}, "replicaMissing"},

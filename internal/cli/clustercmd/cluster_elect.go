@@ -4,9 +4,9 @@
 package clustercmd
 
 import (
-	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"time"
 
@@ -65,7 +65,13 @@ func newClusterElect() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			givesUp := slices.Contains(accepted, protocol.LackQueues)
 			if state.MasterID != nil && *state.MasterID == id {
+				if givesUp && chosen.Lacks != "" && !dryRun {
+					if _, err := clusteradmin.ElectShortMaster(cmd.Context(), a, group, id); err != nil {
+						return f.Explain(err)
+					}
+				}
 				return command.ReportDone(cmd, f.Output.Value, "has this master already", group, []admin.Broker{{Name: group, Addr: chosen.BrokerAddr}}, "")
 			}
 			if err := clusteradmin.CheckElection(&state, chosen, lossy); err != nil {
@@ -74,10 +80,8 @@ func newClusterElect() *cobra.Command {
 			accepted = append(accepted, protocol.LackSettings) // a rolling change of a setting elects the replica that has the new value
 			// Without a master that answers, any broker that is in sync is better than none.
 			if master := clusteradmin.RunningMaster(&state); master != nil && clusteradmin.Ping(cmd.Context(), a, master.BrokerAddr) == nil {
-				if err := clusteradmin.AwaitTakeover(cmd.Context(), a, chosen.BrokerAddr, accepted); errors.Is(err, clusteradmin.ErrIncomplete) {
+				if err := clusteradmin.AwaitTakeover(cmd.Context(), a, chosen.BrokerAddr, accepted); err != nil {
 					return err
-				} else if err != nil {
-					cmd.PrintErrf("warning: %v\n", err)
 				}
 			}
 			if lossy {
@@ -94,6 +98,8 @@ func newClusterElect() *cobra.Command {
 			var elected *protocol.MasterInfo
 			if lossy {
 				elected, err = clusteradmin.ForceMaster(cmd.Context(), a, group, id)
+			} else if givesUp {
+				elected, err = clusteradmin.ElectShortMaster(cmd.Context(), a, group, id)
 			} else {
 				elected, err = clusteradmin.ElectMaster(cmd.Context(), a, "", group, id)
 			}
@@ -130,6 +136,9 @@ func printReplicas(w io.Writer, g *protocol.GroupSyncState) error {
 		}
 		if r.Suspect != "" {
 			state += ", may have lost messages: " + r.Suspect
+		}
+		if r.Lacks != "" {
+			state += ", " + r.Lacks
 		}
 		if clusteradmin.InSync(g, r.BrokerID) {
 			inSync = "yes"

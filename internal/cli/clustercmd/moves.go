@@ -201,6 +201,11 @@ func obstacle(p *protocol.Placement) string {
 			if s := p.Server(r.Server); r.Move != protocol.MoveLeaving && s != nil && !s.Responds {
 				return "the server " + r.Server + " does not respond"
 			}
+			if r.LastCopy && !r.Master {
+				return fmt.Sprintf("%s has the last copy of some messages of group %s. To give them up, run "+
+					"'goddard cluster elect %[2]s --id ID --accept-loss queues' with the id of the master",
+					r.Server, g.Name)
+			}
 			if r.Move == protocol.MoveCopying && r.Runs && r.Full {
 				return "the disk of " + r.Server + " has too little space for group " + g.Name
 			}

@@ -95,6 +95,10 @@ type Cleaner struct {
 	// keepReason says why the last call of Clean kept a log file that was due for removal. While the disk is full, the
 	// reason is added to the error that senders get.
 	keepReason atomic.Pointer[error]
+	// surveyed is the last result of Survey, or nil.
+	surveyed atomic.Pointer[survey]
+	// removedEarly is the end of the last log file that this process has removed for lack of space.
+	removedEarly atomic.Int64
 
 	clockMu vsync.Mutex // guards clock
 	clock   ageClock
@@ -162,14 +166,8 @@ type round struct {
 	earlyCause Cause
 }
 
-// Clean does one round of cleaning:
-//   - In topics with their own retention time, it makes the expired messages unreadable.
-//   - It removes the log files that have expired, or whose messages are all in tiered storage.
-//   - If the disk is too full or the store is too large, it also removes log files that have not expired.
-//   - It then removes the queue files and index files that are no longer needed.
-func (c *Cleaner) Clean(ctx context.Context) {
+func (c *Cleaner) newRound() *round {
 	r := &round{c: c, cfg: c.o.Config(), now: c.Now()}
-	c.saveIfDue()
 	if c.o.TopicRetention != nil {
 		r.topicTimes = c.o.TopicRetention()
 	}
@@ -177,6 +175,17 @@ func (c *Cleaner) Clean(ctx context.Context) {
 		r.localTimes = c.o.Tier.Topics()
 	}
 	r.files = plausibleTimes(c.fileTimes(), r.now.UnixMilli())
+	return r
+}
+
+// Clean does one round of cleaning:
+//   - In topics with their own retention time, it makes the expired messages unreadable.
+//   - It removes the log files that have expired, or whose messages are all in tiered storage.
+//   - If the disk is too full or the store is too large, it also removes log files that have not expired.
+//   - It then removes the queue files and index files that are no longer needed.
+func (c *Cleaner) Clean(ctx context.Context) {
+	r := c.newRound()
+	c.saveIfDue()
 	r.hideExpired()
 	r.removeLogFiles(ctx)
 	c.keepReason.Store(new(r.keepReason))
@@ -267,6 +276,7 @@ func (r *round) removeLogFiles(ctx context.Context) {
 		var event slog.Attr
 		if why == CauseDisk || why == CauseSize { // Report an event, because the messages were removed early.
 			event = events.Deletion.Attr()
+			c.removedEarly.Store(starts[1])
 		}
 		c.o.Logger.Info("old log file removed", "file", path, "cause", why, event)
 		delete(c.times, starts[0])

@@ -45,6 +45,9 @@ type GroupState struct {
 	Cluster string        `json:"cluster"`
 	Epoch   int32         `json:"epoch"`   // 0: it has had no master yet
 	Brokers []BrokerState `json:"brokers"` // without those that a broker of the same server has replaced after the loss of a disk
+
+	// Succession is set if no in-sync follower could replace the master without a loss.
+	Succession *Succession `json:"succession,omitempty"`
 }
 
 // BrokerState is a broker in a GroupState.

@@ -68,6 +68,12 @@ type ElectMasterRequest struct {
 	// Lossy, with Designate: elect BrokerID although it may lack acknowledged messages. It is refused while there is a master.
 	// Goddard.
 	Lossy bool `header:"lossy,omitempty"`
+	// AcceptLoss, with Designate, gives up the old messages that BrokerID lacks. BrokerID may be the master. Goddard.
+	AcceptLoss bool `header:"acceptLoss,omitempty"`
+	// Copied, with ResignedEpoch, says that all members of the in-sync set have the end of the log. Goddard.
+	Copied bool `header:"copied,omitempty"`
+	// Planned, with ResignedEpoch, says that the master can stay if it has no complete successor. Goddard.
+	Planned bool `header:"planned,omitempty"`
 }
 
 // ElectMasterBody is the body of the response to CONTROLLER_ELECT_MASTER (1002).
@@ -173,6 +179,8 @@ type ReplicaState struct {
 	Epoch   int32  `json:"epoch,omitempty"`   // newest epoch on its disk
 	LogEnd  int64  `json:"logEnd,omitempty"`  // end of its commit log
 	Suspect string `json:"suspect,omitempty"` // why it may have lost messages that it has confirmed
+	// Lacks describes what the broker lacks, although it is in sync and another replica has it.
+	Lacks string `json:"lacks,omitempty"`
 
 	Server string `json:"server,omitempty"` // address of the controller on the same server. Goddard
 	// Format and StoredFormat are those of Formats; 0: the controller has not heard of the present process of the broker. Goddard.

@@ -50,6 +50,7 @@ type HealthAdvice struct {
 	Avoid string `header:"avoid,omitempty"`
 	// RoomElsewhere is set if a follower with free disk space would take over if the disk of the master became too full.
 	RoomElsewhere bool `header:"roomElsewhere,omitempty"`
+	Succession
 }
 
 // Impairment is a server in a ClusterState that works, but much worse than the others.

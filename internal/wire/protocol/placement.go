@@ -46,6 +46,8 @@ type PlacedReplica struct {
 	Full      bool   `json:"full"` // its disk accepts no messages, or lacks the space for a move
 
 	Incomplete bool `json:"incomplete,omitempty"` // it has a Lack, so the controllers plan no switch to it
+	// LastCopy is true if the replica is to leave, but is kept because the others lack some of its messages.
+	LastCopy bool `json:"lastCopy,omitempty"`
 }
 
 // Values of PlacedReplica.Move.

@@ -85,6 +85,7 @@ type BrokerHeartbeatRequest struct {
 	Stops         bool  `header:"stops,omitempty"` // the broker is being stopped, so the end of its process is no failure
 	Formats
 	HealthReport
+	Holdings
 }
 
 // BrokerMemberGroupRequest is the header of GET_BROKER_MEMBER_GROUP (901), answered with a BrokerMemberGroupBody.

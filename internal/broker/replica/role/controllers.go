@@ -261,7 +261,9 @@ func (f *failover) heartbeat(ctx context.Context, addr string, sinceResponse tim
 		Formats:     f.formats(),
 		ClusterName: self.Cluster, BrokerName: self.Name, BrokerAddr: f.addr(), BrokerID: &id, Epoch: &epoch, MaxOffset: &end,
 		ConfirmOffset: &confirmed, HealthReport: report, ElectionPriority: &f.d.Config().Priority,
-		Registration: f.registration, Stops: stops, IsMaster: f.Leads(), Full: report.Unwritable || f.noRoom.Load(), SinceResponse: sinceResponse.Milliseconds(),
+		Registration: f.registration, Stops: stops, IsMaster: f.Leads() || f.passingOn.Load(),
+		Holdings: f.holdings(),
+		Full:     report.Unwritable || f.noRoom.Load(), SinceResponse: sinceResponse.Milliseconds(),
 	})}
 	f.addCluster(req)
 	resp, err := f.d.Client.Call(ctx, addr, req)

@@ -137,6 +137,9 @@ type failover struct {
 	// method leave waits briefly until the count reaches the number of controllers. Without that wait, a controller
 	// could miss the announcement and mistake the stop for a failure.
 	stopsSent atomic.Int32
+	// passingOn is true while a resigning master waits until its followers have all acknowledged messages. Its
+	// heartbeats still say that it is the master, because the controllers would otherwise replace it.
+	passingOn atomic.Bool
 }
 
 // epochFileName is the name of the file that records at which offset of the log each epoch begins. An epoch is the term
@@ -211,6 +214,7 @@ func (f *failover) open(
 			"inSyncReplicas", d.Config().Replicas)
 	}
 	st.Replicated = true
+	st.OnlyForDelivery = protocol.OnlyForDelivery
 	st.SameBoot = f.identity.Boot == d.Boot.ID()
 	st.End = max(f.identity.End, 0)
 	st.Group = storeGroup{f}
@@ -415,7 +419,7 @@ func (f *failover) run(ctx context.Context) error {
 		f.d.Registrar.RoleChanged()
 	}
 	close(f.ready)
-	return background.RunAll(ctx, f.measure, f.heartbeats, f.followDecisions)
+	return background.RunAll(ctx, f.measure, f.probeTier, f.heartbeats, f.followDecisions)
 }
 
 // followDecisions changes the role of the broker whenever the controllers have decided a change. It runs until ctx ends

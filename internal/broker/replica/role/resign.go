@@ -22,12 +22,21 @@ const (
 	resignTimeout  = 500 * time.Millisecond
 )
 
+// These constants limit how long a master that stops waits for a complete successor.
+const (
+	// successorWait applies while a follower with all old messages gets ready. The master still accepts messages.
+	successorWait = 5 * time.Second
+	// lastCopyWait applies while the followers are copying messages that were acknowledged already.
+	lastCopyWait = 20 * time.Second
+)
+
 // announceWait limits how long a broker that stops waits until the controllers know that.
 const announceWait = 100 * time.Millisecond
 
 // leave hands over to another replica before this one stops. A slave announces its stop, too: if all servers are stopped together, it may
 // still be elected, and its end would then count as a failure.
 func (f *failover) leave() {
+	f.awaitSuccessor()
 	f.setLeaving(true)
 	f.stopPlanned.Store(true)
 	background.Notify(f.ask)
@@ -46,6 +55,7 @@ func (f *failover) beginDrain() (handedOver bool) {
 	if !f.Leads() || !f.hasFollowerInSync() {
 		return false
 	}
+	f.awaitSuccessor()
 	f.setLeaving(true) // otherwise the news of the election would reopen the broker, and close its connections
 	if f.resign(resignWait, false) {
 		return true
@@ -54,6 +64,22 @@ func (f *failover) beginDrain() (handedOver bool) {
 	f.stay()
 	background.Notify(f.wake) // a decision may have arrived meanwhile
 	return false
+}
+
+// awaitSuccessor lets a master wait for a follower that has everything, if the controllers expect one. If there is none
+// in the end, it logs what the followers lack.
+func (f *failover) awaitSuccessor() {
+	for end := time.Now().Add(successorWait); f.Leads(); time.Sleep(heartbeatInterval / 5) {
+		advice, _ := f.vitals.currentAdvice()
+		if advice.Lack == "" {
+			return
+		}
+		if !advice.Expected || time.Now().After(end) {
+			f.log.Warn("this master stops without a complete successor: keep its data, and start it again",
+				"lacks", advice.Lack)
+			return
+		}
+	}
 }
 
 func (f *failover) setLeaving(leaving bool) {
@@ -85,6 +111,43 @@ func (f *failover) copied(accepted int64) bool {
 	return f.store.Readable() >= end && f.replica.Confirmed() >= end
 }
 
+// awaitCopies waits until the method copied returns true, and reports whether it has. If the missing messages were
+// acknowledged already, a master that stops goes on waiting while its best follower makes progress.
+func (f *failover) awaitCopies(accepted int64, wait time.Duration) bool {
+	acknowledged := f.partialAcks && wait > 0
+	if acknowledged {
+		wait = weakResignWait
+		f.passingOn.Store(true)
+		defer f.passingOn.Store(false)
+	}
+	lastChance := acknowledged && f.stopPlanned.Load()
+	began := time.Now()
+	progressed := began
+	best := f.bestCopy()
+	for !f.copied(accepted) {
+		if at := f.bestCopy(); lastChance && at > best {
+			best = at
+			progressed = time.Now()
+		}
+		if time.Since(progressed) >= wait || time.Since(began) >= lastCopyWait {
+			if lastChance && best < accepted && f.hasFollowerInSync() {
+				f.log.Warn("this master stops, although its followers lack acknowledged messages",
+					"copied_to", best, "log_end", accepted)
+			}
+			return false
+		}
+		time.Sleep(time.Millisecond)
+	}
+	return true
+}
+
+// bestCopy returns the highest offset that a follower in the in-sync set has reported.
+func (f *failover) bestCopy() int64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.replica.CopiedTo(2)
+}
+
 // resign makes another replica the master. It waits up to a time until that has all messages. If it has not got them by then, a planned
 // switch is given up. resign reports whether another replica was elected.
 func (f *failover) resign(wait time.Duration, planned bool) bool {
@@ -93,13 +156,8 @@ func (f *failover) resign(wait time.Duration, planned bool) bool {
 	}
 	f.close()
 	accepted := f.store.Accepted()
-	if f.partialAcks && wait > 0 {
-		wait = weakResignWait
-	}
-	for end := time.Now().Add(wait); time.Now().Before(end) && !f.copied(accepted); {
-		time.Sleep(time.Millisecond)
-	}
-	if planned && !f.copied(accepted) {
+	copied := f.awaitCopies(accepted, wait)
+	if planned && !copied {
 		f.log.Info("this broker remains the master for now: the others do not have all messages")
 		f.stay()
 		return false
@@ -113,6 +171,7 @@ func (f *failover) resign(wait time.Duration, planned bool) bool {
 	self := f.d.Broker()
 	resp, err := f.callControllers(ctx, &remoting.Command{Code: protocol.ControllerElectMaster, Header: header.Of(&protocol.ElectMasterRequest{
 		ClusterName: self.Cluster, BrokerName: self.Name, BrokerID: f.identity.ID, InvokeTime: time.Now().UnixMilli(), ResignedEpoch: f.epoch(), Stops: stops,
+		Copied: copied, Planned: planned,
 	})})
 	if err == nil && resp.Code != protocol.Success {
 		err = &protocol.Error{Code: resp.Code, Remark: resp.Remark}

@@ -74,6 +74,8 @@ type Deps struct {
 	// Tier reports whether the broker group has messages in tiered storage, and whether this broker is configured for
 	// tiered storage.
 	Tier func() (needed, configured bool)
+	// ProbeTier returns protocol.Holdings.TierReads, and whether all reads have succeeded. It blocks.
+	ProbeTier func(context.Context) (reads int32, all bool)
 	// Mirror is the component that copies this broker group's data from another cluster. It is nil if the group has
 	// never been a mirror.
 	Mirror *mirror.Follower

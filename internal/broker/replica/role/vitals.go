@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/cluster/health"
@@ -37,6 +38,10 @@ const (
 // ready to use.
 type vitals struct {
 	cpu health.CPUMeter
+
+	// These two fields hold the latest values for protocol.Holdings.
+	tierReads   atomic.Int32
+	lacksTables atomic.Bool
 
 	mu     sync.Mutex
 	report health.Report
@@ -74,6 +79,7 @@ func (f *failover) measure(ctx context.Context) error {
 		r.DiskPercent = int64(disk.UsedPercent)
 		r.DiskLimitPercent = int64(disk.LimitPercent)
 		r.Incomplete = len(f.state.Lacks()) > 0
+		f.vitals.lacksTables.Store(f.state.Unapplied() != nil)
 		f.vitals.cpu.AddTo(&r, time.Now())
 		if health.LacksCPU(&r) {
 			starved.Failed(f.log, slog.LevelWarn,

@@ -108,7 +108,7 @@ func (t *Tier) Releases(end int64, age time.Duration) bool {
 		return false
 	}
 	for _, q := range s.Queues() {
-		if local, ok := tiered[q.Topic]; ok && age >= local || onlyForDelivery(q.Topic) {
+		if local, ok := tiered[q.Topic]; ok && age >= local || protocol.OnlyForDelivery(q.Topic) {
 			continue
 		}
 		if low, high := s.Local().Range(q.Topic, q.QueueID); low < high && entryAt(s, q, low).PhysicalOffset < end {
@@ -116,13 +116,4 @@ func (t *Tier) Releases(end int64, age time.Duration) bool {
 		}
 	}
 	return t.d.Log.Save(end) // the file can be so new that it has the only record of a POP lease
-}
-
-// onlyForDelivery reports whether the messages of a topic are needed only until the broker has delivered them. Retention waits for that.
-func onlyForDelivery(topic string) bool {
-	switch topic {
-	case protocol.TopicSchedule, protocol.TopicWheelTimer, protocol.TopicTransHalf, protocol.TopicTransOpHalf:
-		return true
-	}
-	return false
 }
