@@ -136,6 +136,7 @@ func TestReplicasFetchCompactedMessages(t *testing.T) {
 	for _, lost := range []string{slave.segments()[0], filepath.Join(slave.cfg.Store.Root, "config", "compacted.json")} {
 		slave.stop()
 		slave.noError(os.Remove(lost))
+		slave.loseDuplicates()
 		slave = startWith(t, slave.cfg)
 		if _, res := slave.Probe().Store.Read(nil, &store.ReadRequest{Topic: "T", MaxCount: 32}); res.Status != store.Unreadable || slave.Probe().State.Unapplied() == nil {
 			t.Errorf("without %s, a read ends with %v, and the slave lacks: %v", lost, res.Status, slave.Probe().State.Unapplied())

@@ -93,6 +93,10 @@ func TestSingleServerNamesALostOrStaleCatalog(t *testing.T) {
 	r.sendKeyed(topic, 1, 1, 200)
 	r.untilArchived(r.Broker)
 	r.stop()
+	r.noError(os.Remove(path))
+	r = startWith(t, r.cfg, tiers.use) // The second copy replaces the file.
+	r.hasKeyed(topic, 1, 200)
+	r.stop()
 	_, newest := r.keepFile("tiered.json")
 	r.loseDuplicates()
 	for _, harm := range []func() error{func() error { return os.Remove(path) }, stale} {
@@ -119,6 +123,7 @@ func testReplicaFetchesALostFileBeforeItLeads(t *testing.T) {
 	next.stop()
 	path, _ := next.keepFile("tiered.json")
 	r.noError(os.Remove(path))
+	next.loseDuplicates()
 	next = startReplica(t, g.testController, next.cfg, tiers.use)
 	g.registersAs(next, protocol.SuspectDamage+", or tiered.json is missing")
 	r.until("the replica is in sync", func() bool { return len(g.members()) == 2 && next.server.Broker().Probe().State.Complete() })
@@ -138,6 +143,7 @@ func (r *running) loseJournal(file string) {
 	j.Append([]byte("{}"))
 	r.noError(j.Close())
 	r.noError(os.Remove(path + inventory.JournalSuffix))
+	r.loseDuplicates()
 }
 
 func TestSingleServerNamesALostJournal(t *testing.T) {

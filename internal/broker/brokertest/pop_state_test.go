@@ -118,6 +118,7 @@ func TestPopWithLostState(t *testing.T) {
 	p.ack(list[0], list[2])
 	p.stop()
 	p.noError(os.Remove(filepath.Join(p.cfg.Store.Root, "config", "popState.bin")))
+	p.loseDuplicates()
 	p = p.at(startWith(t, p.cfg))
 	p.untilLogged("popState.bin is missing")
 	list = p.gets("b c d")

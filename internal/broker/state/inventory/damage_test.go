@@ -269,3 +269,28 @@ func TestPendingEditSurvivesAKill(t *testing.T) {
 	r.start()
 	r.wantIntact("the edit is used")
 }
+
+func TestMissingFileIsRestored(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{topicsFile, "config/table.json", "config/table.json" + JournalSuffix} {
+		for _, stopped := range []bool{false, true} {
+			r := newRig(t, false)
+			if stopped {
+				r.stop()
+			}
+			must(t, r.disk.Remove(inStore(name)))
+			r.start()
+			r.wantIntact("without " + name)
+		}
+	}
+}
+
+func TestFileThatTheBrokerRemovedIsNotRestored(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, true)
+	must(t, r.inv.RemoveAll(inStore(topicsFile)))
+	r.start()
+	if r.inv.exists(inStore(topicsFile)) {
+		t.Error("the file is back")
+	}
+}

@@ -36,6 +36,9 @@ var localFiles = slices.Concat(essentialFiles, dataformat.PeerFiles(), []string{
 	"config/tieredStore.json",
 })
 
+// rebuiltFiles are not restored if they are missing, because the broker loses nothing without them.
+var rebuiltFiles = []string{"config/transactions.json", "config/upgrade.json"}
+
 // editableTables are the files that an operator may edit after a clean stop. They are the JSON files of RocketMQ.
 var editableTables = []string{
 	"config/topics.json",

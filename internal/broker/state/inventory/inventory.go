@@ -210,6 +210,14 @@ func (inv *Inventory) Remove(name string) error {
 	return inv.change(func() error { return inv.FS.Remove(name) }, name)
 }
 
+// RemoveAll implements vfs.FS. The next start does not restore a state file that was removed by its name.
+func (inv *Inventory) RemoveAll(name string) error {
+	if filepath.Dir(name) != filepath.Join(inv.root, "config") {
+		return inv.FS.RemoveAll(name)
+	}
+	return inv.change(func() error { return inv.FS.RemoveAll(name) }, name)
+}
+
 // SyncDir implements vfs.FS.
 func (inv *Inventory) SyncDir(dir string) error {
 	if !inv.covers(dir) {

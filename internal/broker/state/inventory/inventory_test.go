@@ -45,7 +45,10 @@ func TestFaults(t *testing.T) {
 		want   []Fault
 	}{
 		{"nothing", func(vfs.FS) error { return nil }, nil},
-		{"lost", func(disk vfs.FS) error { return disk.Remove(table) }, []Fault{{table, true}}},
+		{"lost", func(disk vfs.FS) error { return disk.Remove(table) }, nil},
+		{"lost with its copy", func(disk vfs.FS) error {
+			return errors.Join(disk.Remove(table), loseDuplicates(disk))
+		}, []Fault{{table, true}}},
 		{"stale, and moved aside", replace, []Fault{{table, true}}},
 		{"the inventory is lost", func(disk vfs.FS) error { return disk.Remove("/store/" + FileName) }, nil},
 		{"an earlier release has run", func(disk vfs.FS) error {

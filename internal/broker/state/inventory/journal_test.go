@@ -50,7 +50,7 @@ func TestJournalThatLacksChanges(t *testing.T) {
 			var want []Fault
 			switch harm {
 			case "lost":
-				must(t, disk.Remove(path))
+				must(t, errors.Join(disk.Remove(path), loseDuplicates(disk)))
 			case "stale":
 				must(t, errors.Join(vfs.ReplaceFile(disk, path, old), loseDuplicates(disk)))
 			}

@@ -82,6 +82,8 @@ func (inv *Inventory) checkAtStartLocked(e *entry, h history) error {
 		}
 	case missing:
 		e.fault = &Fault{path, true}
+	case restorable:
+		inv.restoreMissingLocked(e)
 	case differs:
 		info, err := inv.FS.Stat(path)
 		emptied := isJournal(e.name) && err == nil && info.Size() == 0 // A start creates an empty journal.
@@ -99,6 +101,23 @@ func (inv *Inventory) checkAtStartLocked(e *entry, h history) error {
 		e.written = e.sum
 	}
 	return nil
+}
+
+// restoreMissingLocked writes a missing file again from its intact copy. If that fails, the file stays missing.
+func (inv *Inventory) restoreMissingLocked(e *entry) {
+	path := inv.pathOf(e)
+	intact := inv.intactCopy(e)
+	err := vfs.CreateDir(inv.FS, filepath.Dir(path))
+	if err == nil {
+		err = inv.restoreLocked(e, intact)
+	}
+	if err != nil {
+		_ = inv.FS.Remove(path) // A part of the file must not be read.
+		inv.log.Warn("cannot restore a missing state file from its copy", "file", path, "copy", intact, "err", err)
+		e.fault = &Fault{path, true}
+		return
+	}
+	inv.log.Warn("a state file was missing, and is restored from its copy", "file", path, "copy", intact)
 }
 
 // repairLocked replaces a damaged file by an intact copy. repaired is false if there is no such copy.

@@ -28,6 +28,7 @@ const (
 	unreadable                // the reader of the file will report the error
 	intact
 	missing
+	restorable // the file is missing, but an intact copy can replace it
 	damaged
 	edited
 	differs // the cause cannot be told
@@ -140,6 +141,8 @@ func (inv *Inventory) judge(e *entry, h history) verdict {
 	switch {
 	case ok:
 		return intact
+	case errors.Is(err, fs.ErrNotExist) && inv.canRestore(e, h):
+		return restorable
 	case errors.Is(err, fs.ErrNotExist):
 		return missing
 	case err != nil:
@@ -150,6 +153,20 @@ func (inv *Inventory) judge(e *entry, h history) verdict {
 		return edited
 	}
 	return damaged
+}
+
+// canRestore reports whether a missing file is to be replaced by a copy.
+func (inv *Inventory) canRestore(e *entry, h history) bool {
+	switch {
+	case !h.complete || e.stamp == stampFault: // The line may be outdated.
+		return false
+	case slices.Contains(localFiles, e.name) || slices.Contains(rebuiltFiles, e.name):
+		return false
+	case isJournal(e.name) && h.replicated:
+		// After a power cut, the line and the copy of a journal may lack the last changes. The master has them.
+		return false
+	}
+	return inv.intactCopy(e) != ""
 }
 
 // equalsDuplicate reports whether a file has the same content as its second copy. If both differ from their line, the
@@ -204,7 +221,7 @@ func (v view) Open(name string, flag int) (vfs.File, error) {
 		return v.FS.Open(name, flag)
 	}
 	for _, e := range inv.entries {
-		if inv.pathOf(e) != name || inv.judge(e, h) != damaged {
+		if inv.pathOf(e) != name || !slices.Contains([]verdict{damaged, restorable}, inv.judge(e, h)) {
 			continue
 		}
 		if intact := inv.intactCopy(e); intact != "" {
