@@ -157,5 +157,6 @@ func (b *Broker) MirrorStatus() protocol.MirrorGroup {
 // addComparisons adds the parts of the test that belong to no single table.
 func (b *Broker) addComparisons(context.Context, *Deps) error {
 	b.state.Add(takeover.Queues{Store: b.store, Topics: b.topics, Retention: func() time.Duration { return b.cfg.Load().Store.Retention.Reserved }}.Component())
+	b.state.Add(takeover.Waiting{Store: b.store}.Component())
 	return nil
 }

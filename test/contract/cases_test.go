@@ -175,6 +175,8 @@ var cases = []tableCase{{
 }, {
 	table: "ranges of queues", stateless: "it only compares the queues with those of the master",
 }, {
+	table: "undelivered messages of the master", stateless: "it only asks the master what this broker lacks",
+}, {
 	table: "lag in light queues", stateless: "it only adds up the offsets and the ends of queues",
 }, {
 	table: "held pulls", stateless: "they end with their connections",

@@ -49,6 +49,17 @@ func (s *State) Compare(ctx context.Context, m Master) (lacks []protocol.Lack) {
 	return lacks
 }
 
+// LacksOfCopy returns the undelivered messages of this master that a copy lacks, if the copy's log begins at the given
+// physical offset. It may block.
+func (s *State) LacksOfCopy(logBegin int64) []protocol.Lack {
+	if begin, _ := s.store.LogRange(); logBegin <= begin || !s.leads.Load() || logBegin <= s.Needs() {
+		return nil
+	}
+	text := "delayed, timed or transactional messages that the master has not delivered yet were removed here: " +
+		"wait for their delivery, or copy the master again with a larger disk"
+	return []protocol.Lack{{Kind: protocol.LackQueues, Text: text}}
+}
+
 func addLack(lacks []protocol.Lack, kind string, err error) []protocol.Lack {
 	if err == nil {
 		return lacks

@@ -168,6 +168,27 @@ func TestMirrorAppliesItsOwnLimitOfSize(t *testing.T) {
 	})
 }
 
+func TestFullMirrorNamesTheTimedMessagesThatItLacks(t *testing.T) {
+	twoSites(t, func(s *sites) {
+		s.createTopic(topic{name: "events"})
+		p, err := client.NewProducer(s.clientOptions())
+		s.must(err)
+		due := client.At(time.Now().Add(time.Hour))
+		for range 400 {
+			s.must(errOf(p.Send(s.ctx, &client.Message{Topic: "events", Body: make([]byte, 4000), Delivery: due})))
+		}
+		s.must(p.Close())
+		s.startAsMirror(s.west, s.east)
+		s.awaitMirror()
+		s.west.Disk.SetCapacity(s.west.Disk.UsedBytes() * 105 / 100)
+		s.awaitFirstFileRemoved(s.west)
+		s.west.Disk.SetCapacity(-1)
+		s.sleep(5 * time.Second)
+		s.refused(s.move(), "has not delivered yet")
+		s.must(s.move(protocol.LackQueues))
+	})
+}
+
 // The disk fills while clients are redirected, so only the second check can notice.
 func TestCutoverChecksTheCopyBeforeTheFence(t *testing.T) {
 	twoSites(t, func(s *sites) {

@@ -49,7 +49,7 @@ func (t tables) call(ctx context.Context, timeout time.Duration, req *remoting.C
 		return &remoting.Command{}, nil
 	case err != nil:
 		return nil, errors.New(err.Error()) // a response code in it is not that of this request
-	case !s.goddard && (req.Code == protocol.GetState || req.Code == protocol.ReadCompacted):
+	case !s.goddard && isGoddardOnly(req.Code):
 		// With access control, Java has other responses to unknown requests.
 		return nil, protocol.Errorf(protocol.RequestCodeNotSupported, "the source is a Java broker")
 	}
@@ -61,6 +61,10 @@ func (t tables) call(ctx context.Context, timeout time.Duration, req *remoting.C
 		return nil, fmt.Errorf("send %s to the source %s: %w", protocol.CodeName(req.Code), s.link.Addr, err)
 	}
 	return resp, nil
+}
+
+func isGoddardOnly(code int32) bool {
+	return code == protocol.GetState || code == protocol.ReadCompacted || code == protocol.CheckTakeover
 }
 
 // hasProgress reports whether the response to a request says how far messages were consumed or delivered.
