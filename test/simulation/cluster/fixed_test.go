@@ -43,6 +43,7 @@ var fixedRuns = []struct {
 	{1, "one-group,normal,pop,timed,latency,http,distant-link,nearly-full-disk,slow-disk,hung-disk,failing-reads,no-descriptors"},
 	{1, "three-groups,http-consumers,recreate,kill,cut"},
 	{1, "one-group,cluster-key,normal,pop,kill,cut"},
+	{1, "three-replicas,short-replica,elect,rebalance"},
 	{1, "one-group,lanes,kill,cut,elect"},
 	{1, "three-groups,pause,kill,cut,elect"},
 	{1, "three-groups,broadcast,kill,cut,elect"},

@@ -200,6 +200,7 @@ func (w *world) operate() {
 	for f := range w.schedule(w.random("order of operations"), func(f *feature) bool { return f.operation != nil }) {
 		f.operation(w, rng)
 		w.verifyFacts()
+		w.checkCompleteMaster()
 	}
 }
 

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+//go:build testall
+
+package cluster
+
+import (
+	"testing"
+	"time"
+
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/admin/maystop"
+	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
+)
+
+func TestOnlyCompleteReplicaBecomesTheMasterAgain(t *testing.T) {
+	scenario(t, "one-group,short-replica", func(w *world) {
+		for _, r := range w.followersOfFirstGroup() {
+			w.shorten(r)
+		}
+		w.stopClients()
+		master := w.serverIn("master")
+		answer, err := (&maystop.Question{Conn: w.admin(), Server: master.addr()}).Ask(w.ctx)
+		w.must(err)
+		if answer.MayStop || answer.Obstacles[0].Kind != maystop.NoSuccessor {
+			w.failf("may-stop answers %+v", answer)
+		}
+		logged := w.history.follow(master.Host)
+		master.stop()
+		if !logged("lacks old messages") {
+			w.failf("the master has not logged what the others lack")
+		}
+		master.start()
+		w.awaitHealth()
+		w.eventually("the complete replica is the master", w.masterIsComplete)
+	})
+}
+
+func TestStoppingMasterWaitsForSlowSlaves(t *testing.T) {
+	scenario(t, "one-group", func(w *world) {
+		w.settings["allAckInSyncStateSet"] = "false"
+		w.settings["inSyncReplicas"] = "1"
+		for _, s := range w.servers() {
+			s.stop()
+			s.start()
+			w.awaitHealth()
+		}
+		w.createTopic(topic{name: "burst"})
+		master := w.serverIn("master")
+		restore := w.network.Slow(virtual.From(master.Host), virtual.Link{BytesPerSecond: 200_000})
+		p, err := client.NewProducer(w.clientOptions())
+		w.must(err)
+		const count = 300
+		for range count {
+			w.must(errOf(p.Send(w.ctx, &client.Message{Topic: "burst", Body: make([]byte, 3000)})))
+		}
+		w.must(p.Close())
+		master.stop()
+		restore()
+		w.sleep(5 * time.Second)
+		master.start()
+		w.awaitHealth()
+		if all, err := w.readTopic(w.ctx, "burst"); len(all) != count {
+			w.failf("%d of %d messages are left (error: %v)", len(all), count, err)
+		}
+	})
+}
