@@ -25,18 +25,27 @@ func isOrdered(c *protocol.TopicConfig) bool {
 // setOrderLocked stores how many writable queues a group has registered of a topic, if that is ordered. The group has queues of the topic.
 func (t *routeTable) setOrderLocked(g *brokerGroup, c *protocol.TopicConfig) {
 	name, queues := g.data.BrokerName, int32(0)
-	if isOrdered(c) && protocol.CanWrite(c.Perm) {
+	ordered := isOrdered(c)
+	if ordered && protocol.CanWrite(c.Perm) {
 		queues = max(c.WriteQueueNums, 0)
 	}
-	if _, lost := t.lost[name][c.TopicName]; !lost && g.ordered[c.TopicName] == queues {
+	_, lost := t.lost[name].queues[c.TopicName]
+	if before, was := g.ordered[c.TopicName]; !lost && was == ordered && before == queues {
 		return
 	}
-	delete(t.lost[name], c.TopicName)
+	delete(t.lost[name].queues, c.TopicName)
 	delete(g.ordered, c.TopicName)
-	if queues > 0 {
+	if ordered {
 		g.ordered[c.TopicName] = queues
 	}
 	t.topics[c.TopicName].clearEncodedLocked()
+}
+
+// lostGroup describes a broker group whose brokers are all down.
+type lostGroup struct {
+	cluster string
+	// queues holds the group's last brokerGroup.ordered.
+	queues map[string]int32
 }
 
 // loseGroupLocked keeps the ordered queues of a group whose last broker is gone. Only controllers can tell whether it will return.
@@ -45,17 +54,17 @@ func (t *routeTable) loseGroupLocked(g *brokerGroup) {
 	if t.lost == nil || len(g.ordered) == 0 {
 		return
 	}
-	if t.lost[name] == nil {
-		t.lost[name] = map[string]int32{}
-	}
-	maps.Copy(t.lost[name], g.ordered)
+	queues := map[string]int32{}
+	maps.Copy(queues, t.lost[name].queues)
+	maps.Copy(queues, g.ordered)
+	t.lost[name] = lostGroup{cluster: g.data.Cluster, queues: queues}
 }
 
 // keepLostGroups switches loseGroupLocked on.
 func (t *routeTable) keepLostGroups() {
 	t.lock()
 	defer t.unlock()
-	t.lost = map[string]map[string]int32{}
+	t.lost = map[string]lostGroup{}
 }
 
 // forgetLostGroups forgets the lost groups that the controllers do not know.
@@ -76,7 +85,7 @@ func (t *routeTable) forgetLostGroups(masters map[string]string) {
 }
 
 func (t *routeTable) forgetLostLocked(group string) {
-	for name := range t.lost[group] {
+	for name := range t.lost[group].queues {
 		if p := t.topics[name]; p != nil {
 			p.clearEncodedLocked()
 		}
@@ -85,14 +94,19 @@ func (t *routeTable) forgetLostLocked(group string) {
 }
 
 // keepOrderLocked adds an orderTopicConf to the route of an ordered topic that lacks a master, unless it has a configured one.
-func (t *routeTable) keepOrderLocked(topic string, r *protocol.TopicRouteData) {
+func (t *routeTable) keepOrderLocked(topic string, r *protocol.TopicRouteData, o routeOptions) {
 	if r.OrderTopicConf != "" {
 		return
 	}
 	queues, incomplete := map[string]int32{}, false
-	for group, topics := range t.lost {
-		if n := topics[topic]; n > 0 {
+	for group, lost := range t.lost {
+		if n := lost.queues[topic]; n > 0 {
 			queues[group], incomplete = n, true
+		}
+	}
+	for _, q := range protocol.ParseOrderConf(o.defined) {
+		if t.needsDefinitionLocked(topic, q.BrokerName) {
+			queues[q.BrokerName], incomplete = q.WriteQueueNums, true
 		}
 	}
 	for _, q := range r.QueueDatas {
@@ -110,4 +124,14 @@ func (t *routeTable) keepOrderLocked(topic string, r *protocol.TopicRouteData) {
 	if incomplete && total <= protocol.MaxQueues {
 		r.OrderTopicConf = protocol.FormatOrderConf(queues)
 	}
+}
+
+// needsDefinitionLocked reports whether the metadata decides how many queues a broker group has of a topic. It does not
+// if the group has registered the topic, or was not writable when it went down: a broker's own settings can close it.
+func (t *routeTable) needsDefinitionLocked(topic, group string) bool {
+	if g := t.brokers[group]; g != nil && g.topics[topic] != nil {
+		return false
+	}
+	n, known := t.lost[group].queues[topic]
+	return !known || n > 0
 }

@@ -57,6 +57,10 @@ func TestOrderedTopicsKeepTheirQueues(t *testing.T) {
 			table.deleteTopic("ordered", "", true)
 			table.deleteTopic("fifo", "", true)
 		}}, both},
+		{"another cluster deletes its topics while a group is lost", []func(){master("a"), fail("a", 0), func() {
+			table.deleteTopic("ordered", "Other", false)
+			table.deleteTopic("fifo", "Other", false)
+		}}, both},
 		{"the topics are deleted and created while a group is lost", []func(){master("a"), fail("a", 0), func() {
 			table.deleteTopic("ordered", "", false)
 			table.deleteTopic("fifo", "", false)

@@ -173,6 +173,8 @@ type comparison struct {
 	//
 	// Unlike a wrong master, a missing group is no reason to send clients to another name server.
 	absent int
+	// missing lists all broker groups that are absent or have no usable master.
+	missing []string
 }
 
 // initialTopics is the number of topics in a new master's first registration: one named after the cluster, and one
@@ -189,8 +191,10 @@ func (t *routeTable) compare(masters map[string]string) (c comparison) {
 		switch g := t.brokers[name]; {
 		case g == nil:
 			c.absent++
+			c.missing = append(c.missing, name)
 		case g.data.Master() != addr, t.live[brokerKey{g.data.Cluster, addr}] == nil, len(g.topics) <= initialTopics:
 			c.noMaster = name
+			c.missing = append(c.missing, name)
 		}
 	}
 	return c
@@ -250,6 +254,13 @@ func (m *masterCheck) query(
 			}
 		},
 	}
+}
+
+// missingGroups returns comparison.missing of the last comparison. The caller must not modify the result.
+func (m *masterCheck) missingGroups() []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.last.missing
 }
 
 func (m *masterCheck) addClient(c *remoting.Conn) {

@@ -17,6 +17,7 @@ type routeOptions struct {
 	actingMaster bool   // show the slave with the smallest id as master if there is no master
 	mapped       bool   // show the addresses for clients, see mapped.go
 	order        string // orderTopicConf of the route; "": none
+	defined      string // the result of definedQueues
 }
 
 // encodedRoute is a cached response. It is valid until the topic, one of its brokers or the options change.
@@ -44,7 +45,7 @@ func (t *routeTable) route(name string, d javajson.Dialect, o routeOptions) (bod
 	if r == nil {
 		return nil, false, false
 	}
-	t.keepOrderLocked(name, r)
+	t.keepOrderLocked(name, r, o)
 	body = t.encodeRouteLocked(r, d)
 	cache.Store(&encodedRoute{options: o, changes: t.changes, body: body})
 	return body, true, true
@@ -78,7 +79,7 @@ func (t *routeTable) routeInZone(name, zone string, o routeOptions) (body []byte
 		return nil, false
 	}
 	filterZone(r, zone)
-	t.keepOrderLocked(name, r)
+	t.keepOrderLocked(name, r, o)
 	return t.encodeRouteLocked(r, javajson.Bare), true
 }
 

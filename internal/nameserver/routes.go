@@ -24,6 +24,9 @@ func (s *Server) routes() []router.Route {
 	broker := &brokerHandler{config: s.config, table: s.table, kv: s.kv, unregistrations: s.unregistrations, conns: s.conns,
 		metadata: s.sharedKV.store, known: s.knownGroups, notify: s.notify, metrics: s.metrics, log: s.log}
 	topic := &topicHandler{config: s.config, table: s.table, kv: s.kv, metrics: s.metrics, started: s.started, log: s.log}
+	topic.defined = func(name string) string {
+		return definedQueues(s.sharedKV.store, name, s.masterCheck.missingGroups())
+	}
 	kv := &kvHandler{kv: s.kv, shared: s.sharedKV, log: s.log}
 	settings := s.settings
 	named := router.Rights{Topic: []string{"topic"}}

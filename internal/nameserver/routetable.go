@@ -54,8 +54,8 @@ type routeTable struct {
 	// in a way that affects routes. For example, a route that was cached at version 7 is outdated if one of its groups
 	// last changed at version 8 (brokerGroup.changed).
 	changes uint64
-	// lost remembers the queues of ordered topics in broker groups whose brokers are all down. lost[brokerName][topic]
-	// is the number of queues that the group had.
+	// lost remembers the queues of ordered topics in broker groups whose brokers are all down. Its key is the
+	// broker name. Unlike definedQueues, it also covers brokers that do not share their metadata.
 	//
 	// Producers choose the queue for a sharding key from the topic's total number of queues. If that number dropped
 	// during an outage, keys would move to other queues, and their messages would get out of order. So the route of an
@@ -63,7 +63,7 @@ type routeTable struct {
 	//
 	// The map is nil if the process has no controller. Without a controller, the name server cannot tell whether a
 	// broker group is down for a while or was removed permanently.
-	lost map[string]map[string]int32
+	lost map[string]lostGroup
 }
 
 // topic contains the queues of one topic on all brokers.
@@ -299,8 +299,10 @@ func (t *routeTable) deleteTopic(name, cluster string, abandoned bool) {
 	// In that case, let the broker group decide. When it is back, it normally registers a full list of its topics,
 	// which replaces its entries in t.lost. The code below likewise spares running groups that register such lists.
 	if !abandoned {
-		for _, topics := range t.lost {
-			delete(topics, name)
+		for _, lost := range t.lost {
+			if cluster == "" || cluster == lost.cluster {
+				delete(lost.queues, name)
+			}
 		}
 	}
 	p := t.topics[name]

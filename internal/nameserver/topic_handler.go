@@ -28,6 +28,8 @@ type topicHandler struct {
 	started time.Time
 	log     *slog.Logger
 	retries retryRequests
+	// defined returns routeOptions.defined for a topic.
+	defined func(topic string) string
 }
 
 // noRoute is RocketMQ's text of TOPIC_NOT_EXIST. Clients and their users search for it.
@@ -55,7 +57,7 @@ func (h *topicHandler) route(x *remoting.Exchange) (*remoting.Command, error) {
 		}
 	}
 	resp, mapped := h.table.addressResponse(x)
-	o := routeOptions{actingMaster: cfg.ActingMaster, mapped: mapped}
+	o := routeOptions{actingMaster: cfg.ActingMaster, mapped: mapped, defined: h.defined(q.Topic)}
 	if cfg.OrderConf {
 		if order, ok := h.kv.get(protocol.NamespaceOrderTopics, q.Topic); ok && len(order) <= maxKVEntry {
 			o.order = order
