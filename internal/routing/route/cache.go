@@ -115,9 +115,9 @@ func (c *Cache) GetOrTemplate(
 ) (*Route, error) {
 	return c.get(ctx, topic, maxAge, func() (*Route, error) {
 		r, err := c.fetchOrTemplate(ctx, topic, template, queues)
-		if old, ok := c.Cached(topic); ok && err != nil {
-			// Use the cached route even if the error says that the topic does not exist. The topic's only broker may
-			// just be restarting.
+		if old, ok := c.Cached(topic); ok && (err != nil || (r.Template && !old.Template)) {
+			// Use the cached route even if the name server says that the topic does not exist. The topic's only broker
+			// may just be restarting, and the template's route would move the keys to other brokers.
 			return old, nil
 		}
 		return r, err

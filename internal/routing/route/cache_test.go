@@ -344,7 +344,8 @@ func TestRouteForSendingOutlivesItsBroker(t *testing.T) {
 	}{
 		{"the topic exists", map[string]*protocol.TopicRouteData{"T": oneBroker("a", 3, 6)}, 3},
 		{"its only broker is away", nil, 3},
-		{"another broker creates topics", map[string]*protocol.TopicRouteData{"TBW102": oneBroker("b", 2, 7)}, 2},
+		{"another broker creates topics", map[string]*protocol.TopicRouteData{"TBW102": oneBroker("b", 2, 7)}, 3},
+		{"the topic has moved", map[string]*protocol.TopicRouteData{"T": oneBroker("b", 2, 6)}, 2},
 	} {
 		s.set("n1", knows(step.topics))
 		r, err := c.GetOrTemplate(t.Context(), "T", "TBW102", 4, 1)
