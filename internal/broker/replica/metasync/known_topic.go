@@ -6,11 +6,16 @@ package metasync
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
+
+// spreadTime is how long sends may take an auto-created topic to further broker groups. Its first producers use the
+// route of the template until their next refresh, normally for 30 s, so their keys already map to all groups.
+const spreadTime = time.Minute
 
 // KnownTopic implements topic.Options.Known with the metadata of the cluster. It does not wait for the controllers.
 // The metadata has no subscriptions, so hasOrderlyGroup reports what this broker knows of the consumers of a topic.
@@ -20,11 +25,14 @@ func (m *Master) KnownTopic(name string, hasOrderlyGroup func(topic string) bool
 		return nil, nil
 	}
 	_, listed := m.d.Store.Get(metadata.KeyValues, metadata.KeyValueKey(protocol.NamespaceOrderTopics, name))
-	return settingsByUse(name, &d, m.d.Group, m.d.Store.BrokerGroups(), attr.KeyUse{Listed: listed, ReadInOrder: hasOrderlyGroup(name)})
+	use := attr.KeyUse{Listed: listed, ReadInOrder: hasOrderlyGroup(name)}
+	return settingsByUse(name, &d, m.d.Group, m.d.Store.BrokerGroups(), use, m.d.Store.Now())
 }
 
 // settingsByUse returns the settings with which a send creates a defined topic on the broker group own. existing has the broker groups of the cluster.
-func settingsByUse(name string, d *metadata.Definition, own string, existing map[string]string, use attr.KeyUse) (*protocol.TopicConfig, error) {
+func settingsByUse(
+	name string, d *metadata.Definition, own string, existing map[string]string, use attr.KeyUse, now time.Time,
+) (*protocol.TopicConfig, error) {
 	if settings := d.On(own); settings != nil { // the send is ahead of the next round
 		return metadata.TopicConfig(name, settings)
 	}
@@ -38,6 +46,11 @@ func settingsByUse(name string, d *metadata.Definition, own string, existing map
 			return nil, protocol.Errorf(protocol.TopicNotExist, "topic %s is %s, so a send does not add queues to it: its keys would move. "+
 				"Send to %s, and if that fails, see 'goddard cluster describe'", name, why, strings.Join(holders, ", "))
 		}
+	}
+	if len(holders) > 0 && now.Sub(time.UnixMilli(d.AutoCreated)).Abs() > spreadTime {
+		return nil, protocol.Errorf(protocol.TopicNotExist,
+			"topic %s exists on other broker groups, and a send does not add queues to it: its keys would move. "+
+				"Send to %s, or add queues with 'goddard topic expand %[1]s'", name, strings.Join(holders, ", "))
 	}
 	c, err := metadata.TopicConfig(name, d.Settings)
 	if err != nil || len(c.Attributes) == 0 {

@@ -446,6 +446,9 @@ func (m *Master) report(ctx context.Context, list []*compared) error {
 	size := 0
 	for n, c := range list {
 		d := cmp.Or(c.definition, &metadata.Definition{Groups: []string{}})
+		if c.definition == nil && c.topic != nil && c.topic.AutoCreated {
+			d.AutoCreated = m.d.Store.Now().UnixMilli()
+		}
 		op := metadata.Drop(c.kind, c.name)
 		if c.local != nil {
 			d.Set(m.d.Group, c.local, all)

@@ -26,6 +26,8 @@ type Config struct {
 	// Since is the end of the log, a physical offset, when the topic was created. Older messages with this topic name belong to
 	// a deleted topic. 0: not known, as for topics of a Java broker.
 	Since int64
+	// AutoCreated is true if a send has created the topic with these settings. It is not saved.
+	AutoCreated bool
 
 	creation uint64 // number in the journal of the change that created the topic; 0: a file has it
 }

@@ -91,6 +91,7 @@ func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 		c = known
 	}
 	created := newConfig(c)
+	created.AutoCreated = true
 	n := t.putLocked(created)
 	t.mu.Unlock()
 	t.o.Logger.Info("topic created by its first message", "topic", s.Topic, "template", s.Template,
