@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/handler/clients"
 	"github.com/goddard-mq/goddard/internal/broker/replica/cutover"
@@ -106,9 +107,11 @@ func (b *Broker) createRole(d *Deps, forStore *store.Deps) (err error) {
 
 // openCutover opens the fence and the promotions of the group.
 func (b *Broker) openCutover(_ context.Context, d *Deps) (err error) {
+	started := b.cfg.Load()
 	b.cutover, err = cutover.Open(cutover.Deps{
 		Logger: b.log, FS: d.FS, Root: b.cfg.Load().Store.Root, Format: b.format, State: b.state, Store: b.store,
 		Topics: b.topics, Offsets: b.offsets, Members: b.members, Locate: b.transactions.Locate,
+		TailRisk: func() cutover.TailRisk { return b.tailRisk(started) },
 		Promoted: func() protocol.Promotion {
 			if b.mirror == nil {
 				return protocol.Promotion{}
@@ -118,6 +121,20 @@ func (b *Broker) openCutover(_ context.Context, d *Deps) (err error) {
 		},
 	})
 	return err
+}
+
+// tailRisk implements cutover.Deps.TailRisk for a broker that was opened with the given settings.
+func (b *Broker) tailRisk(started *Config) cutover.TailRisk {
+	replica := started.Identity.Role == brokerconfig.Slave
+	copied := replica && b.state.WasComplete() // it has followed a master since it was opened
+	electedInSync := started.Replication.Controller && started.Replication.AllAck
+	switch {
+	case replica && !electedInSync, !copied && b.store.Info().MayLackTail:
+		return cutover.TailAtRisk
+	case !copied:
+		return cutover.TailUnknown
+	}
+	return cutover.TailKept
 }
 
 // Fenced reports whether another site stores the messages of the broker's group.

@@ -27,6 +27,9 @@ type Info struct {
 	Gets, GetsFound, GetsMiss, Transferred int64
 	Damaged                                int64 // damaged messages and queue entries that reads skipped
 	Repairs                                int64 // damaged places in the log, the queues and the key index that were repaired
+
+	// MayLackTail is true if the store was opened after a crash that can have removed messages which were readable.
+	MayLackTail bool
 }
 
 var _ = [1]int{}[13-commitlog.PutBuckets]
@@ -64,6 +67,7 @@ func (s *Store) Info() Info {
 		Gets: s.tieredReader.stats.gets.Load(), GetsFound: s.tieredReader.stats.found.Load(), GetsMiss: s.tieredReader.stats.miss.Load(), Transferred: s.tieredReader.stats.transferred.Load(),
 		EarliestTimestamp: -1, Damaged: s.damage.count.Load(), Repairs: s.repairs.Load(),
 	}
+	i.MayLackTail = s.mayLackTail
 	i.Flushed, _ = log.Flushed()
 	s.dispatched.mu.Lock()
 	i.DispatchBehind = max(i.Confirm-s.dispatched.end, 0)

@@ -62,6 +62,7 @@ type Store struct {
 	skipped        skippedRecords
 	refusal        *refusal
 	queueSums      *blocksum.Dir // holds the checksums of the consume queues
+	mayLackTail    bool          // see Info.MayLackTail
 	repairs        atomic.Int64  // counts the repairs of the log, the consume queues and the key index
 
 	cfg      *atomic.Pointer[Config] // holds the current settings; appender and the other parts share this pointer
@@ -225,6 +226,7 @@ func (s *Store) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	s.mayLackTail = r.crashed && !r.mark.SyncsFirst && !s.deps.SameBoot
 	if err := s.cleaner.Begin(end); err != nil {
 		return err
 	}

@@ -37,6 +37,7 @@ func (t *Table) AddTo(routes []router.Route, admin *router.Pool) []router.Route 
 	stale := map[int32]check{
 		protocol.PullMessage: t.checkPull, protocol.LitePullMessage: t.checkPull, protocol.UpdateConsumerOffset: t.checkCommit,
 		protocol.QueryConsumerOffset: t.noteQuery,
+		protocol.GetMaxOffset:        t.noteSeek, protocol.SearchOffsetByTimestamp: t.noteSeek,
 		protocol.ConsumerSendMsgBack: t.checkID("offset", "originMsgId"), protocol.EndTransaction: t.checkID("commitLogOffset", "msgId"),
 	}
 	changes := []router.Action{router.Pub, router.Sub, router.Create, router.Update, router.Delete}

@@ -60,6 +60,9 @@ type informed struct {
 }
 
 func (s *informed) add(r reader) {
+	if max(len(r.topic), len(r.group)) > protocol.MaxRetryTopicLength {
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.readers == nil || len(s.readers) >= maxInformed {
@@ -74,15 +77,18 @@ func (s *informed) has(r reader) bool {
 	return s.readers[r]
 }
 
+// checksOffsets reports whether clients may have offsets from a lost tail.
+func (t *Table) checksOffsets() bool { return t.oldEnds.Load() != nil || t.forced() != nil }
+
 func (t *Table) noteQuery(x *remoting.Exchange, _ bool) (*remoting.Command, error) {
 	var h protocol.QueryOffsetHeader
-	if t.forced() != nil && h.Decode(x.Request.Fields) == nil && max(len(h.Topic), len(h.ConsumerGroup)) <= protocol.MaxRetryTopicLength {
+	if t.checksOffsets() && h.Decode(x.Request.Fields) == nil {
 		t.informed.add(reader{x.Conn.ID(), string(h.Topic), string(h.ConsumerGroup), h.QueueID})
 	}
 	return nil, nil
 }
 
-// stale reports whether an offset of a reader may be from the old site.
+// stale reports whether an offset of a reader may be from a lost tail.
 func (t *Table) stale(r reader, offset int64) bool {
 	committed, _ := t.d.Offsets.Query(r.topic, r.group, r.queue)
 	pulled, _ := t.d.Offsets.Pulled(r.topic, r.group, r.queue)
@@ -100,11 +106,14 @@ func (t *Table) storesOffsets(h *protocol.PullRequest) bool {
 // checkPull sends a consumer with a stale offset to the offset of its group.
 func (t *Table) checkPull(x *remoting.Exchange, inline bool) (*remoting.Command, error) {
 	var h protocol.PullRequest
-	p := t.forced()
-	if p == nil || h.Decode(x.Request.Fields) != nil {
+	if !t.checksOffsets() || h.Decode(x.Request.Fields) != nil {
 		return nil, nil
 	}
 	r := reader{x.Conn.ID(), string(h.Topic), string(h.Group), h.QueueID}
+	p := t.forced()
+	if p == nil {
+		return t.checkTail(r, &h), nil
+	}
 	if !t.stale(r, h.QueueOffset) || !t.storesOffsets(&h) {
 		return nil, nil
 	}
@@ -118,20 +127,33 @@ func (t *Table) checkPull(x *remoting.Exchange, inline bool) (*remoting.Command,
 		}
 		t.d.Offsets.CommitBytes(h.Topic, h.Group, r.queue, next) // the client asks for it next
 	}
+	return t.moved(r, next), nil
+}
+
+// moved returns the response that makes a reader continue at the offset next.
+func (t *Table) moved(r reader, next int64) *remoting.Command {
 	first, end := t.d.Store.QueueRange(r.topic, r.queue)
 	return &remoting.Command{
-		Code: protocol.PullOffsetMoved, Remark: store.OffsetReset.String(), Header: &protocol.PullResponse{NextBeginOffset: next, MinOffset: first, MaxOffset: end},
-	}, nil
+		Code:   protocol.PullOffsetMoved,
+		Remark: store.OffsetReset.String(),
+		Header: &protocol.PullResponse{NextBeginOffset: next, MinOffset: first, MaxOffset: end},
+	}
 }
 
 // errStaleCommit has a code after which a replica drops an offset that it has kept for the master.
 var errStaleCommit = protocol.Errorf(protocol.InvalidParameter,
-	"the offset may be from the site that this mirror has replaced, and would skip messages: query the offset of the group first")
+	"the offset may be from messages that were lost in a crash, a failover or a cut-over, and would skip messages: "+
+		"query the offset of the group first")
 
 func (t *Table) checkCommit(x *remoting.Exchange, _ bool) (*remoting.Command, error) {
 	var h protocol.UpdateOffsetHeader
-	if t.forced() != nil && h.Decode(x.Request.Fields) == nil &&
-		t.stale(reader{x.Conn.ID(), string(h.Topic), string(h.ConsumerGroup), h.QueueID}, h.CommitOffset) {
+	if !t.checksOffsets() || h.Decode(x.Request.Fields) != nil {
+		return nil, nil
+	}
+	r := reader{x.Conn.ID(), string(h.Topic), string(h.ConsumerGroup), h.QueueID}
+	end, checked := t.oldEnd(r)
+	inTail := checked && h.CommitOffset > end
+	if (inTail || t.forced() != nil) && t.stale(r, h.CommitOffset) {
 		return nil, errStaleCommit
 	}
 	return nil, nil

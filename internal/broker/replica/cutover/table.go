@@ -43,6 +43,8 @@ type Deps struct {
 	Locate  func(physicalOffset int64) int64 // finds a half message that was moved
 	// Promoted returns the promotion of this site, without its Time. The ID is "" if the site never was a mirror.
 	Promoted func() protocol.Promotion
+	// TailRisk is called when the broker becomes the master.
+	TailRisk func() TailRisk
 }
 
 // Table has the fence and the promotions of a broker group.
@@ -52,6 +54,7 @@ type Table struct {
 	refusal  atomic.Pointer[protocol.Error] // of a fenced master
 	leads    atomic.Bool                    // no promotion is pending
 	informed informed
+	oldEnds  atomic.Pointer[oldEnds] // nil unless the checks of lost_tail.go apply
 
 	fencing vsync.Mutex // held until a change of the fence is committed
 }
@@ -103,6 +106,7 @@ func Open(d Deps) (*Table, error) {
 		Name: "fence and promotions", Kind: kind, Files: []string{fileName}, SavedAtOnce: true,
 		Flush:   s.Flush,
 		Lead:    t.lead,
+		Run:     t.expireEnds,
 		Apply:   s.Apply,
 		Page:    func(string) ([]byte, string) { return t.encode(), "" },
 		Restore: s.Restore,
@@ -135,6 +139,7 @@ func (t *Table) lead() error {
 		t.now.Store(&protocol.CutoverState{Promotions: append(slices.Clone(known[max(len(known)+1-maxPromotions, 0):]), p)})
 		t.d.State.OptionalRecorder(kind)(t.encode())
 	}
+	t.noteEnds()
 	t.leads.Store(true)
 	t.enforce()
 	return t.now.Flush()

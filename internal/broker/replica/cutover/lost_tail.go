@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package cutover
+
+// A broker group can lose the tail of its log without a cut-over, for example in a power cut with ASYNC_FLUSH. New
+// messages then get offsets that running consumers have passed already.
+//
+// A master that may lack a tail notes where its queues end, before it accepts messages. For some time, it then applies
+// the checks of stale.go to the offsets beyond these ends. If nothing was lost, no consumer has such an offset.
+
+import (
+	"context"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// TailRisk says whether a new master may lack messages that consumers have received.
+type TailRisk int
+
+const (
+	// TailKept means that the master has all such messages.
+	TailKept TailRisk = iota
+	// TailUnknown means that only a forced step of an operator can have lost some. This is also the state after an
+	// ordinary restart, so only groups with connected members are checked.
+	TailUnknown
+	// TailAtRisk means that the settings for durability allow a loss.
+	TailAtRisk
+)
+
+// tailTime is how long a master checks offsets against the ends of its queues. Clients reconnect far sooner.
+const tailTime = 15 * time.Minute
+
+// oldEnds holds the ends that the queues had when this broker became the master. It is never modified.
+type oldEnds struct {
+	risk   TailRisk
+	topics map[string]topicEnds
+}
+
+type topicEnds struct {
+	since int64   // tells the topic from a later one with its name, see topic.Config.Since
+	ends  []int64 // indexed by queue id
+}
+
+// noteEnds starts the checks if this new master may lack the tail of the log.
+func (t *Table) noteEnds() {
+	old := &oldEnds{risk: t.d.TailRisk(), topics: map[string]topicEnds{}}
+	if old.risk == TailKept {
+		return
+	}
+	t.d.Topics.Each(func(name string, c *topic.Config) bool {
+		if t.d.Topics.IsSystem(name) {
+			return true
+		}
+		var ends []int64
+		for id := range min(c.ReadQueueNums, protocol.MaxQueues) {
+			// NextOffset includes unconfirmed messages, and QueueRange those that only the tiered store has.
+			_, end := t.d.Store.QueueRange(name, id)
+			ends = append(ends, max(end, t.d.Store.NextOffset(name, id)))
+		}
+		old.topics[name] = topicEnds{since: c.Since, ends: ends}
+		return true
+	})
+	if len(old.topics) > 0 {
+		t.oldEnds.Store(old)
+	}
+}
+
+// expireEnds ends the checks after tailTime. It returns when ctx ends.
+func (t *Table) expireEnds(ctx context.Context) error {
+	if sleep.For(ctx, tailTime) {
+		t.oldEnds.Store(nil)
+	}
+	<-ctx.Done()
+	return nil
+}
+
+// oldEnd returns the end that a reader's queue had when this broker became the master. It returns false if the reader's
+// offsets are not checked.
+func (t *Table) oldEnd(r reader) (int64, bool) {
+	old := t.oldEnds.Load()
+	if old == nil || (old.risk == TailUnknown && t.d.Members.Consumers(r.group) == nil) {
+		return 0, false
+	}
+	was := old.topics[r.topic]
+	c := t.d.Topics.Get(r.topic)
+	if c == nil || c.Since != was.since || r.queue < 0 || int(r.queue) >= len(was.ends) {
+		return 0, false
+	}
+	seeker := reader{conn: r.conn, topic: r.topic, queue: r.queue}
+	return was.ends[r.queue], !t.informed.has(r) && !t.informed.has(seeker)
+}
+
+// noteSeek records that a client asks for an offset of a queue, as it does before it moves there on purpose. The
+// request names no group.
+func (t *Table) noteSeek(x *remoting.Exchange, _ bool) (*remoting.Command, error) {
+	if old := t.oldEnds.Load(); old != nil {
+		var h protocol.QueueHeader
+		if header.Decode(x.Request.Fields, &h) == nil && old.topics[h.Topic].ends != nil {
+			t.informed.add(reader{conn: x.Conn.ID(), topic: h.Topic, queue: h.QueueID})
+		}
+	}
+	return nil, nil
+}
+
+// checkTail returns the response to a pull whose offset is from the lost tail, and nil for any other pull.
+func (t *Table) checkTail(r reader, h *protocol.PullRequest) *remoting.Command {
+	end, checked := t.oldEnd(r)
+	if !checked || t.d.Offsets.PendingReset(h.Topic, h.Group, r.queue) {
+		return nil
+	}
+	if h.QueueOffset <= end {
+		t.informed.add(r)
+		return nil
+	}
+	if c := t.d.Members.Consumers(r.group); c != nil && c.Model == protocol.Broadcasting {
+		// The group's offsets say nothing about this member, so a member that merely reconnects is moved, too.
+		if old := t.oldEnds.Load(); old != nil && old.risk == TailAtRisk {
+			return t.moved(r, end)
+		}
+		return nil
+	}
+	if !t.stale(r, h.QueueOffset) || !t.storesOffsets(h) {
+		return nil
+	}
+	// A consumer that is moved drops the messages that it holds, so it must continue at its first unfinished one.
+	next, _ := t.d.Offsets.Query(r.topic, r.group, r.queue)
+	if h.SysFlag&protocol.PullCommit != 0 {
+		next = max(next, min(h.CommitOffset, end))
+	}
+	return t.moved(r, max(next, 0))
+}
