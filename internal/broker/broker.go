@@ -25,6 +25,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/grouprate"
 	"github.com/goddard-mq/goddard/internal/broker/consume/lite"
 	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll"
+	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
 	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
 	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/delay"
@@ -119,6 +120,7 @@ type Broker struct {
 	longPolls    *clients.LongPolls
 	rates        *grouprate.Limiter
 	pop          *pop.Service
+	newQueues    *newqueue.Starter
 
 	// The following parts connect to name servers, controllers and other brokers.
 	client        *remoting.Client // sends every request that is not a registration, including heartbeats
@@ -213,6 +215,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.openSubgroups,
 		b.openCanary,
 		b.createBroadcasts,
+		b.createStarter,
 		b.openPop,
 		b.createLite,
 		b.openPurges,
@@ -304,8 +307,12 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Record:    b.state.Recorder(statelog.Topic),
 		Committed: b.state.WaitCommitted,
 		LogEnd:    b.store.LogEnd,
-		Created:   func(c *topic.Config) { b.state.TopicCreated(c.TopicName, c.ReadQueueNums) },
-		Expanded:  b.startInNewQueues,
+		Created: func(c *topic.Config) {
+			b.state.TopicCreated(c.TopicName, c.ReadQueueNums)
+			b.newQueues.Created(c)
+		},
+		Expanding: b.newQueues.Expanding,
+		Expanded:  b.newQueues.Expanded,
 		Shrunk:    hidden.Shrunk,
 		Changed:   b.topicsChanged,
 	})

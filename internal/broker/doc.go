@@ -23,7 +23,7 @@
 //	  |
 //	produce       sends; dedup
 //	  |
-//	consume       pulls; pop, lite, canary, broadcast, subgroup, longpoll, grouprate
+//	consume       pulls; pop, lite, canary, broadcast, subgroup, longpoll, grouprate, newqueue
 //	  |
 //	state         keeps the tables equal on all brokers of a broker group
 //	  |
@@ -66,7 +66,7 @@
 //
 // Consumer offsets:
 //
-//	topic.Table.mu > offset.Table.mu  (topic.Hooks.Created)
+//	topic.Table.mu > offset.Table.mu, newqueue.Starter.mu  (topic.Hooks.Created)
 //	offset.Table.writing > offset.Table.mu > offset.entry.mu
 //	offset.generations.committing > group.Table.mu, topic.Table.mu, offset.Table.mu
 //	offset.Table.writing > Log.syncing

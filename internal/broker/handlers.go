@@ -97,6 +97,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			State:   b.state,
 		},
 		offsets: &clients.OffsetHandler{
+			Starter: b.newQueues,
 			Sides:   b.canary.Sides(),
 			Config:  b.cfg,
 			Tier:    b.tier,

@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary"
 	"github.com/goddard-mq/goddard/internal/broker/consume/lite"
+	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
 	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
@@ -261,5 +262,40 @@ func checkAttributeFormats(format *dataformat.Gate, c *group.Config) error {
 				c.GroupName, key, err)
 		}
 	}
+	return nil
+}
+
+// createStarter creates the part that gives consumer groups their offsets in new queues.
+func (b *Broker) createStarter(_ context.Context, d *Deps) error {
+	id := &b.cfg.Load().Identity
+	peers := newqueue.Peers{
+		Cluster:     id.Cluster,
+		Broker:      id.Name,
+		NameServers: b.nameServers,
+		Client:      b.client,
+		Metadata:    d.Metadata,
+	}
+	b.newQueues = newqueue.New(newqueue.Deps{
+		Logger:  b.log,
+		State:   b.state,
+		Store:   b.store,
+		Topics:  b.topics,
+		Offsets: b.offsets,
+		Alone:   func() bool { return len(b.cfg.Load().Names.Addrs) == 0 },
+		Readers: peers.Readers,
+		Refusal: b.refusal,
+		NeedsOffsets: func(name string) bool {
+			if protocol.CheckGroup(name) != nil || protocol.IsPredefinedGroup(name) {
+				return false
+			}
+			g := b.groups.Get(name)
+			if g == nil { // its first member creates it, unless the peer has yet to learn of its deletion
+				e, _ := d.Metadata.Get(metadata.Groups, name)
+				return !e.Deleted
+			}
+			// These kinds of groups have their own rules for where they start.
+			return g.LiteParent() == "" && !g.DeliversToAll() && !b.canary.Sides().IsLane(name)
+		},
+	})
 	return nil
 }

@@ -73,7 +73,7 @@ func (s *Service) openLocked(k key, initial int64) *queue {
 	return q
 }
 
-// initial returns where a group without an offset starts. It may read the disk.
+// initial returns where a group without an offset starts. It may block.
 func (s *Service) initial(k key, mode int32) int64 {
 	first, end := s.d.Store.QueueRange(k.topic, k.id)
 	if protocol.IsMemberGroup(k.group) { // the queue was added after startMember
@@ -88,6 +88,11 @@ func (s *Service) initial(k key, mode int32) int64 {
 	if mode == protocol.PopFromMin || protocol.IsRetryTopic(k.topic) || end == 0 ||
 		first == 0 && s.d.Config().StartInMemory && s.d.Store.Recent(k.topic, k.id, 0) {
 		return first
+	}
+	if s.d.StartOffset != nil {
+		if start, ok := s.d.StartOffset(k.topic, k.group, k.id); ok {
+			return start
+		}
 	}
 	return max(end-1, first)
 }

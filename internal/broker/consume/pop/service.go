@@ -28,22 +28,24 @@ const Kind = "pop"
 // Deps holds the dependencies of a Service. The Service calls the functions each time it needs their values, so the
 // values may change.
 type Deps struct {
-	Logger    *slog.Logger
-	FS        vfs.FS
-	Root      string // the data directory
-	Topics    *topic.Table
-	Groups    *group.Table
-	Members   *group.Members
-	Offsets   *offset.Table
-	Retries   *retry.Owners
-	Store     *store.Store
-	Rates     *grouprate.Limiter
-	Sides     *split.Sides // nil if there are no consumer lanes
-	Broadcast *broadcast.Service
-	Log       Log
-	Config    func() *Config
-	Broker    func() Broker
-	Now       func() int64 // returns the current time in Unix milliseconds
+	Logger  *slog.Logger
+	FS      vfs.FS
+	Root    string // the data directory
+	Topics  *topic.Table
+	Groups  *group.Table
+	Members *group.Members
+	Offsets *offset.Table
+	Retries *retry.Owners
+	Store   *store.Store
+	Rates   *grouprate.Limiter
+	Sides   *split.Sides // nil if there are no consumer lanes
+	// StartOffset, if set, returns where an existing group starts in a new queue. It may block.
+	StartOffset func(topic, group string, queue int32) (int64, bool)
+	Broadcast   *broadcast.Service
+	Log         Log
+	Config      func() *Config
+	Broker      func() Broker
+	Now         func() int64 // returns the current time in Unix milliseconds
 	// Refusal returns the reason why the broker cannot change the POP state now, or nil if it can.
 	Refusal func() *protocol.Error
 	// StoresHolders reports whether the cluster's data format allows storing which client holds a lease. It may

@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
+	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/state"
@@ -45,6 +46,7 @@ type OffsetHandler struct {
 	State   *state.State
 	Role    *role.Role
 	Sides   *split.Sides
+	Starter *newqueue.Starter
 }
 
 // query returns the offset at which a consumer group continues in a queue. Usually that is the group's committed
@@ -78,10 +80,16 @@ func (h *OffsetHandler) query(x *remoting.Exchange, inline bool) (*remoting.Comm
 		}
 		return offsetAnswer(start), nil
 	}
+	name := string(req.Topic)
+	if inline && h.Starter.Unsettled(name) {
+		return nil, router.ErrWouldBlock
+	}
+	if start, ok := h.Starter.StartOffset(name, string(req.ConsumerGroup), req.QueueID); ok {
+		return offsetAnswer(start), nil
+	}
 	if !req.SetZeroIfNotFound {
 		return handler.Refusal(protocol.QueryNotFound, "Not found, do not set to zero, maybe this group boot first"), nil
 	}
-	name := string(req.Topic)
 	first, end := h.Store.QueueRange(name, req.QueueID)
 	// Return offset 0 if the queue is an empty light message queue (LMQ) and the client is older than 5.0. RocketMQ 4
 	// does the same. The MQTT gateway is such a client, and could otherwise miss a message:

@@ -19,7 +19,10 @@ type Replacement struct {
 
 // Swap creates or changes topics. It skips a topic that no longer has the Old settings, or that would get another format of its files. Errors
 // are those of Update.
-func (t *Table) Swap(list []Replacement) error { return cmp.Or(t.SwapLocally(list), t.committed()) }
+func (t *Table) Swap(list []Replacement) error {
+	t.announce(list)
+	return cmp.Or(t.SwapLocally(list), t.committed())
+}
 
 // SwapLocally is like Swap, but does not wait for the slaves.
 func (t *Table) SwapLocally(list []Replacement) error {

@@ -59,6 +59,9 @@ type Hooks struct {
 	// Expanded is like Created, but is called for a topic that gets more readable queues. It is not called for changes
 	// that a slave copies from its master.
 	Expanded func(before, after *Config)
+	// Expanding is called before topics get more readable queues at the request of an administrator, to save what must
+	// not be missing once the queues exist. It is called without Table.mu, and may block. The change can still fail.
+	Expanding func(list []Replacement)
 	// Shrunk is like Expanded, for a topic that gets fewer readable queues.
 	Shrunk func(before, after *Config)
 	// Record is called with each change, in the order of the changes, so that the slaves can pass them to Apply. It is
@@ -134,6 +137,13 @@ func (t *Table) Get(name string) *Config {
 		return lmqConfig(name)
 	}
 	return t.names.Get(name)
+}
+
+// Current is like Get, but waits for a change in progress. So it finds a topic for which Hooks.Created was called.
+func (t *Table) Current(name string) *Config {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.Get(name)
 }
 
 // Each calls f for the topics in no order, until f returns false. Unlike All, it does not hold up changes.
@@ -220,6 +230,7 @@ func KeepReadable(byUse, defined *protocol.TopicConfig) *protocol.TopicConfig {
 }
 
 func (t *Table) updateDurably(c *protocol.TopicConfig, changes Changes, keepReadable bool) (changed bool, err error) {
+	t.announce([]Replacement{{Old: t.names.Get(c.TopicName), New: c}})
 	n, err := t.update(c, changes, keepReadable)
 	if err != nil {
 		return false, err
@@ -233,6 +244,11 @@ func (t *Table) updateDurably(c *protocol.TopicConfig, changes Changes, keepRead
 // UpdateList is like Update for several topics. The Attributes of each topic contain the changes of its attributes.
 // UpdateList waits for the disk only once. If a topic is invalid, the topics before it in the list stay changed.
 func (t *Table) UpdateList(list []*protocol.TopicConfig) error {
+	planned := make([]Replacement, len(list))
+	for i, c := range list {
+		planned[i] = Replacement{Old: t.names.Get(c.TopicName), New: c}
+	}
+	t.announce(planned)
 	var last uint64
 	var changed []string
 	var fault error
@@ -253,6 +269,19 @@ func (t *Table) UpdateList(list []*protocol.TopicConfig) error {
 		fault = cmp.Or(fault, t.settle(last, changed...))
 	}
 	return cmp.Or(fault, t.committed())
+}
+
+// announce calls Hooks.Expanding with those of the planned changes that add readable queues.
+func (t *Table) announce(planned []Replacement) {
+	var growing []Replacement
+	for _, r := range planned {
+		if r.Old != nil && r.New.ReadQueueNums > r.Old.ReadQueueNums && !tooManyQueues(r.New, r.Old) {
+			growing = append(growing, r)
+		}
+	}
+	if len(growing) > 0 && t.hooks.Expanding != nil {
+		t.hooks.Expanding(growing)
+	}
 }
 
 // update changes a topic in memory. It returns the number of the change in the journal, or 0 if nothing changed.

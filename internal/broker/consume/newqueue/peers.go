@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package newqueue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/parallel"
+	"github.com/goddard-mq/goddard/internal/routing/route"
+	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+const (
+	// callTimeout limits each request to a peer.
+	callTimeout = 3 * time.Second
+	// maxCalls is the number of peers that are asked at once.
+	maxCalls = 16
+)
+
+// Readers lists the consumer groups that have offsets in a topic on other broker groups.
+type Readers struct {
+	Groups []string
+	// Err says why Groups may be incomplete.
+	Err error
+}
+
+// Peers asks the masters of the other broker groups of a cluster. It uses RocketMQ's own requests, so the peers may be
+// Java brokers or run an earlier release.
+type Peers struct {
+	Cluster, Broker string // the names of this broker
+	NameServers     *route.NameServers
+	Client          route.Caller
+	Metadata        *metadata.Store
+}
+
+// Readers returns one result for each topic. It blocks.
+func (p Peers) Readers(ctx context.Context, topics []string) []Readers {
+	results := make([]Readers, len(topics))
+	sharing := p.Metadata.BrokerGroups()
+	masters, err := p.masters(ctx, sharing)
+	for i := range results {
+		results[i].Err = err
+	}
+	var mu sync.Mutex
+	parallel.Each(maxCalls, slices.Collect(maps.Keys(masters)), func(_ int, name string) {
+		other := peer{client: p.Client, addr: masters[name], topicsOf: map[string][]string{}}
+		_, shares := sharing[name]
+		var err error // after an error, the peer gets no further requests
+		for i, topic := range topics {
+			var groups []string
+			if err == nil {
+				groups, err = other.readers(ctx, topic)
+			}
+			matters := err != nil && (!shares || p.definedOn(name, topic))
+			mu.Lock()
+			results[i].Groups = append(results[i].Groups, groups...)
+			if matters {
+				results[i].Err = fmt.Errorf("topic %s at %s: %w", topic, name, err)
+			}
+			mu.Unlock()
+		}
+	})
+	return results
+}
+
+// masters returns the address of each peer's master, or "" if it has none. Name servers forget a broker group that is
+// down, so the groups that share their metadata are added.
+func (p Peers) masters(ctx context.Context, sharing map[string]string) (map[string]string, error) {
+	var info protocol.ClusterInfo
+	resp, err := p.NameServers.Call(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo})
+	if err == nil {
+		err = decode(resp, &info)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("list the brokers: %w", err)
+	}
+	masters := map[string]string{}
+	for name, cluster := range sharing {
+		if cluster == p.Cluster {
+			masters[name] = ""
+		}
+	}
+	for name, group := range info.BrokerAddrTable {
+		if group != nil && group.Cluster == p.Cluster {
+			masters[name] = group.Master()
+		}
+	}
+	delete(masters, p.Broker)
+	return masters, nil
+}
+
+// definedOn reports whether the metadata gives a topic queues on a broker group.
+func (p Peers) definedOn(group, topic string) bool {
+	var d metadata.Definition
+	e, exists := p.Metadata.Get(metadata.Topics, topic)
+	return exists && (e.Decode(&d) != nil || d.On(group) != nil)
+}
+
+// peer is the master of another broker group.
+type peer struct {
+	client route.Caller
+	addr   string
+	// topicsOf caches the sorted topics in which each consumer group has offsets.
+	topicsOf map[string][]string
+}
+
+// readers returns the groups that have offsets in a topic.
+func (p *peer) readers(ctx context.Context, topic string) (groups []string, err error) {
+	var all protocol.GroupList
+	req := &remoting.Command{Code: protocol.QueryTopicConsumeByWho, Header: header.Of(&protocol.TopicHeader{Topic: topic})}
+	if err := p.ask(ctx, req, &all); err != nil {
+		return nil, err
+	}
+	// The list also has groups whose members keep their offsets themselves. An offset here would be a lag without end.
+	for _, group := range all.GroupList {
+		if _, known := p.topicsOf[group]; !known {
+			var list protocol.TopicList
+			h := header.Of(&protocol.GroupHeader{Group: group})
+			if err := p.ask(ctx, &remoting.Command{Code: protocol.QueryTopicsByConsumer, Header: h}, &list); err != nil {
+				if protocol.HasCode(err, protocol.RequestCodeNotSupported) { // RocketMQ 4
+					return all.GroupList, nil
+				}
+				return groups, err
+			}
+			slices.Sort(list.TopicList)
+			p.topicsOf[group] = list.TopicList
+		}
+		if _, found := slices.BinarySearch(p.topicsOf[group], topic); found {
+			groups = append(groups, group)
+		}
+	}
+	return groups, nil
+}
+
+func (p *peer) ask(ctx context.Context, req *remoting.Command, body any) error {
+	if p.addr == "" {
+		return errors.New("the broker group has no master")
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	resp, err := p.client.Call(ctx, p.addr, req)
+	if err != nil {
+		return err
+	}
+	return decode(resp, body)
+}
+
+func decode(resp *remoting.Command, body any) error {
+	if resp.Code != protocol.Success {
+		return &protocol.Error{Code: resp.Code, Remark: resp.Remark}
+	}
+	return javajson.Unmarshal(resp.Body, body)
+}

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// Package newqueue makes the existing consumer groups of a topic start at the beginning of its new queues. Without an
+// offset there, a group would start as a new group does, usually at the end, and miss messages.
+//
+// Every new queue passes the hooks of the topic table, whichever request has caused it. There are two cases:
+//   - The topic gets more queues on this broker group. The groups with offsets here get their new offsets at once.
+//   - The topic is created on this broker group. Its consumers are known only to the other broker groups, so the
+//     master asks those (peers.go). Until all have answered, the topic is unsettled (unsettled.go).
+//
+// The package stores nothing but ordinary consumer offsets. RocketMQ has no counterpart.
+package newqueue
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+
+	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/table/offset"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+// Deps holds the dependencies of a Starter.
+type Deps struct {
+	Logger  *slog.Logger
+	State   *state.State
+	Store   *store.Store
+	Topics  *topic.Table
+	Offsets *offset.Table
+	// Alone reports whether the broker has no name server, and so no peers. It must not block.
+	Alone func() bool
+	// Readers asks the other broker groups who reads some topics, see Peers.Readers.
+	Readers func(ctx context.Context, topics []string) []Readers
+	// NeedsOffsets reports whether a group that reads a topic on another broker group gets offsets here.
+	NeedsOffsets func(group string) bool
+	// Refusal returns why the broker must not change offsets now, or nil.
+	Refusal func() *protocol.Error
+}
+
+// Starter gives consumer groups their offsets in new queues. All methods may be called concurrently.
+type Starter struct {
+	d    Deps
+	wake chan struct{}
+
+	// mu guards unsettled, which is keyed by topic. No other lock is taken while it is held.
+	mu        sync.Mutex
+	unsettled map[string]*unsettled
+}
+
+// New returns a Starter, and adds it to the state of the broker.
+func New(d Deps) *Starter {
+	s := &Starter{d: d, wake: make(chan struct{}, 1), unsettled: map[string]*unsettled{}}
+	d.State.Add(state.Component{Name: "offsets in new queues", Lead: s.lead, Run: s.run})
+	return s
+}
+
+// Expanding implements topic.Hooks.Expanding. The offsets are saved before the queues, so that a crash or a failover
+// leaves no queue without them.
+func (s *Starter) Expanding(list []topic.Replacement) {
+	read := false
+	for _, r := range list {
+		if s.expand(r.Old, r.New.ReadQueueNums) {
+			read = true
+		}
+	}
+	if read {
+		_ = s.d.State.SaveOffsets() // the table logs the error, and is saved again at intervals
+	}
+}
+
+// Expanded implements topic.Hooks.Expanded. It covers the groups that have begun to read since Expanding, and the
+// queues that the broker adds by itself.
+func (s *Starter) Expanded(before, after *topic.Config) { s.expand(before, after.ReadQueueNums) }
+
+// expand gives the groups of a topic offsets up to a new number of queues. It reports whether there are any groups.
+func (s *Starter) expand(before *topic.Config, queues int32) bool {
+	name := before.TopicName
+	groups := s.d.Offsets.GroupsOf(name)
+	if len(groups) == 0 {
+		return false
+	}
+	for id := max(before.ReadQueueNums, 0); id < min(queues, protocol.MaxQueues); id++ {
+		start, end := s.d.Store.QueueRange(name, id)
+		// The messages of a closed queue are from before it was removed. The topic is looked up after the queue's end,
+		// because a concurrent change may have opened the queue since.
+		if now := s.d.Topics.Get(name); now != nil && id >= now.WriteQueueNums {
+			start = end
+		}
+		for _, group := range groups {
+			s.d.Offsets.Start(name, group, id, max(start, 0))
+		}
+	}
+	return true
+}

@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package newqueue
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/broker/background"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/observe/faultlog"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+const (
+	// answerWait is how long consumers wait for the first answers about a topic. Java clients give up after 3 s.
+	answerWait = 2 * time.Second
+	// retryPause is the time after which the peers are asked again about the unsettled topics.
+	retryPause = 2 * time.Second
+	// newTime is how long after its first message a queue of an unsettled topic counts as new for every group.
+	newTime = time.Hour
+	// maxResumed limits the topics about which a new master asks.
+	maxResumed = 1000
+)
+
+// unsettled is a topic whose consumers on other broker groups are not all known yet.
+type unsettled struct {
+	// asked ends after the first attempt to ask the peers, or after answerWait.
+	asked   context.Context
+	endWait context.CancelFunc
+	// tried is true after the first attempt. Only Starter.run uses it.
+	tried bool
+}
+
+// spansBrokers reports whether the consumers of a topic on other broker groups need offsets here.
+func (s *Starter) spansBrokers(name string) bool {
+	return !s.d.Alone() && !s.d.Topics.IsSystem(name) && !protocol.IsRetryTopic(name)
+}
+
+// Created implements topic.Hooks.Created.
+func (s *Starter) Created(c *topic.Config) {
+	if s.d.State.Leads() && s.spansBrokers(c.TopicName) {
+		s.add(c.TopicName)
+	}
+}
+
+func (s *Starter) add(name string) {
+	u := new(unsettled)
+	u.asked, u.endWait = context.WithTimeout(context.Background(), answerWait)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unsettled[name] = u
+	background.Notify(s.wake)
+}
+
+// lead continues the work of the last master, by asking about the newest topics in which no group has an offset.
+func (s *Starter) lead() error {
+	var unread []*topic.Config
+	s.d.Topics.Each(func(name string, c *topic.Config) bool {
+		if s.spansBrokers(name) && len(s.d.Offsets.GroupsOf(name)) == 0 {
+			unread = append(unread, c)
+		}
+		return true
+	})
+	slices.SortFunc(unread, func(a, b *topic.Config) int { return cmp.Compare(b.Since, a.Since) })
+	for _, c := range unread[:min(len(unread), maxResumed)] {
+		s.add(c.TopicName)
+	}
+	return nil
+}
+
+func (s *Starter) find(name string) *unsettled {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.unsettled[name]
+}
+
+// Unsettled reports whether StartOffset may block for a topic.
+func (s *Starter) Unsettled(name string) bool { return s.find(name) != nil }
+
+// StartOffset is called for a group that had no offset in a queue. It returns where the group starts, or false if the
+// group is new and may choose. If the topic is unsettled, it waits for up to answerWait, and may read from disk.
+func (s *Starter) StartOffset(name, group string, queue int32) (int64, bool) {
+	u := s.find(name)
+	if u != nil {
+		<-u.asked.Done()
+		u = s.find(name)
+	}
+	if at, ok := s.d.Offsets.Query(name, group, queue); ok || u == nil {
+		return at, ok
+	}
+	// The group may have offsets on the peer that has not answered. More messages do less harm than missing ones.
+	first, end := s.d.Store.QueueRange(name, queue)
+	if first < end && s.d.Store.TimeOfDay().Sub(time.UnixMilli(s.d.Store.EarliestTime(name, queue))) > newTime {
+		return 0, false
+	}
+	return max(first, 0), true
+}
+
+// run settles topics until ctx ends.
+func (s *Starter) run(ctx context.Context) error {
+	var fault faultlog.Fault
+	var retry <-chan time.Time
+	for {
+		again := false
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-s.wake:
+		case <-retry:
+			retry, again = nil, true
+		}
+		err := s.settle(ctx, again)
+		switch {
+		case err == nil && again:
+			fault.Resolved(s.d.Logger, "the consumer groups of new topics are known again")
+		case err != nil && again && ctx.Err() == nil:
+			fault.FailedBecause(s.d.Logger, slog.LevelWarn, "cannot ask other broker groups who consumes a new topic, "+
+				"retrying; until then, groups without an offset start at the beginning of its queues", err)
+		}
+		if err != nil && retry == nil {
+			retry = time.After(retryPause)
+		}
+	}
+}
+
+// settle asks about the unsettled topics. It includes those of earlier attempts only if again is true. The error says
+// why one of the topics stays unsettled.
+func (s *Starter) settle(ctx context.Context, again bool) (err error) {
+	s.mu.Lock()
+	topics := maps.Clone(s.unsettled)
+	s.mu.Unlock()
+	maps.DeleteFunc(topics, func(_ string, u *unsettled) bool { return u.tried && !again })
+	if len(topics) == 0 {
+		return nil
+	}
+	names := slices.Collect(maps.Keys(topics))
+	changed := false
+	for i, readers := range s.d.Readers(ctx, names) {
+		name := names[i]
+		u := topics[name]
+		c := s.d.Topics.Current(name)
+		if refusal := s.d.Refusal(); refusal != nil && len(readers.Groups) > 0 {
+			readers = Readers{Err: refusal}
+		}
+		if c == nil || s.find(name) != u { // the topic was deleted
+			readers = Readers{}
+		} else if s.start(c, readers.Groups) {
+			changed = true
+		}
+		s.mu.Lock()
+		if readers.Err == nil && s.unsettled[name] == u {
+			delete(s.unsettled, name)
+		}
+		s.mu.Unlock()
+		u.tried = true
+		u.endWait()
+		err = cmp.Or(err, readers.Err)
+	}
+	if changed {
+		_ = s.d.State.SaveOffsets() // the table logs the error, and is saved again at intervals
+	}
+	return err
+}
+
+// start puts groups at the beginning of the queues in which they have no offset, and reports whether there were any.
+func (s *Starter) start(c *topic.Config, groups []string) (changed bool) {
+	for _, group := range groups {
+		if !s.d.NeedsOffsets(group) {
+			continue
+		}
+		for id := range min(c.ReadQueueNums, protocol.MaxQueues) {
+			first, _ := s.d.Store.QueueRange(c.TopicName, id)
+			if s.d.Offsets.Start(c.TopicName, group, id, max(first, 0)) {
+				changed = true
+			}
+		}
+	}
+	return changed
+}

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package offset
+
+// Start gives a consumer group its first offset in a queue. It returns false, and changes nothing, if the group has one.
+func (t *Table) Start(topic, group string, queue int32, offset int64) bool {
+	e := t.lock(topic, group)
+	q := e.ensureLocked(queue)
+	at, known := q.get(committed)
+	starts := !known || at < 0
+	if starts {
+		e.setLocked(t, q, offset, true)
+	}
+	e.mu.Unlock()
+	if starts {
+		t.count()
+	}
+	return starts
+}
