@@ -20,8 +20,8 @@ import (
 
 // history is what has happened in one run. It is printed after a failure.
 type history struct {
-	seconds atomic.Int64                                // of virtual time
-	reader  func(process *virtual.Process, line []byte) // is called with each line of the logs
+	seconds atomic.Int64      // of virtual time
+	reader  func(line []byte) // is called with each line of the logs
 
 	mu     sync.Mutex
 	events bytes.Buffer // operations, faults and failures
@@ -51,7 +51,7 @@ type processLog struct {
 
 func (l processLog) Write(line []byte) (int, error) {
 	if !l.process.Dead() {
-		l.history.reader(l.process, line)
+		l.history.reader(line)
 		_, withoutTime, _ := bytes.Cut(line, []byte(" level="))
 		l.history.mu.Lock()
 		defer l.history.mu.Unlock()

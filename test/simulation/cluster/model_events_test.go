@@ -7,8 +7,6 @@ import (
 	"bytes"
 	"slices"
 	"time"
-
-	"github.com/goddard-mq/goddard/internal/testcluster/virtual"
 )
 
 const (
@@ -64,14 +62,13 @@ func (list periods) around(from, to time.Time) (whole period, found bool) {
 
 // events are the causes on which rules depend. Topics and groups have further ones.
 type events struct {
-	faults     periods // also planned changes of masters
-	exits      periods // of server processes that were killed, were stopped or lost power
-	elections  periods // of masters, also those that the controllers hold without a fault, to spread the masters
-	lostRoutes periods // from the start of a server while no broker of some group ran, until each group has a broker again
-	restarts   periods // starts of the applications
-	drains     periods
-	growths    periods // rebalances that give topics further queues
-	losses     []loss
+	faults    periods // also planned changes of masters
+	exits     periods // of server processes that were killed, were stopped or lost power
+	elections periods // of masters, also those that the controllers hold without a fault, to spread the masters
+	restarts  periods // starts of the applications
+	drains    periods
+	growths   periods // rebalances that give topics further queues
+	losses    []loss
 }
 
 // loss is a period whose changes the cluster may have lost.
@@ -105,11 +102,9 @@ func (o *model) redundantLocked() bool {
 
 // readLog is called with each line that a process logs. The manual promises a line where brokers remove messages early or keep deleted
 // ones, so the rules for both apply only after that line.
-func (w *world) readLog(process *virtual.Process, line []byte) {
+func (w *world) readLog(line []byte) {
 	has := func(text string) bool { return bytes.Contains(line, []byte(text)) }
 	switch o := w.model; {
-	case has(`msg="store opened"`):
-		w.brokerOpened(process, line)
 	case has(`msg="master elected"`):
 		o.note(&o.elections)
 	case has("learned of a deletion late"):

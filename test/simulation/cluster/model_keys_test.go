@@ -18,7 +18,7 @@ func (o *model) checkOrderLocked(g *group, m *message, queue string) {
 		switch {
 		case at != queue && m.key != "":
 			o.checkMoveLocked(other, m)
-		case at == queue && other.id > m.id && !o.allowsLocked(o.skippedLocked(g, m), m):
+		case at == queue && other.id > m.id:
 			o.failf("group %s got %s after %s", g.name, m, other)
 		}
 	}
@@ -43,8 +43,6 @@ func (o *model) moveLocked(earlier, later *message) *rule {
 		return ruleOtherQueues
 	case o.drains.overlap(from, to):
 		return ruleDrained
-	case o.lostRoutes.overlap(from, to):
-		return ruleLostRoute
 	}
 	return nil
 }

@@ -35,7 +35,6 @@ var (
 	ruleQueueRemoved = newRule("removed queue", "operate/cluster-changes.md", "The command waits until every consumer group has consumed the messages in these queues")
 	ruleBlocked      = newRule("blocked queue", "develop/pop.md", "An ordered pop locks its queue until all its messages are acknowledged")
 	ruleUnsynced     = newRule("async flush", "operate/durability.md", "messages since the last sync are lost")
-	ruleSkipped      = newRule("skip after a power cut", "operate/durability.md", "it skips the new messages before its old offset")
 	ruleBackup       = newRule("newer than the backup", "operate/backup.md", "Each broker group is copied as it was at one moment")
 	ruleMirror       = newRule("newer than the mirror", "operate/disaster-drill.md", "those that were not copied yet are missing")
 	ruleRecovery     = newRule("recovery on a stale server", "operate/recovery.md", "Messages that the recovered server does not have are")
@@ -67,7 +66,6 @@ var (
 var (
 	ruleOtherQueues = newRule("other number of queues", "operate/outages.md", "Changing the number of queues moves keys")
 	ruleDrained     = newRule("drain", "operate/outages.md", "deliberately stops producers from sending to the queues")
-	ruleLostRoute   = newRule("name server started in an outage", "operate/outages.md", "leave these queues out of their routes anyway: a name server that starts during the outage")
 )
 
 func TestRulesAreInTheManual(t *testing.T) {

@@ -268,26 +268,12 @@ func (o *model) expiryLocked(m *message) *rule {
 
 func (o *model) expiredLocked(m *message) bool { return o.expiryLocked(m) != nil }
 
-// skippedLocked returns ruleSkipped if a group may have been ahead of the end of a queue when a message or its retry arrived, or nil.
-func (o *model) skippedLocked(g *group, m *message) *rule {
-	last := m.due
-	if r := g.receipts[m]; r != nil {
-		last = r.last
-	}
-	for _, l := range o.losses {
-		if fault, _ := o.faults.around(l.to, l.to); g.pulls && l.rule == ruleUnsynced && last.After(l.from.Add(-fetchedTime)) && m.due.Before(fault.to.Add(aftermath)) {
-			return ruleSkipped
-		}
-	}
-	return nil
-}
-
 // lacksLocked reports whether the cluster still has to deliver a message to a group.
 func (o *model) lacksLocked(g *group, m *message) bool {
 	if _, handled := g.handled[m]; handled || m.acked.IsZero() || m.banned != "" || m.tombstone() {
 		return false
 	}
-	why := cmp.Or(m.excused, o.expiryLocked(m), o.skippedLocked(g, m))
+	why := cmp.Or(m.excused, o.expiryLocked(m))
 	if why == nil && g.receipts[m] != nil && !g.ordered { // retry topics are neither tiered nor compacted
 		why = o.leftLogLocked(m)
 	}

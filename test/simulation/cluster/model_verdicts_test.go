@@ -51,7 +51,6 @@ func TestVerdictsOfTheModel(t *testing.T) {
 		"send fault delete late wait pop":                       ruleLateDeletion,
 		"send wait fault delete late wait pop":                  nil,
 		"send fault send-elsewhere":                             nil,
-		"send lose-route send-elsewhere":                        ruleLostRoute,
 		"send expand send-elsewhere":                            ruleOtherQueues,
 		"expand wait send send-elsewhere":                       nil,
 	} {
@@ -86,7 +85,6 @@ func TestVerdictsOfTheModel(t *testing.T) {
 				"election":       func() { o.note(&o.elections) },
 				"force":          func() { o.rollBack(period{time.Now(), time.Now()}, ruleMirror) },
 				"kill":           func() { o.note(&o.exits) },
-				"lose-route":     func() { o.note(&o.lostRoutes) },
 				"fault":          func() { o.note(&o.faults) },
 				"reset":          func() { o.note(&g.resets) },
 				"cut":            func() { time.AfterFunc(5*time.Second, o.begin(&o.faults)) },

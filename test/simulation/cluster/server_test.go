@@ -150,7 +150,6 @@ func (s *server) start() {
 		}
 	}
 	w.logf("%s starts", s)
-	w.nameServerStarts(s)
 	go func() {
 		defer close(exited)
 		defer w.model.note(&w.model.exits)

@@ -46,6 +46,8 @@ var operatorKey = signing.Credentials{AccessKey: "operator", SecretKey: "simulat
 
 // world is one run: machines, clients, and the model that judges them.
 type world struct {
+	grown []grownTopic // only the operator uses it
+
 	*plan
 	t       *testing.T
 	ctx     context.Context // ends with the run, or at its first failure
@@ -64,7 +66,6 @@ type world struct {
 	applications
 	returning *returningMember // of the feature broadcast
 	families  []*laneFamily
-	outages   groupOutages
 	operator  *virtual.Process
 	session   atomic.Pointer[admin.Conn]
 
@@ -201,6 +202,7 @@ func (w *world) operate() {
 		f.operation(w, rng)
 		w.verifyFacts()
 		w.checkCompleteMaster()
+		w.checkNewQueues()
 	}
 }
 
