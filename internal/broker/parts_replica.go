@@ -129,6 +129,8 @@ func (b *Broker) tailRisk(started *Config) cutover.TailRisk {
 	copied := replica && b.state.WasComplete() // it has followed a master since it was opened
 	electedInSync := started.Replication.Controller && started.Replication.AllAck
 	switch {
+	case b.store.LogEnd() == 0 && !b.store.Info().MayLackTail: // the broker group is new
+		return cutover.TailUnknown
 	case replica && !electedInSync, !copied && b.store.Info().MayLackTail:
 		return cutover.TailAtRisk
 	case !copied:

@@ -241,6 +241,15 @@ var cases = []tableCase{{
 	kept:   shows("true", func(s *subject) string { return s.mentions("timerMaxDelaySec=900000", protocol.GetBrokerConfig, nil) }),
 	except: map[trait]string{deletes: "a setting belongs to no topic or group"},
 }, {
+	table: "offsets in new queues", stateless: "they are ordinary consumer offsets",
+}, {
+	table:  "marks of lost tails",
+	change: func(s *subject) { s.sendAll("tail") },
+	except: map[trait]string{
+		keeps:   "only a loss of messages makes a mark: see TestLostTailIsRememberedByTheNextMaster",
+		deletes: "a mark belongs to no topic or group",
+	},
+}, {
 	table: "trace events of POP consumers", stateless: "the events become ordinary messages",
 }, {
 	table: "members of broadcasting groups", ofGroup: true,

@@ -14,12 +14,22 @@ import (
 // A consumer has read up to offset 15. A crash leaves 10 messages, and 10 new ones arrive before the consumer is back.
 func TestConsumerSkipsNothingAfterALostTail(t *testing.T) {
 	t.Parallel()
+	t.Run("at once", func(t *testing.T) { testLostTail(t, false) })
+	t.Run("after a further restart", func(t *testing.T) { testLostTail(t, true) })
+}
+
+func testLostTail(t *testing.T, restart bool) {
+	t.Parallel()
 	r := start(t, func(c *broker.Config) { c.Store.Flush = store.AsyncFlush })
 	topic, ahead, behind, seeker, everyone := r.topic(), r.group(), r.group(), r.group(), r.group()
 	r.fill(topic, 10, "")
 	r = r.afterCrash()
 	r.fill(topic, 10, "")
 	r.readable(topic, 0, 20)
+	if restart {
+		r.stop()
+		r = startWith(t, r.cfg)
+	}
 	pull := func(group string, offset, commit int64, code int32, next string) {
 		t.Helper()
 		flags := protocol.PullSubscription | protocol.PullCommit

@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
+	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -114,5 +115,30 @@ func TestSendsSpreadOnlyANewAutoCreatedTopic(t *testing.T) {
 		w.must(send("used", 1))
 		w.sleep(time.Minute)
 		refused("used")
+	})
+}
+
+func TestLostTailIsRememberedByTheNextMaster(t *testing.T) {
+	scenario(t, "one-group,async-flush,normal", func(w *world) {
+		w.must(errOf(groupadmin.SetGroup(w.ctx, w.admin(), everywhere, protocol.NewSubscriptionGroupConfig("late"))))
+		w.sleep(5 * time.Second)
+		w.model.disturbed(func() {
+			w.powerFails(w.servers())
+			w.outage(w.random("outage"), w.servers(), func(s *server) {
+				w.model.note(&w.model.exits)
+				s.LosePower(1)
+				s.cancel()
+			})
+			w.awaitHealth()
+			w.sleep(20 * time.Second)
+			first := w.serverIn("master")
+			first.stop()
+			w.sleep(5 * time.Second)
+		})
+		masters, _ := w.mastersAndServers()
+		err := groupadmin.Commit(w.ctx, w.admin(), masters[0], "late", "normal", 0, 50)
+		if !admin.IsCode(err, protocol.InvalidParameter) {
+			w.failf("commit of an offset beyond the end at the power cut: %v, want a refusal", err)
+		}
 	})
 }

@@ -45,25 +45,35 @@ type oldEnds struct {
 type topicEnds struct {
 	since int64   // tells the topic from a later one with its name, see topic.Config.Since
 	ends  []int64 // indexed by queue id
+	// marked holds, by queue id, the ascending ends at the marks of earlier masters.
+	marked [][]int64
 }
 
 // noteEnds starts the checks if this new master may lack the tail of the log.
 func (t *Table) noteEnds() {
-	old := &oldEnds{risk: t.d.TailRisk(), topics: map[string]topicEnds{}}
-	if old.risk == TailKept {
+	marks, risk := t.updateMarks(t.d.TailRisk())
+	old := &oldEnds{risk: risk, topics: map[string]topicEnds{}}
+	if risk == TailKept && len(marks) == 0 {
 		return
 	}
 	t.d.Topics.Each(func(name string, c *topic.Config) bool {
 		if t.d.Topics.IsSystem(name) {
 			return true
 		}
-		var ends []int64
+		was := topicEnds{since: c.Since}
 		for id := range min(c.ReadQueueNums, protocol.MaxQueues) {
 			// NextOffset includes unconfirmed messages, and QueueRange those that only the tiered store has.
 			_, end := t.d.Store.QueueRange(name, id)
-			ends = append(ends, max(end, t.d.Store.NextOffset(name, id)))
+			was.ends = append(was.ends, max(end, t.d.Store.NextOffset(name, id)))
+			var marked []int64
+			for _, m := range marks {
+				if c.Since <= m.At {
+					marked = append(marked, t.endAt(name, id, m.At))
+				}
+			}
+			was.marked = append(was.marked, marked)
 		}
-		old.topics[name] = topicEnds{since: c.Since, ends: ends}
+		old.topics[name] = was
 		return true
 	})
 	if len(old.topics) > 0 {
@@ -80,20 +90,29 @@ func (t *Table) expireEnds(ctx context.Context) error {
 	return nil
 }
 
-// oldEnd returns the end that a reader's queue had when this broker became the master. It returns false if the reader's
-// offsets are not checked.
-func (t *Table) oldEnd(r reader) (int64, bool) {
+// oldEnd returns the offset beyond which a reader may have read messages that are lost. The risk is TailKept if the
+// reader's offsets are not checked.
+func (t *Table) oldEnd(r reader) (int64, TailRisk) {
 	old := t.oldEnds.Load()
-	if old == nil || (old.risk == TailUnknown && t.d.Members.Consumers(r.group) == nil) {
-		return 0, false
+	seeker := reader{conn: r.conn, topic: r.topic, queue: r.queue}
+	if old == nil || t.informed.has(r) || t.informed.has(seeker) {
+		return 0, TailKept
 	}
 	was := old.topics[r.topic]
 	c := t.d.Topics.Get(r.topic)
 	if c == nil || c.Since != was.since || r.queue < 0 || int(r.queue) >= len(was.ends) {
-		return 0, false
+		return 0, TailKept
 	}
-	seeker := reader{conn: r.conn, topic: r.topic, queue: r.queue}
-	return was.ends[r.queue], !t.informed.has(r) && !t.informed.has(seeker)
+	committed, _ := t.d.Offsets.Query(r.topic, r.group, r.queue)
+	for _, end := range was.marked[r.queue] {
+		if committed <= end { // otherwise the group has passed the check of an earlier master
+			return end, TailAtRisk
+		}
+	}
+	if old.risk == TailUnknown && t.d.Members.Consumers(r.group) == nil {
+		return 0, TailKept
+	}
+	return was.ends[r.queue], old.risk
 }
 
 // noteSeek records that a client asks for an offset of a queue, as it does before it moves there on purpose. The
@@ -110,8 +129,8 @@ func (t *Table) noteSeek(x *remoting.Exchange, _ bool) (*remoting.Command, error
 
 // checkTail returns the response to a pull whose offset is from the lost tail, and nil for any other pull.
 func (t *Table) checkTail(r reader, h *protocol.PullRequest) *remoting.Command {
-	end, checked := t.oldEnd(r)
-	if !checked || t.d.Offsets.PendingReset(h.Topic, h.Group, r.queue) {
+	end, risk := t.oldEnd(r)
+	if risk == TailKept || t.d.Offsets.PendingReset(h.Topic, h.Group, r.queue) {
 		return nil
 	}
 	if h.QueueOffset <= end {
@@ -120,7 +139,7 @@ func (t *Table) checkTail(r reader, h *protocol.PullRequest) *remoting.Command {
 	}
 	if c := t.d.Members.Consumers(r.group); c != nil && c.Model == protocol.Broadcasting {
 		// The group's offsets say nothing about this member, so a member that merely reconnects is moved, too.
-		if old := t.oldEnds.Load(); old != nil && old.risk == TailAtRisk {
+		if risk == TailAtRisk {
 			return t.moved(r, end)
 		}
 		return nil

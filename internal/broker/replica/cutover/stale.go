@@ -151,8 +151,8 @@ func (t *Table) checkCommit(x *remoting.Exchange, _ bool) (*remoting.Command, er
 		return nil, nil
 	}
 	r := reader{x.Conn.ID(), string(h.Topic), string(h.ConsumerGroup), h.QueueID}
-	end, checked := t.oldEnd(r)
-	inTail := checked && h.CommitOffset > end
+	end, risk := t.oldEnd(r)
+	inTail := risk != TailKept && h.CommitOffset > end
 	if (inTail || t.forced() != nil) && t.stale(r, h.CommitOffset) {
 		return nil, errStaleCommit
 	}

@@ -54,6 +54,7 @@ type Table struct {
 	refusal  atomic.Pointer[protocol.Error] // of a fenced master
 	leads    atomic.Bool                    // no promotion is pending
 	informed informed
+	marks    *smalltable.Table[tailMarks, tailMarks]
 	oldEnds  atomic.Pointer[oldEnds] // nil unless the checks of lost_tail.go apply
 
 	fencing vsync.Mutex // held until a change of the fence is committed
@@ -106,7 +107,6 @@ func Open(d Deps) (*Table, error) {
 		Name: "fence and promotions", Kind: kind, Files: []string{fileName}, SavedAtOnce: true,
 		Flush:   s.Flush,
 		Lead:    t.lead,
-		Run:     t.expireEnds,
 		Apply:   s.Apply,
 		Page:    func(string) ([]byte, string) { return t.encode(), "" },
 		Restore: s.Restore,
@@ -116,6 +116,7 @@ func Open(d Deps) (*Table, error) {
 		Backup:     func(*state.Backup) {},                   // a restored cluster is a site of its own
 		FreesSpace: func(k string) bool { return k == kind }, // a full disk is a reason to move
 	})
+	t.openMarks()
 	return t, nil
 }
 
@@ -139,7 +140,6 @@ func (t *Table) lead() error {
 		t.now.Store(&protocol.CutoverState{Promotions: append(slices.Clone(known[max(len(known)+1-maxPromotions, 0):]), p)})
 		t.d.State.OptionalRecorder(kind)(t.encode())
 	}
-	t.noteEnds()
 	t.leads.Store(true)
 	t.enforce()
 	return t.now.Flush()
