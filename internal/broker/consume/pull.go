@@ -229,6 +229,12 @@ func (h *Reader) find(p *attempt) (slow bool, err error) {
 		h.setMoved(p, offset)
 		return false, nil
 	}
+	if !first && p.held.beyondEnd && h.d.Role.IsMaster() {
+		// The pull arrived before this broker was the master, and its offset may be from messages that are lost. Make
+		// the client pull again, because only new pulls are checked for that (see package cutover).
+		h.setNoMessage(p)
+		return false, nil
+	}
 	if first && p.filter.Slow() {
 		return true, nil
 	}

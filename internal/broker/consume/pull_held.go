@@ -47,6 +47,8 @@ type heldPull struct {
 	// requested is the queue offset that the client has asked for. It never changes. In contrast, the embedded
 	// Pull.Offset advances past the messages that the SQL92 filter rejects while the pull is held.
 	requested int64
+	// beyondEnd is true if the requested offset was beyond the end of the queue when the pull arrived.
+	beyondEnd bool
 	// timeoutAt is when the pull's timeout ends, on the clock of longpoll.Now. Pull.Deadline, the time at which the
 	// pull is resumed, may be earlier, for example to check a rate limit again.
 	timeoutAt  int64
@@ -109,6 +111,8 @@ func (h *Reader) hold(p *attempt, wantsWait bool) (ok bool, err error) {
 	switch {
 	case held == nil && wantsWait:
 		held = h.newHeld(p)
+		held.beyondEnd = p.read.Offset > p.result.Max &&
+			p.read.Offset > h.d.Store.NextOffset(p.read.Topic, p.read.QueueID)
 		if p.result.Min > p.read.Offset {
 			// The client asks for messages that are older than the first one in this broker's queue. Another replica
 			// may still have them, so the answer is "no new message" (see Reader.keepOffset).
