@@ -40,19 +40,21 @@ const tailTime = 15 * time.Minute
 type oldEnds struct {
 	risk   TailRisk
 	topics map[string]topicEnds
+	// unresolved holds the marks of earlier masters until resolveMarks has found their ends.
+	unresolved []tailMark
 }
 
 type topicEnds struct {
 	since int64   // tells the topic from a later one with its name, see topic.Config.Since
 	ends  []int64 // indexed by queue id
 	// marked holds, by queue id, the ascending ends at the marks of earlier masters.
-	marked [][]int64
+	marked map[int32][]int64
 }
 
 // noteEnds starts the checks if this new master may lack the tail of the log.
 func (t *Table) noteEnds() {
 	marks, risk := t.updateMarks(t.d.TailRisk())
-	old := &oldEnds{risk: risk, topics: map[string]topicEnds{}}
+	old := &oldEnds{risk: risk, topics: map[string]topicEnds{}, unresolved: marks}
 	if risk == TailKept && len(marks) == 0 {
 		return
 	}
@@ -65,13 +67,6 @@ func (t *Table) noteEnds() {
 			// NextOffset includes unconfirmed messages, and QueueRange those that only the tiered store has.
 			_, end := t.d.Store.QueueRange(name, id)
 			was.ends = append(was.ends, max(end, t.d.Store.NextOffset(name, id)))
-			var marked []int64
-			for _, m := range marks {
-				if c.Since <= m.At {
-					marked = append(marked, t.endAt(name, id, m.At))
-				}
-			}
-			was.marked = append(was.marked, marked)
 		}
 		old.topics[name] = was
 		return true
@@ -81,8 +76,39 @@ func (t *Table) noteEnds() {
 	}
 }
 
-// expireEnds ends the checks after tailTime. It returns when ctx ends.
-func (t *Table) expireEnds(ctx context.Context) error {
+// resolveMarks sets topicEnds.marked. It searches the queues, so the messages of earlier masters must be readable.
+func (t *Table) resolveMarks() {
+	old := t.oldEnds.Load()
+	if old == nil || len(old.unresolved) == 0 {
+		return
+	}
+	next := &oldEnds{risk: old.risk, topics: map[string]topicEnds{}}
+	for name, was := range old.topics {
+		was.marked = map[int32][]int64{}
+		for id := range int32(len(was.ends)) {
+			for _, m := range old.unresolved {
+				if was.since <= m.At {
+					was.marked[id] = append(was.marked[id], t.endAt(name, id, m.At))
+				}
+			}
+		}
+		next.topics[name] = was
+	}
+	t.oldEnds.Store(next)
+}
+
+var errUnresolved = protocol.Errorf(protocol.SystemBusy,
+	"the broker has just become the master, and cannot check this offset yet: try again")
+
+// mustWait reports whether an offset can be judged only after resolveMarks.
+func (t *Table) mustWait(r reader, offset int64) bool {
+	old := t.oldEnds.Load()
+	return old != nil && len(old.unresolved) > 0 && t.stale(r, offset)
+}
+
+// runChecks completes the checks, and ends them after tailTime. It returns when ctx ends.
+func (t *Table) runChecks(ctx context.Context) error {
+	t.resolveMarks()
 	if sleep.For(ctx, tailTime) {
 		t.oldEnds.Store(nil)
 	}

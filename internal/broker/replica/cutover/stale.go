@@ -110,6 +110,9 @@ func (t *Table) checkPull(x *remoting.Exchange, inline bool) (*remoting.Command,
 		return nil, nil
 	}
 	r := reader{x.Conn.ID(), string(h.Topic), string(h.Group), h.QueueID}
+	if t.mustWait(r, h.QueueOffset) {
+		return nil, errUnresolved
+	}
 	p := t.forced()
 	if p == nil {
 		return t.checkTail(r, &h), nil
@@ -151,6 +154,9 @@ func (t *Table) checkCommit(x *remoting.Exchange, _ bool) (*remoting.Command, er
 		return nil, nil
 	}
 	r := reader{x.Conn.ID(), string(h.Topic), string(h.ConsumerGroup), h.QueueID}
+	if t.mustWait(r, h.CommitOffset) {
+		return nil, errUnresolved
+	}
 	end, risk := t.oldEnd(r)
 	inTail := risk != TailKept && h.CommitOffset > end
 	if (inTail || t.forced() != nil) && t.stale(r, h.CommitOffset) {

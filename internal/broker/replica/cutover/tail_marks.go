@@ -66,7 +66,7 @@ func (t *Table) openMarks() {
 			t.noteEnds()
 			return nil
 		},
-		Run: t.expireEnds,
+		Run: t.runChecks,
 	})
 }
 
