@@ -229,8 +229,8 @@ func (h *Reader) find(p *attempt) (slow bool, err error) {
 		h.setMoved(p, offset)
 		return false, nil
 	}
-	if !first && p.held.beyondEnd && h.d.Role.IsMaster() {
-		// The pull arrived before this broker was the master, and its offset may be from messages that are lost. Make
+	if !first && p.held.beyondEnd {
+		// The pull may have arrived while there was no master, with an offset from messages that are lost. Make
 		// the client pull again, because only new pulls are checked for that (see package cutover).
 		h.setNoMessage(p)
 		return false, nil
