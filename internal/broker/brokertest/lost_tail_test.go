@@ -29,9 +29,6 @@ func testLostTail(t *testing.T, restart bool) {
 	if restart {
 		r.stop()
 		r = startWith(t, r.cfg)
-		r.until("the broker can check offsets", func() bool {
-			return r.call(protocol.PullMessage, pullExt(topic, r.group(), 1, nil)).Code == protocol.Success
-		})
 	}
 	pull := func(group string, offset, commit int64, code int32, next string) {
 		t.Helper()

@@ -74,6 +74,10 @@ func (t *Table) noteEnds() {
 	if len(old.topics) > 0 {
 		t.oldEnds.Store(old)
 	}
+	// Usually the marked part of the log is readable already, and then no consumer has to wait for runChecks.
+	if len(marks) > 0 && marks[len(marks)-1].At <= t.d.Store.Readable() {
+		t.resolveMarks()
+	}
 }
 
 // resolveMarks sets topicEnds.marked. It searches the queues, so the messages of earlier masters must be readable.
