@@ -14,7 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
-func TestSendAddsNoQueuesForOrderlyGroup(t *testing.T) {
+func TestSendAddsNoQueuesToAKnownTopic(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		c := newPlacedCluster(t, 2, "--replicas", "1")
 		c.startAll()
@@ -29,12 +29,16 @@ func TestSendAddsNoQueuesForOrderlyGroup(t *testing.T) {
 			w.join(member{id: "reader", group: name, topic: name})
 		}
 		w.lock("locking", "reader", protocol.RetryTopic("locking"), 0)
-		for _, topic := range []string{"declared", "locking"} {
+		for topic, reason := range map[string]string{
+			"declared":   "read by an orderly group",
+			"locking":    "read by an orderly group",
+			"concurrent": "goddard topic expand concurrent",
+		} {
 			_, err := w.trySend(outgoing{topic: topic, body: []byte("x")})
-			if !protocol.HasCode(err, protocol.TopicNotExist) || !strings.Contains(err.Error(), "read by an orderly group") {
+			if !protocol.HasCode(err, protocol.TopicNotExist) || !strings.Contains(err.Error(), reason) {
 				t.Errorf("a send to %s at another broker group: %v, want a refusal", topic, err)
 			}
 		}
-		w.send(outgoing{topic: "concurrent", body: []byte("x")})
+		w.send(outgoing{topic: "unknown", body: []byte("x")})
 	})
 }
