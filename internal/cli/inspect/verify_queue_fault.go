@@ -67,7 +67,8 @@ const (
 	remedyStart   = "the next start repairs it"
 )
 
-// repairedByStart reports whether the next start repairs a fault. It does so only after a crash:
+// repairedByStart reports whether the next start repairs a fault. After a clean stop, it only adds the units of the
+// records that were not confirmed yet, which is usual at a replica. After a crash:
 //   - If the checkpoint has a valid mark, the start replaces all units of records after it.
 //   - Otherwise, the queue ends at the first invalid unit in its last files. The start removes units that point past the end
 //     of the log, and adds missing units.
@@ -77,7 +78,8 @@ func (v *verifier) repairedByStart(c *queueCheck, f *unitFault, from int64) bool
 	case f.kind == faultDamagedLog:
 		return true // nothing to repair
 	case !v.crashed:
-		return false
+		absent := f.kind == faultMissing || f.kind == faultUnwritten
+		return absent && v.mark != nil && f.physical >= from && f.physical < v.r.LogEnd
 	case v.mark != nil && f.physical == math.MaxInt64:
 		return f.from >= c.durable
 	case v.mark != nil:

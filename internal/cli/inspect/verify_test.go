@@ -211,3 +211,27 @@ func TestVerifyWithoutStore(t *testing.T) {
 	}
 	wantRight(t, verifyDir(t, dir)) // a data directory, nothing in the store yet
 }
+
+func TestUnconfirmedMessageAfterCleanStopIsNoFault(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	s := openStore(t, testConfig(dir))
+	put(t, s, testMessage("Orders", 0, 0))
+	closeStore(t, s)
+	s, err := store.Open(t.Context(), testConfig(dir), store.Deps{Logger: quiet, Replicated: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Append(testMessage("Orders", 0, 1), make(waiter, 1))
+	s.Commit()
+	closeStore(t, s)
+	r := verifyDir(t, dir)
+	if !r.Clean || r.Counts.Wrong() > 0 || !strings.Contains(jsonOf(t, r.Findings), "the log contains this message") {
+		t.Errorf("want a clean stop and a note about the second message, got %s", jsonOf(t, r))
+	}
+	s = openStore(t, testConfig(dir))
+	defer closeStore(t, s)
+	if _, end := s.QueueRange("Orders", 0); end != 2 {
+		t.Errorf("after the next start, the queue ends at %d, want 2", end)
+	}
+}
