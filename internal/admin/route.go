@@ -91,7 +91,7 @@ func (a *Conn) TopicWithoutMaster(ctx context.Context, t Target, topic string) (
 	masters, _ := a.Masters(ctx, Target{Cluster: t.Cluster, All: true}) // after an error, no master tells
 	defined, source := a.topicDefinition(ctx, masters, topic)
 	if absent := a.Absent(t); source == nil && len(absent) > 0 {
-		return nil, fmt.Errorf("no master tells which broker groups have topic %s, and %w", topic, &AbsentError{absent})
+		return nil, fmt.Errorf("topic %s may have queues on a stopped broker group: %w", topic, &AbsentError{absent})
 	}
 	maps.DeleteFunc(defined, func(name string, cfg *protocol.TopicConfig) bool {
 		return cfg == nil || !t.IsWhole() && t.Broker != name || slices.ContainsFunc(masters, func(b Broker) bool { return b.Name == name && b.Addr != "" })

@@ -19,9 +19,12 @@ func TestConfinementDoesNotEndByAccident(t *testing.T) {
 	g.do("topic create prod%orders -q 1")
 	team := g.keys("user confine team test")
 
-	for _, words := range []string{"user list", "consume prod%orders", "topic delete prod%orders"} {
+	g.do("topic create test%orders -q 1")
+	for _, words := range []string{
+		"user list", "consume prod%orders", "topic delete prod%orders", "topic purge test%orders --yes",
+	} {
 		_, text := g.as(team, words)
-		for _, hint := range []string{"user update", "acl grant", "This command needs"} {
+		for _, hint := range []string{"user update", "acl grant", "This command needs", "--resume"} {
 			if strings.Contains(text, hint) || !strings.Contains(text, "confined to the namespace test") {
 				t.Errorf("%s: %s", words, text)
 			}

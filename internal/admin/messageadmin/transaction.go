@@ -108,7 +108,7 @@ func transactionsAt(ctx context.Context, a *admin.Conn, b admin.Broker, q *Trans
 
 // ErrNoTransaction is returned for a transaction that is not pending.
 var ErrNoTransaction = errors.New("there is no such pending transaction: it was committed, rolled back, or given up after too many checks " +
-	"(see topic " + protocol.TopicTransCheckMax + ")")
+	"(see 'goddard transaction list --given-up')")
 
 // HalfMessage returns the message of a transaction as it is stored.
 func HalfMessage(ctx context.Context, a *admin.Conn, t *Transaction) (*Stored, error) {

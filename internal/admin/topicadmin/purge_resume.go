@@ -5,8 +5,10 @@ package topicadmin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -59,6 +61,9 @@ func PlanRestOfPurge(ctx context.Context, a *admin.Conn, topic string, cutOffs [
 // withResumeCommand adds the command that finishes a purge to its error. results has a zero value for each part of
 // planned that has failed.
 func withResumeCommand(err error, topic string, planned, results Purges) error {
+	if refusedEverywhere(err) {
+		return err
+	}
 	var flags strings.Builder
 	for i, p := range planned {
 		if results[i].isZero() {
@@ -70,4 +75,13 @@ func withResumeCommand(err error, topic string, planned, results Purges) error {
 	}
 	return fmt.Errorf("%w. A new purge also removes newer messages. To finish this one, run 'goddard topic purge %s%s'",
 		err, topic, &flags)
+}
+
+// refusedEverywhere reports whether all brokers have denied the permission, so that no purge has begun.
+func refusedEverywhere(err error) bool {
+	mayHaveBegun := func(err error) bool { return !protocol.HasCode(err, protocol.NoPermission) }
+	if all, ok := errors.AsType[*admin.PartialError](err); ok {
+		return len(all.Done) == 0 && !slices.ContainsFunc(all.Errs, mayHaveBegun)
+	}
+	return !mayHaveBegun(err)
 }

@@ -100,8 +100,8 @@ func (c *Connection) Explain(err error) error {
 		return fmt.Errorf("%w: set both %s and %s, or both keys in the context", signing.ErrIncomplete,
 			AccessKeyVariable, SecretKeyVariable)
 	case errors.Is(err, auth.ErrConfined): // the remedies below would end the confinement
-		return fmt.Errorf("%w Select that namespace with --namespace, or run the command as another user. "+
-			"An administrator can change the role within the namespace with 'goddard user confine'", err)
+		return fmt.Errorf("%w Select that namespace with --namespace. If you have, the user's role there is too low: "+
+			"an administrator can raise it with 'goddard user confine'", err)
 	case errors.Is(err, protocol.ErrNeedsAdmin):
 		return fmt.Errorf("%w An administrator can give it with 'goddard user update --role admin'", err)
 	case errors.Is(err, protocol.ErrNoRight) && strings.Contains(err.Error(), "Group:"+protocol.GroupTools):
