@@ -31,19 +31,21 @@ const (
 	V4 = 4
 	// V5 adds the state record that finishes an upgrade, its raft entry, and the holders of POP leases.
 	V5 = 5
-	// V6 adds all other kinds of state records, and the attributes of consumer groups that need them. See Waiting.
+	// V6 adds the state records in v6Kinds, and the attributes of consumer groups that need them.
 	V6 = 6
+	// V7 adds all other kinds of state records, and fields that version 1.1 would ignore. See Waiting.
+	V7 = 7
 	// LastAutomatic is the highest format that rises as soon as a feature needs it. Higher formats wait until the upgrade is finished.
 	LastAutomatic = V4
 	// Current is the highest format that this binary understands.
-	Current = V6
+	Current = V7
 )
 
 // Reported returns the format in an optional field of a request or response, which is 0 if the sender did not set it.
 func Reported(field int) int { return max(field, Base) }
 
 // OfState returns the format that a state record needs. The first line of its content is its kind. A kind that is not named here needs
-// V6, so a new kind cannot be copied into an unmarked directory by mistake.
+// V7, so a new kind cannot be copied into an unmarked directory by mistake.
 func OfState(content []byte) int {
 	kind, _, _ := bytes.Cut(content, []byte{'\n'})
 	switch {
@@ -57,9 +59,13 @@ func OfState(content []byte) int {
 		return V4
 	case string(kind) == "upgrade":
 		return V5
+	case slices.Contains(v6Kinds, string(kind)):
+		return V6
 	}
-	return V6
+	return V7
 }
+
+var v6Kinds = []string{"subgroup", "purge"}
 
 var v4Kinds = []string{"move", "journals", "cutover", "compacted"}
 

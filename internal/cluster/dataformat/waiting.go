@@ -10,6 +10,7 @@ var features = []struct {
 }{
 	{V5, "gRPC push consumers keep their messages when a server restarts"},
 	{V6, "consumer lanes, broadcasting at the server, paused members, purging topics, and namespaces"},
+	{V7, "exact shares of consumer lanes"},
 }
 
 // Waiting returns the features that need a higher format than finished.
