@@ -197,7 +197,7 @@ func TestVersionFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := Open(g.o)
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) || errors.Is(err, ErrNewer) != (content == "7\n") {
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) || errors.Is(err, ErrNewer) != (content == "8\n") {
 			t.Errorf("%q: %v, want %q", content, err, want)
 		}
 	}
