@@ -24,7 +24,10 @@ import (
 var finishUpgrade = []string{"cluster", "upgrade", "finish", "--yes"}
 
 // needNewFormat lists commands whose effects the last release would not understand.
-var needNewFormat = []string{
+var needNewFormat = []string{}
+
+// needLastFormat lists commands that work during an upgrade, and whose effects the last release must understand.
+var needLastFormat = []string{
 	"group create billing-canary --lane-of billing --lane-percent 5",
 	"group create caches -a deliver.to=all",
 	"group pause billing --member laptop",
@@ -120,10 +123,13 @@ func TestWayBackOfCluster(t *testing.T) {
 	c.admin("topic create prices --queues 1 -a cleanup.policy=COMPACTION")
 	c.admin("group create billing --retry-max 3")
 	c.admin("config set fileReservedTime=720 upgradeFinishDelaySeconds=900000 --yes")
+	for _, command := range needLastFormat {
+		first.awaitOutput(true, "", strings.Fields(command)...)
+	}
 	for _, command := range needNewFormat {
 		first.awaitOutput(false, dataformat.ErrNotFinished.Error(), strings.Fields(command)...)
 	}
-	awaitFormat(t, dataformat.V5, c.servers...)
+	awaitFormat(t, dataformat.V6, c.servers...)
 
 	c.servers[2].kill()
 	first.awaitOutput(false, "cannot be finished yet: start", finishUpgrade...)
@@ -131,7 +137,7 @@ func TestWayBackOfCluster(t *testing.T) {
 	c.servers[2].startReady()
 	c.waitInSync()
 	roll(old, c.servers[:2]...)
-	for _, kept := range []string{"prices", "billing", "fileReservedTime: 720"} {
+	for _, kept := range []string{"prices", "billing-canary", "caches", "fileReservedTime: 720"} {
 		first.awaitOutput(true, kept, "cluster", "export")
 	}
 
