@@ -46,6 +46,7 @@ type filterData struct {
 	DeadTime        int64      `json:"deadTime"`
 	Expression      string     `json:"expression"`
 	ExpressionType  string     `json:"expressionType"`
+	FromOffset      int64      `json:"fromOffset,omitempty"` // Filter.from, which RocketMQ ignores
 	Topic           string     `json:"topic"`
 }
 
@@ -102,6 +103,7 @@ func (f *Filters) load(t *topicFilters, invalid *nametable.Names) {
 		}
 		x := f.filter(d.Topic, d.ConsumerGroup, d.Expression, d.ClientVersion, expr)
 		x.born = d.BornTime
+		x.from = d.FromOffset
 		if b := d.BloomFilterData; b == nil || int(b.BitNum) != f.o.Bloom.Bits || !slices.Equal(b.BitPos, x.positions) {
 			x.born = f.o.Now().UnixMilli() // the bit maps that there are have other bits of it
 			f.dirty.Store(true)
@@ -161,7 +163,9 @@ func (f *Filters) encode() []byte {
 			t = &topicFilters{GroupFilterData: map[string]*filterData{}, Topic: name.topic}
 			topics[name.topic] = t
 		}
-		t.GroupFilterData[name.group] = f.data(x)
+		d := f.data(x)
+		d.FromOffset = x.from
+		t.GroupFilterData[name.group] = d
 	}
 	b := []byte(`{"filterDataByTopic":{`)
 	for i, topic := range slices.Sorted(maps.Keys(topics)) {

@@ -404,6 +404,20 @@ func TestFilterBits(t *testing.T) {
 	}
 }
 
+// After the clock was set back, a message that is older than a filter has a later time.
+func TestRestartKeepsWhereFilterBitsBegin(t *testing.T) {
+	t.Parallel()
+	w := newFilterWorld(t)
+	w.logEnd = 1000
+	w.subscribe("G", "T:SQL92:5:a > 1")
+	must(t, w.Flush())
+	x := OpenFilters(w.o).Get("T", "G")
+	later, none := w.now.Add(time.Hour).UnixMilli(), make([]byte, 14)
+	if !x.MatchBits(999, later, none) || x.MatchBits(1000, later, none) {
+		t.Errorf("the bit maps count from offset %d, want 1000", x.from)
+	}
+}
+
 // Settings of the bit maps that changed make what is there worthless.
 func TestFilterBitsOfOtherSettings(t *testing.T) {
 	t.Parallel()
