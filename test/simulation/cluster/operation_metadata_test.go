@@ -21,6 +21,7 @@ import (
 
 var _ = register(
 	feature{name: "settings", share: 0.3, start: changeSettings, operation: changeSettings},
+	feature{name: "unset", share: 0.15, operation: unsetSetting},
 	feature{name: "definitions", share: 0.2, operation: changeDefinitions, start: func(w *world, rng *rand.Rand) {
 		w.createTopic(topic{name: "defined"})
 		changeDefinitions(w, rng)
@@ -41,13 +42,27 @@ func (w *world) set(name, value string, command func() error, read func() ([]str
 func (w *world) setBrokers(key, value string) {
 	w.set(key, value, w.heeding("one by one", func() error {
 		return errOf(clusteradmin.SetBrokerSettings(w.ctx, w.admin(), everywhere, true, map[string]string{key: value}))
-	}), func() (values []string, err error) {
+	}), w.settingValues(key))
+}
+
+// unsetSetting changes a setting, and removes it again with 'goddard config unset'.
+func unsetSetting(w *world, rng *rand.Rand) {
+	const key, standard = "maxMsgsNumBatch", "64"
+	w.setBrokers(key, strconv.Itoa(100+rng.IntN(100)))
+	w.set(key, standard, w.heeding("one by one", func() error {
+		return errOf(clusteradmin.UnsetBrokerSettings(w.ctx, w.admin(), everywhere, []string{key}))
+	}), w.settingValues(key))
+}
+
+// settingValues returns a function that reads a setting at all brokers.
+func (w *world) settingValues(key string) func() ([]string, error) {
+	return func() (values []string, err error) {
 		all, err := w.admin().BrokerSettings(w.ctx, everywhere)
 		for _, s := range all {
 			values = append(values, s.Values[key])
 		}
 		return values, err
-	})
+	}
 }
 
 // changeSettings changes a setting of all brokers, and a key-value setting of the name servers.
