@@ -83,7 +83,7 @@ type Broker struct {
 
 	// The following parts keep files in the data directory. storage.go opens and closes them.
 	lock         io.Closer
-	provenance   provenance.Record
+	provenance   *provenance.Keeper
 	inventory    *inventory.Inventory
 	format       *dataformat.Gate
 	topics       *topic.Table

@@ -147,10 +147,21 @@ func partOf(name string, check func(context.Context, store.CheckProgress) error)
 // openProvenance finds out whether the store is a copy of another one.
 func (b *Broker) openProvenance(_ context.Context, d *Deps) (err error) {
 	root := b.cfg.Load().Store.Root
-	if b.provenance, err = provenance.Open(d.FS, root); err != nil {
+	site := ""
+	if d.Mirror != nil {
+		site = d.Mirror.ID
+	}
+	if b.provenance, err = provenance.Keep(d.FS, root, site, d.noTopicsFile); err != nil {
 		b.log.Warn("cannot record the directory of the store, so a copy of it may not be recognized", "err", err)
 	}
-	if b.provenance.IsCopy() {
+	b.state.Add(state.Component{
+		Name:    "provenance of the store",
+		Kind:    "provenance",
+		Page:    b.provenance.Page,
+		Restore: b.provenance.Restore,
+		Lead:    b.provenance.Lead,
+	})
+	if b.provenance.Record().IsCopy() {
 		b.log.Warn("this store is a copy, so it deletes no tiered objects or backups of its original. "+
 			"If it replaces the original, see 'goddard cluster declare --help'", "store", root)
 	}

@@ -75,3 +75,20 @@ func TestCopiedServerDeletesNothingOfTheOriginal(t *testing.T) {
 		return count(tiers, "tier", "*", "t", "0000000000000001-*") == 0
 	})
 }
+
+func TestEmptyReplicaOfACopyIsACopy(t *testing.T) {
+	t.Parallel()
+	master := start(t, setup{command: "server"})
+	master.stop()
+	mustRun(t, "", "cluster", "declare", "--copy", "--data", master.data)
+	master.startReady()
+	slave := start(t, setup{nameServers: []string{master.nameServer}, set: []string{"brokerRole=SLAVE", "brokerId=1"}})
+	eventually(t, "the slave has a token", func() bool {
+		record, _ := os.ReadFile(filepath.Join(slave.data, "store", "provenance.json"))
+		return strings.Contains(string(record), `"token"`)
+	})
+	slave.restart()
+	if log := slave.log.String(); !strings.Contains(log, "this store is a copy") {
+		t.Errorf("the slave acts as an original:\n%s", log)
+	}
+}

@@ -37,6 +37,8 @@ type Record struct {
 	Ancestors []string `json:"ancestors,omitempty"`
 	// Former has the tokens that the store used before it was declared the original.
 	Former []string `json:"former,omitempty"`
+	// Blank is true for a store that began empty, until it becomes a master or copies one. See Keeper.Restore.
+	Blank bool `json:"blank,omitempty"`
 }
 
 // Location identifies a directory. A field is 0 if the file system does not provide it.

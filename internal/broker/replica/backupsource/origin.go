@@ -18,8 +18,8 @@ func (s *Source) origin() protocol.BackupOrigin {
 	if s.d.Metadata.Shared() {
 		o.Cluster = s.d.Metadata.Position().Source
 	}
-	o.Store = s.d.Provenance.Mark(o.Store)
-	o.Cluster = s.d.Provenance.Mark(o.Cluster)
+	o.Store = s.d.Provenance.Record().Mark(o.Store)
+	o.Cluster = s.d.Provenance.Record().Mark(o.Cluster)
 	return o
 }
 

@@ -37,7 +37,7 @@ type Deps struct {
 	Tier     Tier
 	Leads    func() bool // reports whether the broker is the master, and all messages of earlier masters are readable
 	// Provenance gives the backups of a copied store other ids than those of its original.
-	Provenance provenance.Record
+	Provenance *provenance.Keeper
 	// ReadSegment returns a part of a segment of a compacted topic.
 	ReadSegment func(name string, from, size int64) ([]byte, error)
 	// Describe sets the fields of a snapshot that come from the settings.

@@ -131,7 +131,7 @@ func (c *Copies) update(ctx context.Context, now *catalog, fetch Fetch) (failed 
 			}
 		}
 	}
-	if !owned || c.t.d.Provenance.IsCopy() { // The original of a copied mirror may still need the objects.
+	if !owned || c.t.d.Provenance.Record().IsCopy() { // The original of a copied mirror may still need the objects.
 		return failed
 	}
 	for name := range expired {

@@ -43,7 +43,7 @@ type Deps struct {
 	Site     string
 	Mirrored func() int64
 
-	Provenance provenance.Record // decides which objects the broker may delete; see writer.go
+	Provenance *provenance.Keeper // decides which objects the broker may delete; see writer.go
 
 	AllowJournal func() error // is passed on to the catalog's file; see statefile.TableOptions
 }

@@ -30,7 +30,7 @@ func (t *Tier) scope(place string) string {
 // objectStem returns the full name of a new object, without its hash.
 func (t *Tier) objectStem(place, topic string, number int64) string {
 	writer := ""
-	if p := t.d.Provenance; p.IsCopy() {
+	if p := t.d.Provenance.Record(); p.IsCopy() {
 		writer = fmt.Sprintf("copy-%s-%s-", t.scope(place), p.Token)
 	}
 	return fmt.Sprintf("%s%s/%s%016d-", place, archive.Escape(topic), writer, number)
@@ -47,5 +47,5 @@ func (t *Tier) ownObject(place, name string) (number int64, own bool) {
 		}
 	}
 	_, err := fmt.Sscanf(base, "%016d-", &number)
-	return number, err == nil && archive.HasHash(name) && t.d.Provenance.Owns(token)
+	return number, err == nil && archive.HasHash(name) && t.d.Provenance.Record().Owns(token)
 }

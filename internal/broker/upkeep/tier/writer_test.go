@@ -8,12 +8,22 @@ import (
 	"testing"
 
 	"github.com/goddard-mq/goddard/internal/disk/provenance"
+	"github.com/goddard-mq/goddard/internal/disk/vfs"
 )
 
 func TestWhoMayDeleteTheObjectOfACopy(t *testing.T) {
 	t.Parallel()
 	const place = "tier/g-x/"
-	writer := &Tier{d: Deps{Provenance: provenance.Record{Token: "a"}}}
+	newCopy := func() *provenance.Keeper {
+		root := t.TempDir()
+		declared := provenance.DeclareCopy(vfs.OS, root)
+		k, err := provenance.Keep(vfs.OS, root, "", false)
+		if declared != nil || err != nil {
+			t.Fatal(declared, err)
+		}
+		return k
+	}
+	writer := &Tier{d: Deps{Provenance: newCopy()}}
 	name := writer.objectStem(place, "t", 19) + strings.Repeat("0", 32)
 	for who, tt := range map[string]struct {
 		d     Deps
@@ -22,7 +32,7 @@ func TestWhoMayDeleteTheObjectOfACopy(t *testing.T) {
 	}{
 		"the copy":           {writer.d, place, true},
 		"the original":       {Deps{}, place, false},
-		"another copy":       {Deps{Provenance: provenance.Record{Token: "b"}}, place, false},
+		"another copy":       {Deps{Provenance: newCopy()}, place, false},
 		"a mirror":           {Deps{Site: "M"}, place, true},
 		"a restored cluster": {Deps{}, "tier/g-y/", true},
 	} {
