@@ -347,6 +347,7 @@ func (b *Broker) createServers(_ context.Context, d *Deps) error {
 		Apply:        b.applySettings,
 		Registered:   b.WaitRegistered,
 		ApplyRole:    b.role.ApplyIdentity,
+		RegisteredID: func() int64 { return b.role.Registration().ID },
 		CheckUpgrade: b.checkUpgradeFor,
 		Clock:        d.Clock,
 		Version:      protocol.NewDataVersion(d.Clock.Now()),

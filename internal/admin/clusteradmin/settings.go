@@ -181,6 +181,9 @@ func changeSettings(ctx context.Context, a *admin.Conn, servers []admin.Settings
 		if reason, ignored := strings.CutPrefix(resp.Remark, "ignored: "); ignored {
 			return nil, admin.Invalid("%s", reason)
 		}
+		if _, warning, found := strings.Cut(resp.Remark, "warning: "); found {
+			a.Notice("%s: %s", done.Server, warning)
+		}
 		done.Restart = strings.Contains(resp.Remark, "after a restart")
 		return done, nil
 	})

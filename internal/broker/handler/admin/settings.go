@@ -45,6 +45,8 @@ type SettingsHandler struct {
 	CheckUpgrade func(config.KV) error
 	// ApplyRole opens the broker again if its role was changed, and reports whether it does so.
 	ApplyRole func() bool
+	// RegisteredID returns the broker's id at the name servers. A slave has the master's id in a planned takeover.
+	RegisteredID func() int64
 	// Registered blocks until the name servers have all changes, or until ctx ends.
 	Registered func(ctx context.Context)
 	Sharing    *Sharing
@@ -65,6 +67,10 @@ var clusterSettings = []string{
 	"allAckInSyncStateSet", "inSyncReplicas", "minInSyncReplicas", "slaveTimeout", "haMaxGapNotInSync", "flushDiskType", // what an acknowledged message is safe from
 	"haSendHeartbeatInterval", "haHousekeepingInterval", // wrong values disconnect the slaves
 }
+
+// promotedByHand is the warning for a slave that becomes the master without controllers and without a comparison.
+const promotedByHand = "this slave becomes the master without a comparison, so consumers miss any messages that it " +
+	"lacks. Keep the data of the old master, and never let it run as a master again"
 
 // mappedWait limits how long an update waits until the name servers have a mapped address.
 const mappedWait = 2 * time.Second
@@ -211,7 +217,12 @@ func (h *SettingsHandler) execute(x *remoting.Exchange, properties []config.Prop
 		defer cancel()
 		h.Registered(ctx)
 	}
+	byHand := h.RegisteredID() != protocol.MasterID && h.Config.Configured().Identity.Role != brokerconfig.Slave
 	if h.ApplyRole() {
+		if byHand {
+			u.warning = promotedByHand
+			h.Logger.Warn(promotedByHand)
+		}
 		u.restart = slices.DeleteFunc(u.restart, func(key string) bool { return key == "brokerRole" || key == "brokerId" })
 	}
 	return &remoting.Command{Code: protocol.Success, Remark: u.remark()}, nil
@@ -242,6 +253,7 @@ type settingsUpdate struct {
 	changed []config.KV
 	restart []string // keys of changed settings that take effect after a restart
 	invalid []string // errors
+	warning string
 }
 
 func (u *settingsUpdate) keys() []string {
@@ -260,6 +272,9 @@ func (u *settingsUpdate) remark() string {
 	}
 	if len(u.restart) > 0 {
 		parts = append(parts, "takes effect after a restart: "+strings.Join(u.restart, ", "))
+	}
+	if u.warning != "" {
+		parts = append(parts, "warning: "+u.warning)
 	}
 	return strings.Join(parts, "; ")
 }
