@@ -3,6 +3,13 @@
 
 package protocol
 
+import (
+	"regexp"
+	"strconv"
+
+	"github.com/goddard-mq/goddard/internal/wire/javajson"
+)
+
 // ConsumerRunningInfo is the response of a consumer to GET_CONSUMER_RUNNING_INFO (307).
 type ConsumerRunningInfo struct {
 	Jstack           string                            `json:"jstack,omitempty"`
@@ -45,6 +52,22 @@ type ProcessQueueInfo struct {
 	TransactionMsgMaxOffset int64 `json:"transactionMsgMaxOffset"`
 	TransactionMsgMinOffset int64 `json:"transactionMsgMinOffset"`
 	TryUnlockTimes          int64 `json:"tryUnlockTimes"`
+}
+
+var longNumber = regexp.MustCompile(`[-.\d]{19,}`)
+
+// ParseJSON implements javajson.Parser. The C++ client writes its offsets as unsigned numbers, so that -1 arrives as
+// 18446744073709551615.
+func (p *ProcessQueueInfo) ParseJSON(raw []byte) error {
+	signed := longNumber.ReplaceAllFunc(raw, func(number []byte) []byte {
+		n, err := strconv.ParseUint(string(number), 10, 64)
+		if err != nil {
+			return number
+		}
+		return strconv.AppendInt(nil, int64(n), 10)
+	})
+	type plain ProcessQueueInfo
+	return javajson.Unmarshal(signed, (*plain)(p))
 }
 
 // ConsumeStatus has the rates of a client in one topic: per second, and times in ms.
