@@ -78,6 +78,12 @@ var commands = append([]command{
 	{"deleteSubGroup", "Delete a consumer group.", []option{
 		brokerOption, clusterOption, groupNameOption, {short: "r", long: "removeOffset", about: "true deletes the offsets, too"},
 	}, deleteSubGroup},
+	{"setConsumeMode", "Set whether push consumers of a group use PULL or POP for a topic.", []option{
+		brokerOption, clusterOption, groupNameOption,
+		{short: "t", long: "topicName", about: "topic", required: true},
+		{short: "m", long: "mode", about: "PULL or POP", required: true},
+		{short: "q", long: "popShareQueueNum", about: "number of members that share their queues (default 0: all)"},
+	}, setConsumeMode},
 	{"getConsumerConfig", "Show the settings of a consumer group.", []option{groupNameOption}, getConsumerConfig},
 	{"consumerProgress", "Show the offsets and the lag of consumer groups.", []option{
 		{short: "g", long: "groupName", about: "consumer group; default: all"}, {short: "t", long: "topicName", about: "only this topic"},
