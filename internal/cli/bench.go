@@ -17,15 +17,15 @@ import (
 func newBench() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "bench",
-		Short: "Measure the throughput and latency of brokers",
+		Short: "Measure the speed of brokers, or check them during failures",
 		Long: "Send or read messages as fast as possible, and measure throughput and latency. This works with every\n" +
 			"broker that speaks the RocketMQ protocol. The progress goes to standard error, one line per second,\n" +
 			"and the result to standard output. Ctrl-C ends the run early; the result then covers the time until\n" +
 			"Ctrl-C.\n\n" +
-			"The commands use the brokers that were masters at the start, and do not look for new ones. To see\n" +
-			"what clients notice when a master changes, use 'goddard produce' and 'goddard consume'.",
+			"'produce' and 'consume' use the masters of the start, and do not look for new ones. To see\n" +
+			"what clients notice when a master changes, use 'goddard bench verify'.",
 	}
-	cmd.AddCommand(newBenchProduce(), newBenchConsume())
+	cmd.AddCommand(newBenchProduce(), newBenchConsume(), newBenchVerify())
 	return cmd
 }
 

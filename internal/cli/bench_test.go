@@ -38,6 +38,9 @@ func TestBenchSaysWhatIsWrong(t *testing.T) {
 		{[]string{"produce", "-n", "127.0.0.1:1"}, exitFailed, "no name server answers at 127.0.0.1:1"},
 		{[]string{"produce", "--broker", "127.0.0.1:1"}, exitFailed, "127.0.0.1:1"},
 		{[]string{"produce", "--depth", "0"}, exitUsage, "depth 0"},
+		{[]string{"verify", "--kinds", "plain,plain"}, exitUsage, "unknown or repeated"},
+		{[]string{"verify", "--rate", "0"}, exitUsage, "want 1 to"},
+		{[]string{"verify", "--wait", "1s"}, exitUsage, "at least 10s"},
 		{[]string{"produce", "a", "b"}, exitUsage, `unexpected argument "b"`},
 		{[]string{"consume", "--follow", "--until-end"}, exitUsage, "cannot both follow new messages and stop at the end"},
 	} {

@@ -182,5 +182,5 @@ func addTo(root *cobra.Command, group string, commands ...*cobra.Command) {
 // and servers also use the disk and the clock of env. Tests use it to run several servers in one process. Such servers
 // do not handle the signals of the process and do not tune its garbage collector.
 //
-// The commands "bench", "doctor" and "user import" ignore env and always use the real machine.
+// The commands "bench produce", "bench consume", "doctor" and "user import" ignore env and use the real machine.
 func WithEnv(ctx context.Context, env environ.Env) context.Context { return command.WithEnv(ctx, env) }
