@@ -28,6 +28,8 @@ func TestMessageSearch(t *testing.T) {
 		{"by tag and SQL", search + "--tag paid --sql price>3", exitOK, `{"id":3}\n`, "Found 1"},
 		{"by offset", search + "--from 1 --until 2", exitOK, `{"id":2}\n`, "among 1 message,"},
 		{"no match", search + "--body none", exitOK, "", "Found 0 among 3"},
+		{"a wrong path", search + "--field ID=2", exitOK, "", `No searched message has the path "ID"`},
+		{"a date as a number", search + "--from 20270102", exitOK, "", "20270102 was read as an offset"},
 		{"a limit", search + "--limit 1", exitOK, `{"id":1}\n`, "2 messages. To continue, add --cursor broker-a:0@1"},
 		{"continued", search + "--max 1 --cursor broker-a:0@1", exitOK, `{"id":2}\n`, "--cursor broker-a:0@2"},
 		{"in a namespace", search + "--namespace test", exitOK, `other\n`, "Found 1"},

@@ -18,7 +18,7 @@ import (
 type scanQuery struct {
 	Topic       string    `json:"topic" doc:"topic to search, which is required; %DLQ%GROUP has the dead letters of a group"`
 	Fields      []string  `json:"field" doc:"return only messages whose JSON body has this PATH=VALUE, such as order.id=4711; can be repeated"`
-	Text        rawText   `json:"text" doc:"return only messages whose body contains this text"`
+	Text        rawText   `json:"text" doc:"return only messages whose body contains this text, also with JSON escapes or in GBK"`
 	Tag         string    `json:"tag" doc:"return only messages with one of these tags, separated by ||"`
 	SQL         string    `json:"sql" doc:"return only messages whose properties match this SQL92 condition"`
 	Key         string    `json:"key" doc:"return only messages with this key or unique id"`
@@ -42,6 +42,7 @@ type scanResult struct {
 	Cursor    string       `json:"cursor,omitempty" doc:"value to send as the parameter cursor to continue, even if no message was found; absent at the end of the search"`
 	Gaps      []scanGap    `json:"gaps,omitempty" doc:"messages that this request could not read, and that later requests leave out; absent if there are none"`
 	Notes     []string     `json:"notes,omitempty" doc:"events after which the search went on, such as a failover; absent if there are none"`
+	Hints     []string     `json:"hints,omitempty" doc:"conditions that look mistyped, such as a path that no message has; absent if there are none"`
 }
 
 type scanGap struct {
@@ -98,6 +99,7 @@ func scanMessages(ctx context.Context, c *call, in *scanQuery) (*scanResult, err
 	result.Searched, result.Remaining = report.Searched, report.Remaining
 	result.Oldest, result.Newest = report.Oldest, report.Newest
 	result.Cursor = report.Cursor
+	result.Hints = search.Hints(c.say)
 	for _, g := range report.Gaps {
 		result.Gaps = append(result.Gaps, scanGap{g.Broker, g.Reason, g.Count, g.First, g.Text(c.say)})
 	}

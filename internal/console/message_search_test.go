@@ -26,6 +26,19 @@ func TestSearchByContent(t *testing.T) {
 	if len(rest.Messages) != 1 || rest.Messages[0].Place != "broker-a:0@2" || rest.Searched != 2 || rest.Cursor != "" {
 		t.Errorf("the rest: %+v", rest)
 	}
+	var mistyped scanResult
+	r.must("GET", "/messages/search?topic=orders&field=ID%3D1", nil, &mistyped)
+	if len(mistyped.Hints) != 1 || !strings.Contains(mistyped.Hints[0], `the path "ID"`) {
+		t.Errorf("with a wrong path: %+v", mistyped)
+	}
+	r.must("POST", "/topics/orders/messages", map[string]any{"body": `{"name":"\u5f20"}`}, nil)
+	for _, list := range []string{"/messages/search", "/messages"} {
+		var escaped struct{ Messages []messageRow }
+		r.must("GET", list+"?topic=orders&text=%E5%BC%A0", nil, &escaped)
+		if len(escaped.Messages) != 1 {
+			t.Errorf("%s finds an escaped text %d times", list, len(escaped.Messages))
+		}
+	}
 	if page := r.page(path); !strings.Contains(page, `value="id=1"`) {
 		t.Errorf("the form lacks the field:\n%s", page)
 	}

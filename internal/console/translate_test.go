@@ -51,7 +51,7 @@ func shownTexts(t *testing.T) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	files = append(files, "../admin/messagesearch/report.go")
+	files = append(files, "../admin/messagesearch/report.go", "../admin/messagesearch/hints.go")
 	for _, name := range slices.Concat(files, rules, []string{"../admin/clusteradmin/outage.go", "../admin/clusteradmin/impairment.go"}) {
 		if !strings.HasSuffix(name, "_test.go") {
 			data, err := os.ReadFile(name)

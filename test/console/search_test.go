@@ -65,6 +65,9 @@ func TestFindAMessageByAField(t *testing.T) {
 	b.follow("#scan td a", "")
 	b.find("[data-tabs]", "4711")
 
+	b.open("/messages/search?topic=orders&field=id%3D4711")
+	b.find("#scan .notice", "No searched message has the path")
+
 	b.open("/messages/search?topic=orders&field=a%3E1")
 	b.until(`document.querySelector("#scan .head").innerText.trim() === "This search is not possible."`)
 }

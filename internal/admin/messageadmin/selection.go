@@ -4,7 +4,6 @@
 package messageadmin
 
 import (
-	"bytes"
 	"context"
 	"iter"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/text/errorpattern"
+	"github.com/goddard-mq/goddard/internal/text/jsonescape"
 )
 
 // Selection selects messages or dead letters, for the commands and the console. The zero value selects all.
@@ -31,7 +31,7 @@ type Selection struct {
 	Key string // one of the message's keys
 	// Reason is a part of the failure reason, or its pattern.
 	Reason string
-	// Text is a part of the body, or of what Decode returns for the body. Decode may be nil.
+	// Text is a part of the body, or of what Decode returns for the body, also behind JSON escapes. Decode may be nil.
 	Text   string
 	Decode func(body []byte) []byte
 	// Skip, if set, reports whether a message is left out, for example because it was resent.
@@ -148,8 +148,11 @@ func (sel *Selection) Exact(
 
 func (sel *Selection) matchesText(m *Stored) bool {
 	body, err := m.Content()
+	if err != nil {
+		return false
+	}
 	text := []byte(sel.Text)
-	return err == nil && (bytes.Contains(body, text) || (sel.Decode != nil && bytes.Contains(sel.Decode(body), text)))
+	return jsonescape.Contains(body, text) || (sel.Decode != nil && jsonescape.Contains(sel.Decode(body), text))
 }
 
 func (m *Stored) hasID(id string) bool {

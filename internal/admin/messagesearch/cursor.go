@@ -4,12 +4,14 @@
 package messagesearch
 
 import (
+	"math"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/wire/match"
 )
 
 // queue identifies a queue of the searched topic.
@@ -74,4 +76,21 @@ func (c cursor) start(broker string) (topicadmin.Place, bool) {
 		return topicadmin.Place{}, c == nil
 	}
 	return c[i], true
+}
+
+// seenQueue marks a last place whose offset holds a match.Seen. That place repeats the name of a broker, so Goddard 1.1
+// ignores it. During an upgrade, the requests of one search can reach servers of both versions.
+const seenQueue = math.MaxInt32
+
+// withSeen adds what a search without a match has seen. The cursor must not be empty.
+func (c cursor) withSeen(seen match.Seen) cursor {
+	return append(c, topicadmin.Place{Broker: c[0].Broker, QueueID: seenQueue, Offset: int64(seen)})
+}
+
+// cutSeen reverses withSeen. It reports false if it is unknown what the earlier parts of the search have seen.
+func (c cursor) cutSeen() (cursor, match.Seen, bool) {
+	if last := len(c) - 1; last > 0 && c[last].QueueID == seenQueue {
+		return c[:last], match.Seen(c[last].Offset), true
+	}
+	return c, 0, c == nil
 }

@@ -128,6 +128,10 @@ func (c *scan) plan(ctx context.Context) error {
 		named := slices.Contains(s.queues, queue{c.broker.Name, span.QueueID})
 		return span.QueueID < start.QueueID || (len(s.queues) > 0 && !named)
 	})
+	c.extent = extent{}
+	for _, span := range spans {
+		c.extent.add(extent{span.Count(), span.End, span.Newest})
+	}
 	errs := make([]error, len(spans))
 	parallel.For(parallelQueues, len(spans), func(i int) {
 		errs[i] = s.query.narrow(ctx, c.conn, &spans[i])

@@ -11,6 +11,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/wire/match"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -24,6 +25,10 @@ type scan struct {
 	patience  time.Duration          // is how long a failed request is repeated
 	planned   []topicadmin.QueueSpan // holds the offsets that the query selects, also for empty queues
 	spans     []topicadmin.QueueSpan // holds the offsets that remain; no span is empty
+	extent    extent                 // describes the selected queues without the bounds of the query
+
+	// olderRules is set if the broker would miss matching bodies. It then applies only the other conditions.
+	olderRules bool
 }
 
 const retryPause = 200 * time.Millisecond
@@ -111,6 +116,7 @@ func (c *scan) acceptLocked(result *stepResult) {
 			break
 		}
 	}
+	s.seen |= result.seen | match.Seen(result.Seen)
 	s.report.addSearched(&result.SearchResponse)
 	if result.Gap == "" {
 		c.moveLocked(result.Next)

@@ -42,11 +42,14 @@ type Search struct {
 	matcher *match.Matcher
 	queues  []queue
 	resume  cursor // is nil unless the search continues an earlier search
+	// seenAll is set if seen also covers the earlier parts of the search, and these had no match.
+	seenAll bool
 
 	// mu guards the fields below, and the spans of the scans.
 	mu     sync.Mutex
 	scans  []*scan
 	report Report
+	seen   match.Seen
 	found  func(*messageadmin.Stored) error
 	err    error // ends the search
 }
@@ -76,6 +79,7 @@ func New(q Query) (*Search, error) {
 	if s.resume, err = parseCursor(q.Cursor); err != nil {
 		return nil, err
 	}
+	s.resume, s.seen, s.seenAll = s.resume.cutSeen()
 	return s, nil
 }
 
@@ -132,6 +136,9 @@ func (s *Search) Report() Report {
 			}
 			r.Remaining += span.Count()
 		}
+	}
+	if len(rest) > 0 && s.seenAll && r.Matches == 0 && s.matcher.NeedsBody() {
+		rest = rest.withSeen(s.seen)
 	}
 	r.Cursor = rest.String()
 	return r

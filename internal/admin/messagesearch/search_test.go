@@ -148,7 +148,8 @@ func TestSearchContinuesAtAReplica(t *testing.T) {
 		r.send(0, 1, "x2 x3")
 		time.Sleep(15 * time.Second)
 		bodies, report := r.search(Query{}, r.Brokers[0].Stop)
-		if len(bodies) != 3 || len(report.Gaps) > 0 || !slices.Equal(report.Notes, []Note{{"broker-a", r.Slaves[0].Addr}}) {
+		moved := Note{Broker: "broker-a", MovedTo: r.Slaves[0].Addr}
+		if len(bodies) != 3 || len(report.Gaps) > 0 || !slices.Equal(report.Notes, []Note{moved}) {
 			t.Errorf("found %v: %+v", bodies, report)
 		}
 		bodies, report = r.search(Query{Cursor: "broker-a:1@1,gone:0@0"}, nil)

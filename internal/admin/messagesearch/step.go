@@ -12,6 +12,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
+	"github.com/goddard-mq/goddard/internal/wire/match"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -20,6 +21,7 @@ import (
 type stepResult struct {
 	protocol.SearchResponse
 	matches []*messageadmin.Stored
+	seen    match.Seen // is what the comparisons in this process have seen
 }
 
 // step searches the beginning of the first remaining span.
@@ -38,6 +40,12 @@ func (c *scan) step(ctx context.Context) (*stepResult, error) {
 }
 
 func (c *scan) stepAtBroker(ctx context.Context, span topicadmin.QueueSpan) (*stepResult, error) {
+	conditions := c.search.query.Conditions
+	maxMatches := c.search.query.Max
+	if c.olderRules {
+		conditions.Body, conditions.Fields = "", nil
+		maxMatches = 0
+	}
 	resp, err := c.conn.Ask(ctx, span.Broker.Addr, &remoting.Command{
 		Code: protocol.SearchMessages,
 		Header: header.Of(&protocol.SearchRequest{
@@ -45,9 +53,9 @@ func (c *scan) stepAtBroker(ctx context.Context, span topicadmin.QueueSpan) (*st
 			QueueID:    span.QueueID,
 			Offset:     span.First,
 			End:        span.End,
-			MaxMatches: c.search.query.Max,
+			MaxMatches: maxMatches,
 		}),
-		Body: c.search.query.Encode(),
+		Body: conditions.Encode(),
 	})
 	if err != nil {
 		return nil, err
@@ -56,18 +64,29 @@ func (c *scan) stepAtBroker(ctx context.Context, span topicadmin.QueueSpan) (*st
 	if err := header.Decode(resp.Fields, &result.SearchResponse); err != nil {
 		return nil, fmt.Errorf("read the result of a search: %w", err)
 	}
+	if result.Rules < match.Rules && c.search.matcher.NeedsBody() && !c.olderRules {
+		c.olderRules = true
+		c.search.note(Note{Broker: c.broker.Name, OlderRules: true})
+		return c.stepAtBroker(ctx, span)
+	}
 	messages, err := messageadmin.ReadRecord(resp.Body)
 	if err != nil {
 		return nil, fmt.Errorf("read the messages found: %w", err)
 	}
-	// The broker returns a batch whole, so its messages must be compared again.
+	// The broker returns a batch whole, and may not have compared the bodies, so all messages are compared again.
 	for _, m := range messages {
 		m.Broker = span.Broker.Name
-		matches, err := c.search.matches(m)
-		if err != nil {
-			return nil, err
+		if m.QueueOffset < span.First || m.QueueOffset >= result.Next {
+			continue
 		}
-		if matches && span.First <= m.QueueOffset && m.QueueOffset < result.Next {
+		matches, err := c.search.matches(m, &result.seen)
+		if err != nil {
+			result.Next = m.QueueOffset
+			result.Searched = min(result.Searched, result.Next-span.First)
+			result.SetGap(protocol.GapUndecodable, m.QueueOffset+1, err)
+			break
+		}
+		if matches {
 			result.matches = append(result.matches, m)
 		}
 	}
@@ -89,7 +108,7 @@ func (c *scan) stepByDownload(ctx context.Context, span topicadmin.QueueSpan) (*
 			continue
 		}
 		result.Next = m.QueueOffset
-		matches, err := c.search.matches(m)
+		matches, err := c.search.matches(m, &result.seen)
 		if err != nil {
 			result.SetGap(protocol.GapUndecodable, m.QueueOffset+1, err)
 			return result, nil
@@ -109,11 +128,11 @@ func (c *scan) stepByDownload(ctx context.Context, span topicadmin.QueueSpan) (*
 }
 
 // matches reports whether a message meets the conditions. It fails if the body cannot be decompressed.
-func (s *Search) matches(m *messageadmin.Stored) (bool, error) {
+func (s *Search) matches(m *messageadmin.Stored, seen *match.Seen) (bool, error) {
 	matches := s.matcher.Properties(m.Properties)
 	if !matches || !s.matcher.NeedsBody() {
 		return matches, nil
 	}
 	body, err := m.Content()
-	return err == nil && s.matcher.Body(body), err
+	return err == nil && s.matcher.Body(body, seen), err
 }

@@ -47,7 +47,7 @@ func newMessageSearch() *cobra.Command {
 	q := &f.query
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringVar(&q.Body, "body", "", "only messages whose body contains this text")
+	flags.StringVar(&q.Body, "body", "", "only messages whose body contains this text, also with JSON escapes or in GBK")
 	flags.StringArrayVar(&q.Fields, "field", nil,
 		"only messages whose JSON body has this `PATH=VALUE`, such as order.id=4711; can be repeated")
 	flags.StringVar(&q.Tags, "tag", "", filterUsage)
@@ -108,6 +108,9 @@ func (f *searchFlags) run(cmd *cobra.Command, topic string) error {
 	report := search.Report()
 	if err == nil || report.Searched+report.Remaining > 0 {
 		printSearchReport(cmd, report)
+		for _, hint := range search.Hints(fmt.Sprintf) {
+			cmd.PrintErrln(hint)
+		}
 	}
 	switch {
 	case err != nil && cmd.Context().Err() != nil:

@@ -101,6 +101,7 @@ class MessageSearch {
     this.found += part.messages.length;
     this.searched += part.searched;
     for (const text of part.notes ?? []) this.showNote(text, "notice");
+    for (const text of part.hints ?? []) this.showNote(text, "notice warn");
     for (const gap of part.gaps ?? []) {
       this.hasGaps = true;
       this.unread += gap.count ?? 0;

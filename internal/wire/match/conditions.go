@@ -21,7 +21,7 @@ type Conditions struct {
 	Key       string   // the message has this key or unique id
 	LiteTopic string   // the message belongs to this lite topic
 	SQL       string   // the properties match this SQL92 expression
-	Body      string   // the decompressed body contains these bytes
+	Body      string   // the decompressed body contains this text, also with JSON escapes or in GBK
 	Fields    []string // the body is JSON, and has each of these fields, given as PATH=VALUE
 }
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode/utf8"
 	"unsafe"
 
 	"github.com/tidwall/gjson"
@@ -15,6 +16,12 @@ import (
 // maxPathNames limits the length of a path, and with it the depth of the recursion. gjson skips the values outside of
 // the path without recursion, so a body may be nested to any depth.
 const maxPathNames = 16
+
+// maxUnwrapped limits the lists directly inside lists, and the JSON documents inside strings, along one path.
+const maxUnwrapped = 3
+
+// anyElement is the optional name for all elements of an array, as in items.#.sku.
+var anyElement = gjson.Escape("#")
 
 // field is a condition on one field of a JSON body.
 type field struct {
@@ -25,6 +32,9 @@ type field struct {
 	quoted   bool // the value was in double quotes, so only a string matches
 	isNumber bool
 	number   decimal
+	gbk      gbkText
+
+	givenPath, givenValue string
 }
 
 var errFieldForm = errors.New("want PATH=VALUE, such as order.id=4711; = is the only operator")
@@ -54,7 +64,10 @@ func parseField(text string) (field, error) {
 			f.path = append(f.path, gjson.Escape(trimmed))
 			name = name[:0]
 			if c == '=' {
-				f.setValue(strings.TrimSpace(text[i+1:]))
+				f.givenPath = strings.TrimSpace(text[:i])
+				f.givenValue = strings.TrimSpace(text[i+1:])
+				f.setValue(f.givenValue)
+				f.gbk = newGBKText(f.value)
 				return f, nil
 			}
 		default:
@@ -74,38 +87,93 @@ func (f *field) setValue(text string) {
 	f.number, f.isNumber = parseDecimal(text)
 }
 
-// inBody reports whether a body has the field with its value. It does not check that the rest of the body is valid.
-func (f *field) inBody(body []byte) bool {
+// parseBody returns the object, array or string with which a body begins, or else a value that does not exist. It does
+// not check that the rest of the body is valid.
+func parseBody(body []byte) gjson.Result {
 	// The string shares the memory of the body, which saves a copy of each message. Nothing keeps the string.
-	text := unsafe.String(unsafe.SliceData(body), len(body))
-	return f.in(gjson.Parse(strings.TrimPrefix(text, "\uFEFF")), f.path)
+	return parseDocument(unsafe.String(unsafe.SliceData(body), len(body)))
 }
 
-// in reports whether the wanted value is at a path below v. If v is an array and the path does not begin with an
-// index, each element is tried.
-func (f *field) in(v gjson.Result, path []string) bool {
-	if !v.IsArray() || (len(path) > 0 && isDigits(path[0])) {
-		return f.at(v, path)
+func parseDocument(text string) gjson.Result {
+	text = strings.TrimLeft(strings.TrimPrefix(text, "\uFEFF"), " \t\r\n")
+	if text == "" || strings.IndexByte(`{["`, text[0]) < 0 {
+		return gjson.Result{}
 	}
-	found := false
-	v.ForEach(func(_, element gjson.Result) bool {
-		found = f.at(element, path)
-		return !found
+	return gjson.Parse(text)
+}
+
+// inBody looks for the field in a body. The document is the result of parseBody.
+func (f *field) inBody(body []byte, document gjson.Result) Finding {
+	if !document.Exists() {
+		return 0
+	}
+	found := f.in(document, f.path, maxUnwrapped)
+	// The second byte of a character in GBK can be a backslash, so even a field in ASCII can need the conversion.
+	if found&HasValue == 0 && (!utf8.Valid(body) || f.gbk.mayBeIn(body)) {
+		found |= f.in(parseBody(fromGBK(body)), f.path, maxUnwrapped)
+	}
+	return found
+}
+
+// in looks for the wanted value at a path below v. The number levels is what remains of maxUnwrapped.
+func (f *field) in(v gjson.Result, path []string, levels int) Finding {
+	if !v.Exists() || levels < 0 {
+		return 0
+	}
+	var found Finding
+	if len(path) == 0 {
+		found = HasPath | f.compare(v)
+	}
+	switch {
+	case found&HasValue != 0:
+	case v.Type == gjson.String:
+		if inner := parseDocument(v.Str); inner.Type == gjson.JSON || len(path) > 0 {
+			found |= f.in(inner, path, levels-1)
+		}
+	case v.IsArray() && (len(path) == 0 || !isDigits(path[0])):
+		found |= f.inElements(v, path, levels)
+	case v.Type == gjson.JSON && len(path) > 0:
+		found = f.in(gjson.Get(v.Raw, path[0]), path[1:], levels)
+	}
+	return found
+}
+
+// inElements is like in for each element of an array.
+func (f *field) inElements(array gjson.Result, path []string, levels int) (found Finding) {
+	array.ForEach(func(_, element gjson.Result) bool {
+		rest := path
+		if len(path) > 0 && path[0] == anyElement && (!element.IsObject() || !element.Get(anyElement).Exists()) {
+			if rest = path[1:]; len(rest) == 0 {
+				return true // in gjson's syntax, a final # means the length, which is no field
+			}
+		}
+		if element.IsArray() {
+			found |= f.in(element, rest, levels-1)
+		} else {
+			found |= f.in(element, rest, levels)
+		}
+		return found&HasValue == 0
 	})
 	return found
 }
 
-// at is like in, but does not try the elements of v.
-func (f *field) at(v gjson.Result, path []string) bool {
-	if len(path) > 0 {
-		return v.Type == gjson.JSON && f.in(gjson.Get(v.Raw, path[0]), path[1:])
+// compare compares v with the wanted value.
+func (f *field) compare(v gjson.Result) Finding {
+	text := v.Raw
+	if v.Type == gjson.String {
+		text = v.Str
 	}
 	switch {
-	case v.Type == gjson.String:
-		return v.Str == f.value
 	case v.Type == gjson.Number && f.isNumber:
-		number, ok := parseDecimal(v.Raw)
-		return ok && number == f.number
+		if number, ok := parseDecimal(text); ok && number == f.number {
+			return HasValue
+		}
+	case text == f.value && (v.Type == gjson.String || !f.quoted):
+		return HasValue
+	case v.IsObject():
+		return HasObject
+	case strings.EqualFold(strings.TrimSpace(text), f.value):
+		return HasSimilar
 	}
-	return v.Exists() && !f.quoted && v.Raw == f.value
+	return 0
 }

@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
+	"github.com/goddard-mq/goddard/internal/text/jsonescape"
 	"github.com/goddard-mq/goddard/internal/wire/filter"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 )
@@ -21,6 +23,7 @@ type Matcher struct {
 	liteTopic string
 	sql       *filter.Expr
 	text      []byte
+	gbk       gbkText
 	fields    []field
 }
 
@@ -37,7 +40,7 @@ func Compile(c Conditions) (*Matcher, error) {
 	if err := filter.CheckTags(c.Tags); err != nil {
 		return nil, fmt.Errorf("invalid tags: %w", err)
 	}
-	m := &Matcher{key: c.Key, liteTopic: c.LiteTopic, text: []byte(c.Body)}
+	m := &Matcher{key: c.Key, liteTopic: c.LiteTopic, text: []byte(c.Body), gbk: newGBKText(c.Body)}
 	for tag := range strings.SplitSeq(c.Tags, "||") {
 		if tag = strings.TrimSpace(tag); tag != "" && tag != "*" {
 			m.tags = append(m.tags, tag)
@@ -93,15 +96,43 @@ func hasKey(properties []byte, key string) bool {
 // NeedsBody reports whether a condition concerns the body. If none does, the caller need not decompress bodies.
 func (m *Matcher) NeedsBody() bool { return len(m.text) > 0 || len(m.fields) > 0 }
 
-// Body reports whether a decompressed body meets the conditions.
-func (m *Matcher) Body(body []byte) bool {
-	if !bytes.Contains(body, m.text) {
-		return false
+// Body reports whether a decompressed body meets the conditions, and adds what it has found to seen.
+func (m *Matcher) Body(body []byte, seen *Seen) bool {
+	*seen |= SeenBody
+	matches := m.hasText(body)
+	if len(m.fields) == 0 {
+		return matches
+	}
+	document := parseBody(body)
+	if document.Exists() {
+		*seen |= SeenJSON
 	}
 	for i := range m.fields {
-		if !m.fields[i].inBody(body) {
-			return false
+		// A path must not count as absent only because another condition has failed first.
+		if matches || *seen&seenOf(i, HasPath) == 0 {
+			found := m.fields[i].inBody(body, document)
+			*seen |= seenOf(i, found)
+			matches = matches && found&HasValue != 0
 		}
 	}
-	return true
+	return matches
+}
+
+func (m *Matcher) hasText(body []byte) bool {
+	if jsonescape.Contains(body, m.text) {
+		return true
+	}
+	mayBeEscapedGBK := m.gbk.wide > 0 && bytes.IndexByte(body, '\\') >= 0 && !utf8.Valid(body)
+	return (mayBeEscapedGBK || m.gbk.mayBeIn(body)) && jsonescape.Contains(fromGBK(body), m.text)
+}
+
+// ScratchBytes estimates the memory that Body needs for decoded copies of a body.
+func (m *Matcher) ScratchBytes(body []byte) int {
+	if !m.NeedsBody() || (bytes.IndexByte(body, '\\') < 0 && utf8.Valid(body)) {
+		return 0
+	}
+	if len(m.fields) == 0 && m.gbk.wide == 0 {
+		return len(body)
+	}
+	return 2 * len(body)
 }

@@ -47,13 +47,51 @@ func TestJSONFields(t *testing.T) {
 		{"id=1", ``, false},
 		{"id=1", `{"deep":` + deep + `,"id":1}`, true},
 		{"a.b=1", deep, false},
+		{"items.#.sku=b", `{"items":[{"sku":"a"},{"sku":"b"}]}`, true},
+		{"items.#=2", `{"items":[2]}`, false},
+		{"items.#=2", `{"items":[{"#":2}]}`, true},
+		{"rows.id=2", `{"rows":[[{"id":1}],[{"id":2}]]}`, true},
+		{"data.no=7", `{"data":"{\"no\": 7}"}`, true},
+		{"data.no=7", `{"data":"text {\"no\": 7}"}`, false},
+		{"data.0.name=张", `{"data":"[{\"name\":\"\\u5f20\"}]"}`, true},
+		{"labels=b", `{"labels":"[\"a\",\"b\"]"}`, true},
+		{"note=b", `{"note":"\"b\" and more"}`, false},
+		{"no=7", `"{\"no\":7}"`, true},
+		{"name=张三", "{\"name\":\"\xd5\xc5\xc8\xfd\"}", true},
+		{"id=1", "{\"name\":\"\xd5\x5c\",\"id\":1}", true},
 	} {
 		m, err := Compile(Conditions{Fields: []string{row.field}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := m.Body([]byte(row.body)); got != row.want {
+		if got := m.Body([]byte(row.body), new(Seen)); got != row.want {
 			t.Errorf("%s in %.60s: %t, want %t", row.field, row.body, got, row.want)
+		}
+	}
+}
+
+func TestText(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct {
+		text, body string
+		want       bool
+	}{
+		{"张三", `{"name":"\u5f20\u4E09"}`, true},
+		{"张三", `{"data":"{\"name\":\"\\u5f20\\u4e09\"}"}`, true},
+		{"张三", `{"name":"\u5f20\u56db"}`, false},
+		{`\u5f20`, `"\u5f20"`, true},
+		{"a/b&😀", `"a\/b\u0026\ud83d\ude00"`, true},
+		{"张三", "to \xd5\xc5\xc8\xfd", true},
+		{"张/三", "\xd5\xc5\\/\xc8\xfd", true},
+		{"学习", "\xd1\xa7\xcf\xb0", true}, // these bytes are also valid UTF-8
+		{"张", "\xb0\xd5\xc5\xb0", false}, // the bytes belong to two characters
+		{"张", "\xff\xd5\xc5", false},
+		{"茅", "café", false},
+		{"\xff\x00", "a\xff\x00", true},
+	} {
+		m, err := Compile(Conditions{Body: row.text})
+		if err != nil || m.Body([]byte(row.body), new(Seen)) != row.want {
+			t.Errorf("%q in %q: want %t; error: %v", row.text, row.body, row.want, err)
 		}
 	}
 }
@@ -110,7 +148,7 @@ func FuzzConditions(f *testing.F) {
 		if err != nil {
 			return
 		}
-		m.Body(body)
+		m.Body(body, new(Seen))
 		m.Properties(body)
 		if again, err := Decode(c.Encode()); err != nil || !reflect.DeepEqual(c, again) {
 			t.Errorf("%+v became %+v: %v", c, again, err)

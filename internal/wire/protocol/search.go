@@ -28,6 +28,9 @@ type SearchResponse struct {
 	Gap    string `header:"gap"`
 	GapEnd int64  `header:"gapEnd"`
 	Detail string `header:"detail"`
+	// Rules is the broker's match.Rules, and Seen is the match.Seen of this step.
+	Rules int32 `header:"rules"`
+	Seen  int64 `header:"seen"`
 }
 
 // These are the values of SearchResponse.Gap.

@@ -25,7 +25,7 @@ func (s *step) matchesRecord(ctx context.Context, r *message.Record) (bool, erro
 		}
 	}
 	if r.SysFlag&message.FlagCompressed == 0 {
-		return s.matchesBody(r, r.Body)
+		return s.matchesBody(ctx, r, r.Body, 0)
 	}
 	// The size of the decompressed body is unknown. Reserve little memory first, and try again if that is too little.
 	for limit := max(8*len(r.Body), 64<<10); ; limit *= 4 {
@@ -49,17 +49,26 @@ func (s *step) matchesCompressed(ctx context.Context, r *message.Record, limit i
 		return false, err
 	}
 	s.work += len(body)
-	return s.matchesBody(r, body)
+	return s.matchesBody(ctx, r, body, need-cap(body))
 }
 
-// matchesBody reports whether the decompressed body of a record meets the conditions.
-func (s *step) matchesBody(r *message.Record, body []byte) (bool, error) {
+// matchesBody reports whether the decompressed body of a record meets the conditions. The caller has reserved spare
+// bytes that it does not use.
+func (s *step) matchesBody(ctx context.Context, r *message.Record, body []byte, spare int) (bool, error) {
+	if len(body) > readBytes { // the few workers limit the sum of smaller copies
+		if need := s.matcher.ScratchBytes(body) - max(spare, 0); need > 0 {
+			if err := s.reserve(ctx, need); err != nil {
+				return false, err
+			}
+			defer s.memory.Shrink(need)
+		}
+	}
 	if !isBatch(r) {
-		return s.matcher.Body(body), nil
+		return s.matcher.Body(body, &s.seen), nil
 	}
 	matches := false
 	err := message.EachBatchItem(body, func(item message.BatchItem) error {
-		matches = matches || (s.matcher.Properties(item.Properties) && s.matcher.Body(item.Body))
+		matches = matches || (s.matcher.Properties(item.Properties) && s.matcher.Body(item.Body, &s.seen))
 		return nil
 	})
 	return matches, err

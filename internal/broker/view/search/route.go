@@ -64,5 +64,7 @@ func (h handler) serve(x *remoting.Exchange) (*remoting.Command, error) {
 	}
 	s.compacted = t.CleanupPolicy == topic.Compaction
 	s.run(x.Context())
+	s.resp.Rules = match.Rules
+	s.resp.Seen = int64(s.seen)
 	return &remoting.Command{Code: protocol.Success, Header: header.Of(&s.resp), Body: s.found}, nil
 }

@@ -34,6 +34,7 @@ type step struct {
 	compacted bool // the topic is compacted
 
 	resp    protocol.SearchResponse
+	seen    match.Seen
 	found   []byte // holds the matching records
 	matches int64  // is the number of records in found
 	work    int    // is the number of bytes that count against stepBytes
