@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
+	"strings"
 
 	"github.com/goddard-mq/goddard/internal/text/bodyview"
 )
@@ -28,7 +29,7 @@ type protobufQuery struct {
 type decodedBody struct {
 	Types   []string `json:"types" doc:"full names of the message types in the descriptor set"`
 	JSON    string   `json:"json,omitempty" doc:"the body as JSON; absent if no type was chosen"`
-	Warning string   `json:"warning,omitempty" doc:"present if the body has fields that the type does not define"`
+	Warning string   `json:"warning,omitempty" doc:"present if the body has fields that the type does not define, or that cannot be decoded"`
 }
 
 // withDescriptorSet marks an operation that changes nothing, and uses POST only because a descriptor set is too large
@@ -77,6 +78,10 @@ func decodeProtobuf(ctx context.Context, c *call, in *protobufQuery) (*decodedBo
 	result.JSON = cmp.Or(bodyview.Indent(decoded.JSON, maxIndented), string(decoded.JSON))
 	if decoded.UnknownBytes > 0 {
 		result.Warning = c.say("Fields that this type does not define are not shown. Check the type, or use a newer descriptor set.")
+	}
+	if decoded.BadField != "" {
+		bad := c.say("Fields that cannot be decoded are shown as stored. The first is %s.", decoded.BadField)
+		result.Warning = strings.TrimSpace(result.Warning + " " + bad)
 	}
 	return result, nil
 }

@@ -30,10 +30,11 @@ type bodyDisplay struct {
 	descriptors string
 	typeName    string
 
-	decoder  *bodyview.Decoder // nil without --proto-descriptors
-	screen   *render.Screen    // nil if the output is not a terminal
-	warnings io.Writer
-	warned   bool // unknown fields are reported only once
+	decoder     *bodyview.Decoder // nil without --proto-descriptors
+	screen      *render.Screen    // nil if the output is not a terminal
+	warnings    io.Writer
+	warned      bool // unknown fields are reported only once
+	warnedOfBad bool // bad fields are reported only once
 }
 
 // addTo adds the flags to a command that has the flag --output. The command checks them before it runs.
@@ -103,6 +104,11 @@ func (d *bodyDisplay) decode(body []byte) ([]byte, error) {
 		d.warned = true
 		_, _ = fmt.Fprintln(d.warnings, "warning: fields that the protobuf type does not define are not shown: "+
 			"check --proto-type, or use a newer descriptor set")
+	}
+	if decoded.BadField != "" && !d.warnedOfBad {
+		d.warnedOfBad = true
+		_, _ = fmt.Fprintf(d.warnings, "warning: fields that cannot be decoded are shown as stored: the first is %s\n",
+			decoded.BadField)
 	}
 	return decoded.JSON, err
 }

@@ -99,7 +99,7 @@ func TestProtobuf(t *testing.T) {
 }
 
 func FuzzBodies(f *testing.F) {
-	for _, body := range []string{testproto.Order, testproto.OrderJSON, nested(2), `["\`} {
+	for _, body := range []string{testproto.Order, testproto.OrderJSON, nested(2), "\x08\x01\x12\x01\xff", `["\`} {
 		f.Add(testproto.DescriptorSet(f, testproto.Shop), body)
 	}
 	f.Fuzz(func(t *testing.T, set []byte, body string) {

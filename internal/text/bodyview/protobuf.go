@@ -5,6 +5,7 @@ package bodyview
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -35,6 +36,8 @@ type Decoded struct {
 	JSON []byte
 	// UnknownBytes is the size of the fields that the type does not define, and that JSON therefore lacks.
 	UnknownBytes int
+	// BadField is the full name of the first field that cannot be decoded, or "". JSON has such fields as they are stored.
+	BadField string
 }
 
 // Decode converts a body of at most maxBytes.
@@ -57,25 +60,52 @@ func (d *Decoder) decode(body []byte, nameBytes int) (_ Decoded, err error) {
 			err = fmt.Errorf("the descriptor set has an unusable type (%v)", cause)
 		}
 	}()
-	m := d.message.New()
-	read := proto.UnmarshalOptions{Resolver: d.types, RecursionLimit: maxDepth, AllowPartial: true}
-	if err := read.Unmarshal(body, m.Interface()); err != nil {
-		return Decoded{}, err
-	}
-	// RecursionLimit does not cover the content of google.protobuf.Any, but this walk does.
-	found := survey{nameBytesLeft: nameBytes}
-	if err := (protorange.Options{Resolver: d.types}).Range(m, found.visit, nil); err != nil {
-		return Decoded{}, err
-	}
-	write := protojson.MarshalOptions{Resolver: d.types, UseProtoNames: true, AllowPartial: true}
-	text, err := write.Marshal(m.Interface())
-	if err != nil {
+	c := conversion{types: d.types, found: survey{nameBytesLeft: nameBytes}}
+	text, err := c.message(d.message.Descriptor(), body, 0)
+	if err := cmp.Or(c.exceeded, err); err != nil {
 		return Decoded{}, err
 	}
 	var line bytes.Buffer
 	err = json.Compact(&line, text) // protojson varies its spaces on purpose
-	return Decoded{line.Bytes(), found.unknownBytes}, err
+	return Decoded{line.Bytes(), c.unknownBytes, string(c.badField)}, err
 }
+
+// conversion is the state of decoding one body.
+type conversion struct {
+	types        *dynamicpb.Types
+	found        survey
+	exceeded     error // is the first exceeded limit, which ends the conversion
+	unknownBytes int
+	badField     protoreflect.FullName
+}
+
+func (c *conversion) unmarshal(kind protoreflect.MessageDescriptor, data []byte) (*dynamicpb.Message, error) {
+	m := dynamicpb.NewMessage(kind)
+	read := proto.UnmarshalOptions{Resolver: c.types, RecursionLimit: maxDepth, AllowPartial: true}
+	return m, read.Unmarshal(data, m)
+}
+
+// whole converts a message to JSON, and fails if any of its fields is bad.
+func (c *conversion) whole(kind protoreflect.MessageDescriptor, data []byte) ([]byte, error) {
+	m, err := c.unmarshal(kind, data)
+	if err := cmp.Or(c.exceeded, err); err != nil {
+		return nil, err
+	}
+	// RecursionLimit does not cover the content of google.protobuf.Any, but this walk does.
+	c.found.unknownBytes = 0
+	c.exceeded = protorange.Options{Resolver: c.types}.Range(m, c.found.visit, nil)
+	if c.exceeded != nil {
+		return nil, c.exceeded
+	}
+	write := protojson.MarshalOptions{Resolver: c.types, UseProtoNames: true, AllowPartial: true}
+	text, err := write.Marshal(m)
+	if err == nil {
+		c.unknownBytes += c.found.unknownBytes
+	}
+	return text, err
+}
+
+var errTooLarge = errors.New("its JSON would be too large")
 
 // survey checks the limits of a message before it is converted, and counts its unknown fields.
 type survey struct {
@@ -105,7 +135,7 @@ func (s *survey) visit(path protopath.Values) error {
 		}
 	}
 	if s.nameBytesLeft < 0 {
-		return errors.New("its JSON would be too large")
+		return errTooLarge
 	}
 	return nil
 }
