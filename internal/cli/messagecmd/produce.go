@@ -12,6 +12,7 @@ import (
 	"iter"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -65,6 +66,9 @@ func NewProduce() *cobra.Command {
 			"another, so that the order in each queue is that of the input. If a message cannot be sent, the\n" +
 			"command continues with the next one, and the exit code is 1. It stops if no name server responds, or\n" +
 			"if the topic has no queue to write to.\n\n" +
+			"After the first 100 lines of a --file, up to 256 consecutive lines share a request and, without a\n" +
+			"sharding key, a queue. Each queue still gets its share of the lines, in order. Pipes, delayed and\n" +
+			"large messages, and topics with deduplication or compaction use one request for each message.\n\n" +
 			"If a broker creates the topic for the first message, the command says so on standard error.\n\n" +
 			"Lines in UTF-16 are sent as UTF-8, and a byte order mark is left out. Use --whole for binary data.",
 		Example: "  goddard produce orders hello\n" +
@@ -126,6 +130,10 @@ func (f *produceFlags) run(cmd *cobra.Command, topic string, args []string) erro
 	options := []client.ProducerOption{f.Option(), client.SendTimeout(f.timeout)}
 	if f.group != "" {
 		options = append(options, client.ProducerGroup(f.group))
+	}
+	if queue != nil { // for batches
+		selected := func(*client.Message, []client.Queue) client.Queue { return *queue }
+		options = append(options, client.SelectQueue(selected))
 	}
 	p, err := client.NewProducer(options...)
 	if err != nil {
@@ -219,48 +227,54 @@ func ParseQueue(topic, text string) (client.Queue, error) {
 // send sends all messages --count times.
 func (f *produceFlags) send(cmd *cobra.Command, p *client.Producer, template client.Message, queue *client.Queue, bodies iter.Seq2[string, error]) error {
 	ctx := cmd.Context()
-	sent, failed := 0, 0
-	failures := failureReport{out: cmd.ErrOrStderr(), explain: f.Explain}
-	defer failures.flush()
-	var kept []string // for the next repetitions
-	one := func(text string) bool {
-		err := f.sendOne(ctx, cmd.OutOrStdout(), p, template, queue, text)
+	s := &lineSender{
+		flags:    f,
+		producer: p,
+		template: template,
+		queue:    queue,
+		out:      cmd.OutOrStdout(),
+		failures: failureReport{out: cmd.ErrOrStderr(), explain: f.Explain},
+		mayBatch: sync.OnceValue(func() bool { return f.mayBatch(ctx, template) }),
+	}
+	defer s.failures.flush()
+	for text, err := range repeated(bodies, f.count) {
 		if err == nil {
-			sent++
-			failures.flush()
-			return true
+			s.add(ctx, text)
+		} else {
+			s.flush(ctx)
+			if !errors.Is(err, errLongLine) {
+				return fmt.Errorf("read messages: %w", err)
+			}
+			s.count(ctx, err)
 		}
-		if ctx.Err() != nil {
-			return false
-		}
-		failed++
-		failures.add(sent+failed, err)
-		return !isPermanent(err)
-	}
-	for text, err := range bodies {
-		if errors.Is(err, errLongLine) {
-			failed++
-			failures.add(sent+failed, err)
-			continue
-		}
-		if err != nil {
-			return fmt.Errorf("read messages: %w", err)
-		}
-		if f.count > 1 {
-			kept = append(kept, text)
-		}
-		if !one(text) {
-			return f.outcome(ctx, sent, failed)
+		if s.stopped {
+			break
 		}
 	}
-	for range f.count - 1 {
-		for _, text := range kept {
-			if !one(text) {
-				return f.outcome(ctx, sent, failed)
+	s.flush(ctx)
+	return f.outcome(ctx, s.sent, s.failed)
+}
+
+// repeated returns the bodies a number of times, but their errors only once.
+func repeated(bodies iter.Seq2[string, error], times int) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		var kept []string
+		for text, err := range bodies {
+			if err == nil && times > 1 {
+				kept = append(kept, text)
+			}
+			if !yield(text, err) {
+				return
+			}
+		}
+		for range times - 1 {
+			for _, text := range kept {
+				if !yield(text, nil) {
+					return
+				}
 			}
 		}
 	}
-	return f.outcome(ctx, sent, failed)
 }
 
 func (f *produceFlags) outcome(ctx context.Context, sent, failed int) error {
@@ -273,12 +287,12 @@ func (f *produceFlags) outcome(ctx context.Context, sent, failed int) error {
 	return nil
 }
 
-// sendOne sends one message and prints its position.
-func (f *produceFlags) sendOne(ctx context.Context, out io.Writer, p *client.Producer, m client.Message, queue *client.Queue, text string) error {
+// messageOf returns the template m with the body and the keys of one line.
+func (f *produceFlags) messageOf(m client.Message, text string) (client.Message, error) {
 	if f.keySeparator != "" {
 		key, body, ok := strings.Cut(text, f.keySeparator)
 		if !ok {
-			return fmt.Errorf("message %q has no key: it does not contain the separator %q", shorten(text), f.keySeparator)
+			return m, fmt.Errorf("message %q has no key: it does not contain the separator %q", shorten(text), f.keySeparator)
 		}
 		m.Keys, text = append([]string{strings.TrimPrefix(key, textfile.Mark)}, m.Keys...), body
 	}
@@ -289,6 +303,13 @@ func (f *produceFlags) sendOne(ctx context.Context, out io.Writer, p *client.Pro
 	if f.shardByKey {
 		m.ShardingKey = strings.Join(m.Keys, " ")
 	}
+	return m, nil
+}
+
+// sendOne sends one message and prints its position.
+func (f *produceFlags) sendOne(
+	ctx context.Context, out io.Writer, p *client.Producer, m client.Message, queue *client.Queue,
+) error {
 	due := f.deliveryTime
 	if f.delay > 0 {
 		due = time.Now().Add(f.delay)
@@ -319,6 +340,11 @@ func (f *produceFlags) sendTo(ctx context.Context, out io.Writer, p *client.Prod
 	} else {
 		r, err = p.Send(ctx, &m)
 	}
+	return f.report(ctx, out, r, due, err)
+}
+
+// report prints the position of a message if it is stored, and otherwise returns err, the error of its send.
+func (f *produceFlags) report(ctx context.Context, out io.Writer, r client.SendResult, due time.Time, err error) error {
 	status := "SEND_OK"
 	if errors.Is(err, client.ErrNotDurable) { // the message is stored and will be delivered
 		status, err = protocol.ResponseName(int32(client.CodeOf(err))), nil

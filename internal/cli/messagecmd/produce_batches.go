@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package messagecmd
+
+// The lines of a file are sent in batches, one batch after another. Concurrent sends would be about as fast, but a
+// retry could then put a line behind later ones.
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/goddard-mq/goddard/client"
+	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/sleep"
+	"github.com/goddard-mq/goddard/internal/wire/message"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+const (
+	// singlesFirst is the number of sends that must succeed in a row before batches are used.
+	singlesFirst = 100
+	batchLines   = 256
+	pendingLines = 32 * batchLines
+	// batchedBytes limits a line in a batch, and also what the flags add to it. Larger bodies are sent compressed.
+	batchedBytes = 4 << 10
+	// quotaPause and quotaPatience control the wait for a quota. At one message a second, a batch uses 256 seconds.
+	quotaPause    = 100 * time.Millisecond
+	quotaPatience = 5 * time.Minute
+)
+
+// lineSender sends lines, and reports their results in the order of the input.
+type lineSender struct {
+	flags    *produceFlags
+	producer *client.Producer
+	template client.Message
+	queue    *client.Queue
+	out      io.Writer
+	failures failureReport
+	mayBatch func() bool
+
+	pending      []*client.Message // read, but not sent yet
+	sent, failed int
+	streak       int       // the sends that have succeeded since the last failure
+	stopped      bool      // true if further sends would fail
+	patientUntil time.Time // the end of the time in which sends wait for a quota
+}
+
+// mayBatch reports whether the input never makes a read wait, and brokers treat its messages alike in a batch.
+func (f *produceFlags) mayBatch(ctx context.Context, m client.Message) bool {
+	if info, err := os.Stat(f.file); err != nil || !info.Mode().IsRegular() || f.file == "-" {
+		return false
+	}
+	if f.delayLevel > 0 || f.delay > 0 || f.deliverAt != "" || strings.HasPrefix(m.Topic, "%") {
+		return false
+	}
+	size := len(m.Tag) + len(m.ShardingKey) + len(strings.Join(m.Keys, " "))
+	for name, value := range m.Properties {
+		if strings.HasPrefix(name, "_") || message.IsReserved(name) { // such as a priority or a lite topic
+			return false
+		}
+		size += len(name) + len(value)
+	}
+	return size < batchedBytes/2 && f.isPlainTopic(ctx, m.Topic)
+}
+
+// isPlainTopic reports whether a topic is known to have no deduplication, no compaction and no batch queues.
+func (f *produceFlags) isPlainTopic(ctx context.Context, topic string) bool {
+	quiet := f.Connection
+	quiet.ErrOut = nil
+	a, err := quiet.Admin(f.timeout)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = a.Close() }()
+	configs, err := topicadmin.TopicConfigs(ctx, a, admin.Target{}, topic)
+	for _, c := range configs {
+		set := c.Attributes
+		if protocol.DedupOf(set).On() || protocol.IsCompacted(set) || set["queue.type"] == "BatchCQ" {
+			return false
+		}
+	}
+	return err == nil
+}
+
+// add sends a line, or keeps it for a batch.
+func (s *lineSender) add(ctx context.Context, text string) {
+	m, err := s.flags.messageOf(s.template, text)
+	if err == nil && len(text) < batchedBytes && s.streak >= singlesFirst && s.mayBatch() {
+		s.pending = append(s.pending, &m)
+		if len(s.pending) == pendingLines {
+			s.flush(ctx)
+		}
+		return
+	}
+	s.flush(ctx)
+	if err != nil {
+		s.count(ctx, err)
+		return
+	}
+	s.sendAlone(ctx, &m)
+}
+
+// flush sends the pending lines. The producer takes the queues in turn, so a round of equal batches fills them evenly.
+func (s *lineSender) flush(ctx context.Context) {
+	rest := s.pending
+	s.pending = nil
+	for len(rest) > 0 && !s.stopped {
+		batches := s.roundSize(ctx)
+		lines := min(len(rest)/batches, batchLines)
+		if lines < 2 || s.streak < singlesFirst {
+			s.sendAlone(ctx, rest[0])
+			rest = rest[1:]
+			continue
+		}
+		for i := 0; i < batches && s.streak >= singlesFirst && !s.stopped; i++ {
+			s.sendBatch(ctx, rest[:lines])
+			rest = rest[lines:]
+		}
+	}
+}
+
+// roundSize returns the number of queues that the producer takes in turn.
+func (s *lineSender) roundSize(ctx context.Context) int {
+	if s.queue != nil || s.flags.shardByKey || s.template.ShardingKey != "" {
+		return 1
+	}
+	queues, _ := s.producer.Queues(ctx, s.template.Topic) // The next send reports the error.
+	return max(len(queues), 1)
+}
+
+func (s *lineSender) sendAlone(ctx context.Context, m *client.Message) {
+	if s.stopped {
+		return
+	}
+	for {
+		err := s.flags.sendOne(ctx, s.out, s.producer, *m, s.queue)
+		if !s.awaitQuota(ctx, err) {
+			s.count(ctx, err)
+			return
+		}
+	}
+}
+
+// sendBatch sends lines together. Those that were refused are sent again alone, so that only the bad ones fail. That
+// keeps the order, because a queue stores either all or none of its lines.
+func (s *lineSender) sendBatch(ctx context.Context, batch []*client.Message) {
+	results, errs := s.sendWithinQuota(ctx, batch)
+	for i, m := range batch {
+		failure, _ := errors.AsType[*client.Error](errs[i])
+		switch {
+		case results[i].Stored(), failure != nil && failure.MaybeStored:
+			s.count(ctx, s.flags.report(ctx, s.out, results[i], time.Time{}, errs[i]))
+		default:
+			s.sendAlone(ctx, m)
+		}
+	}
+}
+
+// sendWithinQuota returns the result and the error of each message. It waits while a quota refuses messages, because
+// batches can exceed a quota that single sends would not reach.
+func (s *lineSender) sendWithinQuota(ctx context.Context, batch []*client.Message) ([]client.SendResult, []error) {
+	results := make([]client.SendResult, len(batch))
+	errs := make([]error, len(batch))
+	s.patientUntil = time.Now().Add(quotaPatience)
+	for {
+		var indexes []int
+		var unsent []*client.Message
+		for i, m := range batch {
+			if !results[i].Stored() {
+				indexes = append(indexes, i)
+				unsent = append(unsent, m)
+			}
+		}
+		got, err := s.producer.SendBatch(ctx, unsent)
+		for n, i := range indexes {
+			errs[i] = err
+			if n < len(got) && got[n].Stored() {
+				results[i] = got[n]
+				if !errors.Is(err, client.ErrNotDurable) {
+					errs[i] = nil
+				}
+			}
+		}
+		if !s.awaitQuota(ctx, err) {
+			return results, errs
+		}
+	}
+}
+
+// awaitQuota reports whether a failed send should be repeated, and pauses if so. That is the case if a recent batch may
+// have used up the quota.
+func (s *lineSender) awaitQuota(ctx context.Context, err error) bool {
+	refusal, ok := errors.AsType[*client.Error](err)
+	exceeded := ok && !refusal.MaybeStored && strings.Contains(refusal.Remark, protocol.QuotaRemark)
+	return exceeded && time.Now().Before(s.patientUntil) && sleep.For(ctx, quotaPause)
+}
+
+// count records the outcome of the next line.
+func (s *lineSender) count(ctx context.Context, err error) {
+	switch {
+	case err == nil:
+		s.sent++
+		s.streak++
+		s.failures.flush()
+	case s.stopped, ctx.Err() != nil:
+		s.stopped = true
+	default:
+		s.failed++
+		s.streak = 0
+		s.failures.add(s.sent+s.failed, err)
+		s.stopped = isPermanent(err)
+	}
+}
