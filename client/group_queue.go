@@ -528,8 +528,11 @@ func (q *groupQueue) commit(ctx context.Context, leaving bool) error {
 //  2. The consumer stores the new offset.
 //  3. A rebalance adds the queue again, starting at the stored offset.
 func (q *groupQueue) reset(offset int64) {
-	q.c.s.cfg.logger.Warn("offset reset", "topic", q.queue.Topic, "broker", q.queue.Broker, "queue", q.queue.ID,
-		"group", q.c.cfg.group, "from", q.progress(), "offset", offset)
+	// A consumer that starts after a reset is already at the new offset, so it neither skips nor repeats messages.
+	if from := q.progress(); from != offset {
+		q.c.s.cfg.logger.Warn("offset reset", "topic", q.queue.Topic, "broker", q.queue.Broker, "queue", q.queue.ID,
+			"group", q.c.cfg.group, "from", from, "offset", offset)
+	}
 	if q.dropAt(offset) {
 		q.c.handOver(q)
 	}

@@ -28,7 +28,7 @@ func newGroupDelete() *cobra.Command {
 			"letters remain; use 'goddard topic delete %DLQ%GROUP' to delete them.\n\n" +
 			"If a member is still connected, the group is auto-created again at its next heartbeat\n" +
 			"(autoCreateSubscriptionGroup). On a terminal, the command asks for confirmation if the group has\n" +
-			"members or lag.\n\n" +
+			"members or lag. Without a terminal, it prints a warning and deletes the group.\n\n" +
 			"The unread messages and retries of a lane go to its base group. A lane keeps no offsets, and is not\n" +
 			"auto-created again. A group that has lanes cannot be deleted.",
 		RunE: func(cmd *cobra.Command, groups []string) error {
@@ -79,9 +79,16 @@ func previewGroupDelete(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFla
 		fmt.Sprintf("; the group has %s connected and %s to consume", render.Counted(members, "member"), render.Counted(behind, "message")))
 }
 
-// confirmGroup requires a confirmation before a group in use is deleted.
+// confirmGroup requires a confirmation before a group in use is deleted. Without a terminal, it only warns.
 func confirmGroup(cmd *cobra.Command, a *admin.Conn, f *command.ClusterFlags, c *command.Confirmation, group string) error {
+	if c.Yes {
+		return nil
+	}
 	if !c.Needed(cmd) {
+		warnings, _ := safety.GroupDeletion(cmd.Context(), a, f.Target, group) // A failed check must not stop a script.
+		for _, w := range warnings {
+			cmd.PrintErrf("goddard: %s; there is no terminal to ask for confirmation, and --yes hides this warning\n", w)
+		}
 		return nil
 	}
 	if _, err := groupadmin.Group(cmd.Context(), a, f.Target, group); err != nil {
