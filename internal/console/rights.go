@@ -134,13 +134,18 @@ func (o *operation) require(k *auth.Check, n names) {
 // address.
 //
 // restricted reports whether that check is needed. For most users it is not, because their console role alone decides.
-// It is needed for two kinds of users:
+// It is needed for three kinds of users:
 //   - A user who has authenticated with a secret key. Console roles do not apply to this user, so the ACL entries alone
 //     decide.
 //   - A user with a "deny" entry, if access control is on. The entry can forbid something that the role allows.
+//   - A user of single sign-on with a role in one namespace, who gets the entries of a confined local user.
 func (c *call) caller() (guard *auth.Guard, caller auth.Caller, restricted bool) {
 	stored, _ := c.users.directory.Find(c.user.Name)
 	guard = c.users.directory.Guard()
+	if u := &c.user; u.SingleSignOn() && u.namespace != "" {
+		stored = auth.User{Name: u.Name, Entries: auth.ConfinedEntries(u.namespace, auth.Role(u.Role))}
+		guard = guard.OnlyFor(stored)
+	}
 	denies := func(e auth.Entry) bool { return e.Deny }
 	restricted = c.user.byKey || (guard != nil && slices.ContainsFunc(stored.Entries, denies))
 	return guard, auth.Caller{Addr: c.remote, User: c.user.Name}, restricted

@@ -59,7 +59,9 @@ func checkLogoutFormat(snaps []*snapshot) error {
 	return nil
 }
 
-func userFor(p sso.Person) user { return user{Name: p.Name, Role: role(p.Role), person: &p} }
+func userFor(p sso.Person) user {
+	return user{Name: p.Name, Role: role(p.Role), namespace: p.Namespace, person: &p}
+}
 
 // SingleSignOn reports whether the identity provider has authenticated the user. The console stores no password for
 // such a user.
@@ -169,10 +171,11 @@ func (s *signOn) serveLogout(w http.ResponseWriter, r *http.Request, pages *page
 func (s *signOn) record(r *http.Request, action string, p sso.Person, err error) {
 	e := auditEntry{Time: s.console.cfg.Now(), User: cmp.Or(p.Name, "?"), Address: clientOf(r).String(), Action: action}
 	e.Details, _ = json.Marshal(struct {
-		Method  string `json:"method"`
-		Subject string `json:"subject,omitempty"`
-		Role    role   `json:"role,omitempty"`
-	}{"oidc", p.Subject, role(p.Role)})
+		Method    string `json:"method"`
+		Subject   string `json:"subject,omitempty"`
+		Role      role   `json:"role,omitempty"`
+		Namespace string `json:"namespace,omitempty"`
+	}{"oidc", p.Subject, role(p.Role), p.Namespace})
 	if err != nil {
 		e.Error = err.Error()
 	}

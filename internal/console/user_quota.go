@@ -17,11 +17,11 @@ import (
 
 // withinQuota calls count with the quota of the user, if there are quotas, and turns its error into the status 429.
 func (c *call) withinQuota(count func(p *quota.Pass, now time.Time) error) error {
-	guard, caller, _ := c.caller()
-	if guard == nil || !c.cfg.Quotas.Active() {
+	if c.users.directory.Guard() == nil || !c.cfg.Quotas.Active() {
 		return nil
 	}
-	isAdmin := c.user.Role == manager
+	guard, caller, _ := c.caller()
+	isAdmin := c.user.Role == manager && c.user.namespace == ""
 	if !c.user.SingleSignOn() { // access control knows only local users
 		isAdmin = guard.Unrestricted(caller)
 	}

@@ -50,7 +50,7 @@ type user struct {
 	byKey bool // authenticated by a secret key, see callerOf; only Name is set
 	// namespace is the one to which the user is confined, or "". Role then applies only within that namespace.
 	namespace string
-	// person is set for a user of single sign-on. Of the other fields, only Name and Role are set then.
+	// person is set for a user of single sign-on. Of the other fields, only Name, Role and namespace are set then.
 	person *sso.Person
 }
 

@@ -39,6 +39,7 @@ oidc:
   rolesClaim: memberOf
   nameClaim: email
   sessionTime: 1h
+  namespaceRoles: ["test:viewer=cn=team,ou=groups"]
   operators: [other, "cn=mq,ou=groups"]`)
 	console := regexp.MustCompile(`console +(http://\S+)`)
 	eventually(t, "the server prints its console", func() bool { return console.MatchString(pods[0].log.String()) })

@@ -71,6 +71,7 @@ oidc:
   admins: [] # the values of the roles claim that give this role
   operators: []
   viewers: []
+  namespaceRoles: [] # roles within one namespace, such as "test:operator=team-a"
   nameClaim: "" # default: preferred_username
   scopes: [] # in addition to openid. Default: profile and email
   audience: "" # of bearer tokens. Default: clientID

@@ -139,3 +139,17 @@ func (k *Check) Confinement() string {
 
 // Anonymous reports whether the request is certain to be refused if it needs an authenticated caller.
 func (k *Check) Anonymous() bool { return k.account == nil && !k.free && !k.guard.cfg.LogOnly }
+
+// OnlyFor returns a guard that enforces the entries of one user who is stored nowhere, such as a user of single sign-on.
+// It knows the same retry topics as g, and reports refusals to the same function. g may be nil.
+func (g *Guard) OnlyFor(u User) *Guard {
+	own := NewGuard(Config{})
+	own.SetUsers([]User{u})
+	if g != nil {
+		own.cfg.OnRefusal = g.cfg.OnRefusal
+		for broker := range g.brokers.Range {
+			own.brokers.Store(broker, nil)
+		}
+	}
+	return own
+}

@@ -35,6 +35,8 @@ func (f *serverFlags) addSSO(flags *pflag.FlagSet) {
 	flags.StringSliceVar(&c.Admins, "oidc-admins", nil, "`values` of the roles claim that give the role admin")
 	flags.StringSliceVar(&c.Operators, "oidc-operators", nil, "`values` of the roles claim that give the role operator")
 	flags.StringSliceVar(&c.Viewers, "oidc-viewers", nil, "`values` of the roles claim that give the role viewer")
+	flags.StringSliceVar(&c.NamespaceRoles, "oidc-namespace-roles", nil,
+		"`roles` within one namespace, each as NAMESPACE:ROLE=VALUE with a value of the roles claim")
 	flags.StringVar(&c.NameClaim, "oidc-name-claim", c.NameClaim, "`claim` with a person's name for the audit log")
 	flags.BoolVar(&c.TrustAddresses, "oidc-trust-addresses", false,
 		"accept unverified email addresses and phone numbers; safe only if people cannot change their own")

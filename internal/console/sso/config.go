@@ -38,6 +38,8 @@ type Config struct {
 
 	// These lists hold the values of RolesClaim that give each role.
 	Admins, Operators, Viewers []string
+	// NamespaceRoles gives roles within one namespace. Each element has the form NAMESPACE:ROLE=VALUE.
+	NamespaceRoles []string
 }
 
 const (
@@ -73,7 +75,8 @@ func (c *Config) Validate() error {
 	require("--oidc-console-url", c.ConsoleURL)
 	require("--oidc-name-claim", c.NameClaim)
 	require("--oidc-roles-claim", c.RolesClaim)
-	require("one of --oidc-admins, --oidc-operators and --oidc-viewers", strings.Join(roleValues, ""))
+	require("one of --oidc-admins, --oidc-operators, --oidc-viewers and --oidc-namespace-roles",
+		strings.Join(slices.Concat(roleValues, c.NamespaceRoles), ""))
 	switch {
 	case len(missing) > 0:
 		return fmt.Errorf("single sign-on also needs %s", strings.Join(missing, ", "))
@@ -82,7 +85,8 @@ func (c *Config) Validate() error {
 	case c.SessionTime < minSessionTime || c.SessionTime > maxSessionTime:
 		return fmt.Errorf("--oidc-session-time=%s: want 1m to 168h", c.SessionTime)
 	}
-	return errors.Join(checkBaseURL("--oidc-issuer", c.Issuer), checkBaseURL("--oidc-console-url", c.ConsoleURL))
+	_, err := c.grants()
+	return errors.Join(err, checkBaseURL("--oidc-issuer", c.Issuer), checkBaseURL("--oidc-console-url", c.ConsoleURL))
 }
 
 // checkBaseURL checks a URL to which paths are appended. The error does not quote the URL, which may hold a password.

@@ -5,7 +5,6 @@ package sso
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -28,6 +27,9 @@ type Person struct {
 	Role    auth.Role `json:"role"`
 	Login   time.Time `json:"login"`   // when the session began; zero for a bearer token
 	Expires time.Time `json:"expires"` // when the session or the token expires
+
+	// Namespace is the only namespace in which Role applies, or "" if it applies to the cluster.
+	Namespace string `json:"namespace,omitempty"`
 }
 
 // isComplete reports whether the claims have everything that personOf uses.
@@ -54,35 +56,13 @@ func (c *Config) personOf(all claims) (Person, error) {
 		return Person{}, fmt.Errorf("the name must have at most %d bytes, and only printable characters: "+
 			"choose another --oidc-name-claim; received %.60q", maxNameBytes, name)
 	}
-	role, err := c.roleOf(all)
+	given, err := c.grantOf(all)
 	if err != nil {
 		err = fmt.Errorf("%w: %w", ErrNoRole, err)
 	}
-	return Person{Name: NamePrefix + name, Subject: subject, Role: role}, err
+	return Person{Name: NamePrefix + name, Subject: subject, Role: given.role, Namespace: given.namespace}, err
 }
 
 // isUnprintable reports whether a name must not contain r. Names may contain all kinds of spaces, and the joiners that
 // Persian and Indic scripts need. They must not break a line of the audit log, or change its direction.
 func isUnprintable(r rune) bool { return !unicode.IsGraphic(r) && !unicode.Is(unicode.Join_Control, r) }
-
-// roleOf returns the highest role that the claims give, or the reason why they give none.
-func (c *Config) roleOf(all claims) (auth.Role, error) {
-	claim := all.find(c.RolesClaim)
-	if claim == nil {
-		return auth.NoRole, c.missingRolesClaim(all)
-	}
-	values := valuesOf(claim)
-	givenBy := map[auth.Role][]string{auth.Admin: c.Admins, auth.Operator: c.Operators, auth.Viewer: c.Viewers}
-	for _, role := range []auth.Role{auth.Admin, auth.Operator, auth.Viewer} {
-		i := slices.IndexFunc(values, func(value string) bool { return slices.Contains(givenBy[role], value) })
-		if i < 0 {
-			continue
-		}
-		if err := c.checkRoleAddress(all, values[i]); err != nil {
-			return auth.NoRole, err
-		}
-		return role, nil
-	}
-	return auth.NoRole, fmt.Errorf("no value of the claim %s gives a role: "+
-		"check --oidc-admins, --oidc-operators and --oidc-viewers; received %s", c.RolesClaim, excerpt(claim))
-}

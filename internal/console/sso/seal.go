@@ -35,6 +35,10 @@ func newSealer(c *Config) (sealer, error) {
 		// This also ends the sessions of version 1.1, which gave roles to unverified addresses.
 		settings = append(settings, fmt.Sprint(c.TrustAddresses))
 	}
+	if len(c.NamespaceRoles) > 0 {
+		// Version 1.1 must not open these cookies, because it would apply their roles to the whole cluster.
+		settings = append(settings, c.NamespaceRoles)
+	}
 	key, err := hkdf.Key(sha256.New, []byte(secret), nil, fmt.Sprintf("goddard cookies %q", settings), 32)
 	if err != nil {
 		return sealer{}, err

@@ -7,8 +7,8 @@
 {{- fail (printf "single sign-on needs oidc.%s" .) }}
 {{- end }}
 {{- end }}
-{{- if not (or $oidc.admins $oidc.operators $oidc.viewers) }}
-{{- fail "single sign-on needs oidc.admins, oidc.operators or oidc.viewers" }}
+{{- if not (or $oidc.admins $oidc.operators $oidc.viewers $oidc.namespaceRoles) }}
+{{- fail "single sign-on needs oidc.admins, oidc.operators, oidc.viewers or oidc.namespaceRoles" }}
 {{- end }}
 {{- if include "goddard.isVersion10" . }}
 {{- fail "single sign-on needs version 1.1 or later: change image.tag, or remove the values of oidc" }}
@@ -23,9 +23,9 @@ GODDARD_OIDC_CA_FILE: /etc/goddard-oidc-ca/ca.crt
 GODDARD_OIDC_{{ snakecase $key | upper }}: {{ quote . }}
 {{- end }}
 {{- end }}
-{{- range $key := list "admins" "operators" "viewers" "scopes" }}
+{{- range $key := list "admins" "operators" "viewers" "namespaceRoles" "scopes" }}
 {{- with get $oidc $key }}
-GODDARD_OIDC_{{ upper $key }}: {{ include "goddard.csv" . | quote }}
+GODDARD_OIDC_{{ snakecase $key | upper }}: {{ include "goddard.csv" . | quote }}
 {{- end }}
 {{- end }}
 {{- end }}
