@@ -10,6 +10,7 @@ package nameserver
 import (
 	"log/slog"
 	"strconv"
+	"strings"
 
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -80,4 +81,29 @@ func (h *brokerHandler) warnIfMixing(r *registration) {
 				"upgrade it, and set "+namespace.Setting+"=true on all brokers",
 			"broker", r.name, "id", r.id, "addr", r.addr)
 	}
+}
+
+// setRetryGroupsLocked stores the owners of a retry topic that a broker group has just registered.
+func (t *routeTable) setRetryGroupsLocked(g *brokerGroup, c *protocol.TopicConfig) {
+	if !namespace.Ambiguous(c.TopicName) {
+		return
+	}
+	queues := t.topics[c.TopicName].queues
+	for i := range queues {
+		if queues[i].group == g {
+			queues[i].retryGroups = c.Attributes[protocol.AttrRetryGroups]
+		}
+	}
+}
+
+// retryGroups implements namespace.Edge.RetryGroups.
+func (t *routeTable) retryGroups(name string) (groups []string) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	if p := t.topics[name]; p != nil {
+		for _, q := range p.queues {
+			groups = append(groups, strings.Fields(q.retryGroups)...)
+		}
+	}
+	return groups
 }

@@ -286,6 +286,7 @@ func (t *routeTable) setTopicsLocked(g *brokerGroup, r *registration, first, com
 			TopicSysFlag:   c.TopicSysFlag,
 		})
 		t.setOrderLocked(g, c)
+		t.setRetryGroupsLocked(g, c)
 	}
 	for name, m := range topics.TopicQueueMappingInfoMap {
 		// A broker can only map its own queues. Clients iterate over TotalQueues, so a huge number would block them.

@@ -58,7 +58,7 @@ func (t *routeTable) futureRetryRoute(name string, d javajson.Dialect, o routeOp
 	for broker, g := range t.brokers {
 		if g.data.Master() != "" {
 			q := protocol.QueueData{BrokerName: broker, ReadQueueNums: 1, WriteQueueNums: 1, Perm: protocol.PermRead | protocol.PermWrite}
-			p.queues = append(p.queues, brokerQueues{q, g})
+			p.queues = append(p.queues, brokerQueues{QueueData: q, group: g})
 		}
 	}
 	slices.SortFunc(p.queues, func(a, b brokerQueues) int { return strings.Compare(a.BrokerName, b.BrokerName) })

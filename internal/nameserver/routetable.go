@@ -84,6 +84,8 @@ type topic struct {
 type brokerQueues struct {
 	protocol.QueueData
 	group *brokerGroup
+	// retryGroups is the attribute protocol.AttrRetryGroups, if the name of the topic is ambiguous.
+	retryGroups string
 }
 
 // brokerGroup contains the brokers with the same broker name: a master and its slaves.
@@ -216,7 +218,7 @@ func (t *routeTable) putQueuesLocked(name string, q protocol.QueueData) {
 	switch {
 	case !found:
 		g := t.brokers[q.BrokerName]
-		p.queues = slices.Insert(p.queues, i, brokerQueues{q, g})
+		p.queues = slices.Insert(p.queues, i, brokerQueues{QueueData: q, group: g})
 		g.topics[name] = p
 	case p.queues[i].QueueData == q:
 		return

@@ -144,7 +144,7 @@ func New(cfg Config, d Deps) (_ *Server, err error) {
 	out := wire
 	out.Sign = router.Signer(d.Gate.Guard.Credentials())
 	d.Gate.Key = d.Key
-	d.Gate.Namespaces = &namespace.Edge{Mode: s.table.namespaceMode, Logger: log}
+	d.Gate.Namespaces = &namespace.Edge{Mode: s.table.namespaceMode, RetryGroups: s.table.retryGroups, Logger: log}
 	toOtherSite := remoting.NewClient(nil, d.Key.DialOtherCluster, wire)
 	if s.redirector, err = openRedirector(d.FS, cfg.Files.KV, toOtherSite, log); err != nil {
 		return nil, err

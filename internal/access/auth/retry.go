@@ -11,6 +11,7 @@ import (
 	"math"
 	"net/netip"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -98,6 +99,9 @@ func PossibleOwners(name string) (owners []protocol.RetryOwner) {
 // decideFor decides about a retry topic as that of one owner. The retries of POP consumers also need the right to read their topic, unless an
 // entry names the retry topic and none denies their topic by name.
 func (a *account) decideFor(owner protocol.RetryOwner, n need, actions Actions, from netip.Addr) (*rule, need) {
+	if namespace.Ambiguous(string(n.name)) && !namespace.Contains(a.namespace, owner.Group) {
+		return nil, n // The entries of a confined user may match the name, but the owner is outside its namespace.
+	}
 	n.group = []byte(owner.Group)
 	r, about := a.decide(n, actions, from)
 	if r.allows() && owner.Topic != "" && actions&^(Pub|Sub) == 0 {

@@ -65,10 +65,12 @@ func ModeOf(enabled bool) Mode {
 
 // Edge translates the requests to one server. Its methods may be called concurrently, and do not block.
 type Edge struct {
-	// Mode returns the current mode. It is called only for requests that name a namespace.
-	Mode    func() Mode
-	Logger  *slog.Logger
-	ignored faultlog.Fault
+	// Mode returns the current mode. It is called only for requests that concern a namespace.
+	Mode func() Mode
+	// RetryGroups returns the consumer groups that own a retry topic, or nil if they are unknown. It may be nil.
+	RetryGroups func(topic string) []string
+	Logger      *slog.Logger
+	ignored     faultlog.Fault
 }
 
 // WarnIgnored logs that the namespace of the client at addr is ignored, at most once a minute.
@@ -82,10 +84,14 @@ func (e *Edge) WarnIgnored(namespace, addr string) {
 // Translate gives full names to a request that names a namespace, and arranges that its response gets short names.
 // aboutNames is true if the request concerns topics, groups or messages. e may be nil.
 //
-// Translate allocates nothing for a request without a namespace.
+// Translate allocates nothing for a request without a namespace, unless it sends a copy (see copies.go).
 func (e *Edge) Translate(x *remoting.Exchange, aboutNames bool) error {
+	if e == nil {
+		return nil
+	}
 	named, _ := x.Request.Fields.Get(Field)
-	if len(named) == 0 || e == nil {
+	if len(named) == 0 {
+		e.moveCopy(&x.Request)
 		return nil
 	}
 	namespace := string(named)
@@ -107,7 +113,7 @@ func (e *Edge) Translate(x *remoting.Exchange, aboutNames bool) error {
 			"%s is not supported in a namespace: send it without a namespace, and with full names such as %sNAME",
 			protocol.CodeName(x.Request.Code), Prefix(namespace))
 	}
-	t := &translation{namespace: namespace, entry: entry, next: x.Editor}
+	t := &translation{edge: e, namespace: namespace, entry: entry, next: x.Editor}
 	if err := t.request(x); err != nil {
 		return err
 	}
@@ -134,15 +140,15 @@ func Of(x *remoting.Exchange) string {
 // result is "" if the response is not limited.
 //
 // confined is the namespace to which the caller is confined, or "". If the request names no namespace itself,
-// LimitList limits the response to that one. The response then keeps its full names.
-func LimitList(x *remoting.Exchange, confined string) string {
+// LimitList limits the response to that one. The response then keeps its full names. e may be nil.
+func (e *Edge) LimitList(x *remoting.Exchange, confined string) string {
 	entry := requests[x.Request.Code]
 	if entry == nil || !entry.listsAll {
 		return ""
 	}
 	if Of(x) == "" && confined != "" {
 		x.Request.Fields = withoutPaging(x.Request.Fields)
-		x.Editor = &translation{namespace: confined, entry: entry, next: x.Editor, keepFull: true}
+		x.Editor = &translation{edge: e, namespace: confined, entry: entry, next: x.Editor, keepFull: true}
 	}
 	return Of(x)
 }
@@ -152,3 +158,6 @@ func Listed(code int32) bool {
 	_, listed := requests[code]
 	return listed
 }
+
+// ReturnsMessages reports whether the response to a request in a namespace consists of messages.
+func ReturnsMessages(code int32) bool { return requests[code] != nil && requests[code].returnsMessages }

@@ -196,7 +196,7 @@ func TestListsShowOneNamespace(t *testing.T) {
 		{"ns=other", "test", `{"topicList":[]}`},
 	} {
 		x := exchange(t, protocol.GetAllTopicListFromNameServer, c.fields+" topicSeq=5", "")
-		if err := enabled.Translate(x, true); err != nil || LimitList(x, c.confined) != Of(x) {
+		if err := enabled.Translate(x, true); err != nil || new(Edge).LimitList(x, c.confined) != Of(x) {
 			t.Fatalf("%+v: %v", c, err)
 		}
 		if resp, _ := x.Editor.Edit(all); string(resp.Body) != c.want || x.Request.Fields.Text("topicSeq") != "" {

@@ -56,7 +56,8 @@ func split(name string) (before, rest string) {
 // OfName returns the namespace of a full name, or "" if the name has none.
 //
 // One kind of name is ambiguous. %RETRY%a_b%c is the retry topic of the group c in the namespace a_b, which OfName
-// assumes. It is also that of a POP group a, which has no namespace and reads the topic b%c. For a message, use Holds.
+// assumes. It is also that of a POP group a, which has no namespace and reads the topic b%c.
+// For a message, use Holds. For such a topic, use OnlyLooksInside.
 func OfName(name string) string {
 	_, rest := split(name)
 	namespace, _, found := strings.Cut(rest, separator)

@@ -27,7 +27,7 @@ func inResponse[T any](change func(*translation, *T)) func(*translation, []byte)
 func shortNames(t *translation, names []string) []string {
 	own := []string{}
 	for _, name := range names {
-		if Contains(t.namespace, name) {
+		if t.lists(name) {
 			own = append(own, t.short(name))
 		}
 	}
@@ -41,7 +41,7 @@ func shortKeys[V any](t *translation, table map[string]V) map[string]V {
 	}
 	own := map[string]V{}
 	for name, value := range table {
-		if Contains(t.namespace, name) {
+		if t.lists(name) {
 			own[t.short(name)] = value
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 // translation translates one request and its response. It implements remoting.Editor.
 type translation struct {
+	edge      *Edge // may be nil
 	namespace string
 	entry     *entry
 	next      remoting.Editor // edits the response afterwards; may be nil

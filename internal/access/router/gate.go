@@ -191,7 +191,7 @@ func (g *Gate) admit(x *remoting.Exchange, r *route) error {
 	}
 	if r.unchecked {
 		k.Known()
-	} else if !requireInNamespace(k, x, r.Access) {
+	} else if !g.requireInNamespace(k, x, r.Access) {
 		r.Rights.require(k, r.Access, req)
 	}
 	return k.End()

@@ -12,19 +12,22 @@ import (
 // AboutNames reports whether a request concerns particular topics, groups or messages.
 func (a Access) AboutNames() bool { return a.Resource&(Topic|Group|Message) != 0 }
 
-// translate gives full names to a request that names a namespace.
+// translate gives full names to a request that names a namespace, and then calls Route.Resolve.
 func (g *Gate) translate(x *remoting.Exchange, r *route) error {
-	return g.Namespaces.Translate(x, r.Access.AboutNames())
+	if err := g.Namespaces.Translate(x, r.Access.AboutNames()); err != nil || r.Resolve == nil {
+		return err
+	}
+	return r.Resolve(x)
 }
 
 // requireInNamespace handles a request for all topics or all groups whose response is limited to one namespace. Such a
 // request needs only the right to that namespace, which requireInNamespace adds to the check k. For any other request,
 // it does nothing and returns false.
-func requireInNamespace(k *auth.Check, x *remoting.Exchange, a Access) bool {
+func (g *Gate) requireInNamespace(k *auth.Check, x *remoting.Exchange, a Access) bool {
 	if a.Action != List {
 		return false
 	}
-	limit := namespace.LimitList(x, k.Confinement())
+	limit := g.Namespaces.LimitList(x, k.Confinement())
 	if limit == "" {
 		return false
 	}

@@ -33,6 +33,9 @@ type Route struct {
 	Access Access
 	// Rights says which topics and groups the request names. Without it, the caller needs the action on all of them.
 	Rights Rights
+	// Resolve, if set, corrects or refuses names in the request whose meaning depends on the server's state. It runs
+	// after the namespace has been added, and before the rights are checked. It must not block.
+	Resolve func(x *remoting.Exchange) error
 	// Inline, if set, handles the request first, on the goroutine that read it. It must not block; see ErrWouldBlock.
 	Inline HandlerFunc
 	// Handle runs on Pool. If Pool is nil, it runs on the goroutine that read the request and must not block.

@@ -194,6 +194,10 @@ func (im *Importer) sendTo(ctx context.Context, q protocol.MessageQueue, o *outg
 
 func outgoingOf(m *messagefile.Message, properties map[string]string) (*outgoing, error) {
 	o := &outgoing{flag: m.Flag, born: time.Now().UnixMilli(), body: m.Body, properties: copiedProperties(message.AppendProperties(nil, properties))}
+	o.source = protocol.UnknownSource
+	if protocol.CheckTopic(m.Topic) == nil {
+		o.source = m.Topic
+	}
 	if !m.Born.IsZero() {
 		o.born = m.Born.UnixMilli()
 	}

@@ -27,6 +27,7 @@ type outgoing struct {
 	born          int64 // ms
 	properties    []byte
 	body          []byte
+	source        string // the value of protocol.FieldCopyOf, or ""
 
 	firstID string // set by store if a deduplication window has dropped the message: the id of the message that it had
 }
@@ -40,11 +41,15 @@ func store(ctx context.Context, a *admin.Conn, b admin.Broker, q protocol.Messag
 	if err != nil {
 		return p, 0, 0, err
 	}
-	resp, err := conn.Call(ctx, a.Sign(&remoting.Command{Code: protocol.SendMessageV2, Body: m.body, Header: &protocol.SendRequest{
+	req := &remoting.Command{Code: protocol.SendMessageV2, Body: m.body, Header: &protocol.SendRequest{
 		ProducerGroup: []byte(protocol.GroupInnerProducer), Topic: []byte(q.Topic),
 		DefaultTopic: []byte{}, // a deleted topic is not created again
 		QueueID:      q.QueueID, SysFlag: m.sysFlag, BornTimestamp: m.born, Flag: m.flag, Properties: m.properties, BrokerName: []byte(b.Name),
-	}}))
+	}}
+	if m.source != "" {
+		req.Fields.Add(protocol.FieldCopyOf, m.source)
+	}
+	resp, err := conn.Call(ctx, a.Sign(req))
 	switch {
 	case errors.Is(err, remoting.ErrTooLarge), errors.Is(err, remoting.ErrPeerSlow):
 		return p, 0, 0, err

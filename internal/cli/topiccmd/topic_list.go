@@ -6,13 +6,13 @@ package topiccmd
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
@@ -39,7 +39,7 @@ func newTopicList() *cobra.Command {
 			if err != nil {
 				return f.Explain(err)
 			}
-			topics = slices.DeleteFunc(topics, func(topic string) bool { return !command.InNamespace(cmd, topic) })
+			topics = accessadmin.TopicsIn(cmd.Context(), a, f.Target, command.NamespaceOf(cmd), topics)
 			return f.Explain(printTopics(cmd, a, &f, topics, long))
 		},
 	}

@@ -73,3 +73,10 @@ func splitPrefix(name string) (prefix, bare string) {
 	}
 	return "", name
 }
+
+// FieldCopyOf is the header field of a send in which a tool names the topic from which it copies the message. Without
+// the field, a copy counts as one from the topic to which it is sent. Goddard only.
+const FieldCopyOf = "goddardCopyOf"
+
+// UnknownSource is the value of FieldCopyOf for a copy that may come from any topic. It is in no valid namespace.
+const UnknownSource = "?%?"

@@ -62,7 +62,7 @@ func (s *Service) check(r *request, find func(string) *group.Config) (settings, 
 	}
 	t := s.d.Topics.Get(r.topic)
 	switch {
-	case t == nil:
+	case t == nil, s.d.Retries.HiddenFrom(r.base(), r.topic):
 		return settings{}, topicMissing(r.topic)
 	case !protocol.CanRead(t.Perm) || protocol.IsNotSendable(r.topic) || r.topic == protocol.TopicWheelTimer:
 		return settings{}, protocol.Errorf(protocol.NoPermission, "the topic[%s] peeking message is forbidden", r.topic)
