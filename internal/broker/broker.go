@@ -47,6 +47,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/namespacelimit"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
 	"github.com/goddard-mq/goddard/internal/broker/table/stats"
@@ -87,6 +88,7 @@ type Broker struct {
 	inventory    *inventory.Inventory
 	format       *dataformat.Gate
 	topics       *topic.Table
+	limits       *namespacelimit.Limiter
 	groups       *group.Table
 	modes        *group.Modes
 	filters      *group.Filters

@@ -59,6 +59,7 @@
 //
 //	admin.SettingsHandler.mu > config.Live.mu, topic.Table.mu, registration.Registrar.mu
 //	topic.Table.mu, group.Table.mu > the locks of nametable.Table, statefile.Journal.mu
+//	topic.Table.mu > metadata.Store.mu  (topic.Options.Admit)
 //	group.consumerGroup.mu, group.producerGroup.mu > group.Members.mu
 //	group.Filters.changing, group.Filters.writing > group.Filters.mu
 //	groupcheck.Checker.checking > groupcheck.Checker.mu and the tables

@@ -126,6 +126,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 		topics: b.newTopicHandler(),
 		groups: b.newGroupHandler(),
 		definitions: &admin.DefinitionHandler{
+			Limits:   b.limits,
 			Groups:   b.newGroupHandler(),
 			Sharing:  b.sharing,
 			Topics:   b.newTopicHandler(),
@@ -200,7 +201,15 @@ func (b *Broker) applySettings(keys []string) error {
 
 // enforcer returns the access control for the routes.
 func (b *Broker) enforcer() rights.Enforcer {
-	return rights.Enforcer{Gate: b.gate, Store: b.store, Groups: b.groups, Transactions: b.transactions}
+	return rights.Enforcer{
+		Gate:         b.gate,
+		Store:        b.store,
+		Groups:       b.groups,
+		Transactions: b.transactions,
+		Topics:       b.topics,
+		Retries:      b.retries,
+		Pop:          b.pop,
+	}
 }
 
 // maxRoutes is the number of topics whose routes are cached for queue assignments.

@@ -19,7 +19,11 @@ import (
 
 // newNamespaceEdge returns what translates the requests to this broker.
 func (b *Broker) newNamespaceEdge() *namespace.Edge {
-	return &namespace.Edge{Mode: b.NamespaceMode, Logger: b.log}
+	return &namespace.Edge{
+		Mode:        b.NamespaceMode,
+		RetryGroups: func(topic string) []string { return b.retries.GroupsOf(topic) },
+		Logger:      b.log,
+	}
 }
 
 // NamespaceMode returns how the broker treats a client that names a namespace. It does not block.
@@ -54,19 +58,33 @@ func (b *Broker) checkUpgradeFor(setting config.KV) error {
 	if wasEnabled || !next.Topics.Namespaces {
 		return nil
 	}
-	if b.format.Finished() < dataformat.V6 {
-		b.upgrade.Status(b.background.Context()) // learns whether the controllers have just finished the upgrade
-	}
-	var err error
-	switch {
-	case b.format.Finished() < dataformat.V6:
-		err = dataformat.ErrNotFinished
-	case b.refusal() == nil && !b.mirrors():
-		err = b.format.Require(dataformat.V6)
-	}
-	if err != nil {
+	if err := b.requireFinished(dataformat.V6); err != nil {
 		return protocol.Errorf(protocol.IllegalOperation,
 			"cannot set %s=true, because version 1.0 would mix the namespaces: %v", namespace.Setting, err)
+	}
+	return nil
+}
+
+// checkUpgradeForLimits implements admin.NamespaceHandler.CheckUpgrade. A slave without controllers learns of a new
+// format only from its master's log, so it relies on the check of its master, which tools ask first.
+func (b *Broker) checkUpgradeForLimits() error {
+	if !b.role.IsMaster() && !b.cfg.Load().Replication.Controller {
+		return nil
+	}
+	return b.requireFinished(dataformat.V7)
+}
+
+// requireFinished returns an error unless the upgrade to a data format is finished. A master also raises its format.
+// It may block.
+func (b *Broker) requireFinished(format int) error {
+	if b.format.Finished() < format {
+		b.upgrade.Status(b.background.Context()) // learns whether the controllers have just finished the upgrade
+	}
+	switch {
+	case b.format.Finished() < format:
+		return dataformat.ErrNotFinished
+	case b.refusal() == nil && !b.mirrors():
+		return b.format.Require(format)
 	}
 	return nil
 }

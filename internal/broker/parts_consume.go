@@ -239,6 +239,9 @@ func (b *Broker) checkGroups(list ...*group.Config) error {
 		return err
 	}
 	for _, c := range list {
+		if err := b.limits.CheckGroup(c); err != nil {
+			return err
+		}
 		if err := checkAttributeFormats(b.format, c); err != nil {
 			return err
 		}

@@ -126,6 +126,7 @@ func (b *Broker) openAgreements(_ context.Context, d *Deps) error {
 	b.sharing.Master = metasync.NewMaster(metasync.Deps{
 		Logger: b.log, Store: d.Metadata, Cluster: cfg.Identity.Cluster, Group: cfg.Identity.Name, Controlled: cfg.Replication.Controller,
 		Topics: b.topics, Groups: b.groups, Agreements: agreed, Log: metasyncLog{b.store, b.state}, Record: b.state.OptionalRecorder(metasync.Kind), Import: b.sharing.Settings.Import,
+		Admit: b.limits.Admit,
 		Save: func() error {
 			if !b.state.Replayed() {
 				return errors.Join(b.topics.Flush(), b.groups.Flush(), agreed.Flush())

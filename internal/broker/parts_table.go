@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/statelog"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/namespacelimit"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
@@ -116,8 +117,19 @@ func (b *Broker) openTopics(d *Deps, dir string) (err error) {
 		Known: func(name string) (*protocol.TopicConfig, error) {
 			return b.sharing.Master.KnownTopic(name, b.view.HasOrderlyGroup)
 		},
+		Admit: func(c *protocol.TopicConfig) error {
+			_, err := b.limits.Check(namespacelimit.Placed{Group: cfg.Identity.Name, Config: c})
+			return err
+		},
 		LMQ: cfg.Store.LMQ.Enable,
 	})
+	b.limits = &namespacelimit.Limiter{
+		Store:      d.Metadata,
+		Topics:     b.topics,
+		Cluster:    cfg.Identity.Cluster,
+		Group:      cfg.Identity.Name,
+		Controlled: cfg.Replication.Controller,
+	}
 	return err
 }
 

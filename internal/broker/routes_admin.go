@@ -9,6 +9,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/timer/timedsize"
+	"github.com/goddard-mq/goddard/internal/broker/handler/admin"
 	"github.com/goddard-mq/goddard/internal/broker/handler/replicas"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -16,7 +17,23 @@ import (
 
 // adminRoutes returns the routes for the requests of administration tools and of slaves.
 func (b *Broker) adminRoutes(h *handlers) []router.Route {
+	namespaces := admin.NamespaceHandler{
+		Limits:       b.limits,
+		CheckUpgrade: b.checkUpgradeForLimits,
+	}
 	routes := []router.Route{
+		{
+			Code:   protocol.ListNamespaces,
+			Name:   "list namespaces",
+			Access: router.Get.On(router.Topic),
+			Handle: namespaces.List,
+		},
+		{
+			Code:   protocol.LimitNamespace,
+			Name:   "limit namespace",
+			Access: router.Update.On(router.Cluster),
+			Handle: namespaces.Limit,
+		},
 		{
 			Code:   protocol.UpdateAndCreateTopic,
 			Name:   "update topic",

@@ -14,7 +14,7 @@
 //   - topiccmd: topic
 //   - groupcmd: group, offset, client
 //   - clustercmd: cluster, mirror, migrate, listener, debug, and the subcommands of broker
-//   - accesscmd: user, acl, quota, audit
+//   - accesscmd: user, acl, quota, namespace, audit
 //   - backupcmd: backup
 //   - contextcmd: context
 //   - storecmd: dump and verify, which use package "inspect" to read the files of a store

@@ -135,6 +135,7 @@ func Commands() *cobra.Command {
 		accesscmd.NewUser(),
 		accesscmd.NewACL(),
 		accesscmd.NewQuota(),
+		accesscmd.NewNamespace(),
 		clustercmd.NewListener(),
 		accesscmd.NewAudit(),
 		clustercmd.NewDebug(),
@@ -162,7 +163,7 @@ func addNamespaces(root *cobra.Command) {
 	paths := []string{
 		"produce", "consume", "message get", "message browse", "message trace", "message resend", "message consume",
 		"message search", "dlq", "transaction", "timer", "topic", "group", "offset", "client",
-		"acl grant", "acl revoke", "acl check", "quota",
+		"acl grant", "acl revoke", "acl check", "quota", "namespace list",
 	}
 	for _, path := range paths {
 		cmd, _, _ := root.Find(strings.Fields(path))

@@ -23,6 +23,7 @@ var icons = map[string]string{
 	"producers":    `<path d="M5 19 19 5M9 5h10v10"/>`,
 	"users":        `<circle cx="12" cy="8" r="4"/><path d="M4 21c.6-4.5 3.5-7 8-7s7.4 2.5 8 7"/>`,
 	"key":          `<circle cx="8" cy="16" r="4"/><path d="M11 13l9-9M17 7l3 3"/>`,
+	"namespaces":   `<path d="M4 5h16v14H4zM12 5v14M4 12h8"/>`,
 	"quotas":       `<path d="M5 19a9 9 0 1 1 14 0M12 14l4-5"/>`,
 	"audit":        `<path d="M6 3h9l4 4v14H6zM9 12h7M9 16h7M9 8h3"/>`,
 	"reference":    `<path d="m8 7-5 5 5 5M16 7l5 5-5 5M14 4l-4 16"/>`,

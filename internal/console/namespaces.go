@@ -22,6 +22,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/namespace"
+	"github.com/goddard-mq/goddard/internal/admin/accessadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -35,7 +36,7 @@ func (o *operation) section() string {
 // takesNamespace reports whether the operation can be limited to one namespace.
 func (o *operation) takesNamespace() bool {
 	switch o.section() {
-	case "topics", "groups", "messages", "dead-letters", "jobs", "timers", "transactions", "search":
+	case "topics", "groups", "messages", "dead-letters", "jobs", "timers", "transactions", "search", "namespaces":
 		return true
 	}
 	return false
@@ -64,6 +65,7 @@ func (c *call) enterNamespace(r *http.Request, o *operation, in any) error {
 	}
 	onlySelected := c.user.namespace == "" && asked == ""
 	creates := o.method == http.MethodPost && (o.path == "/topics" || o.path == "/groups")
+	topics := accessadmin.TopicsIn(r.Context(), c.admin, c.target, name, c.snap.Topics)
 	parameters := reflect.ValueOf(in).Elem()
 	for _, f := range reflect.VisibleFields(parameters.Type()) {
 		if key := nameOf(f); key != "topic" && key != "group" && key != "laneOf" && (key != "name" || !creates) {
@@ -74,10 +76,17 @@ func (c *call) enterNamespace(r *http.Request, o *operation, in any) error {
 		if onlySelected && !creates && full != field.String() {
 			return nil // the request is about a topic or group outside of the selected namespace
 		}
+		foreign := namespace.Ambiguous(full) && slices.Contains(c.snap.Topics, full) && !slices.Contains(topics, full)
+		if foreign && onlySelected {
+			return nil
+		}
+		if foreign {
+			return missing("topic %s is not in the namespace %s", full, name)
+		}
 		field.SetString(full)
 	}
 	c.namespace = name
-	c.snap = c.snap.within(name)
+	c.snap = c.snap.within(name, topics)
 	return nil
 }
 
@@ -114,15 +123,10 @@ func (c *call) traceQuery(m *messageadmin.Stored) messageadmin.TraceQuery {
 	return q
 }
 
-// within returns a copy of the snapshot that lists only the topics and groups of a namespace.
-func (s *snapshot) within(name string) *snapshot {
+// within returns a copy of the snapshot that lists only the given topics, and the groups of a namespace.
+func (s *snapshot) within(name string, topics []string) *snapshot {
 	own := *s
-	own.Topics = nil
-	for _, topic := range s.Topics {
-		if namespace.Contains(name, topic) {
-			own.Topics = append(own.Topics, topic)
-		}
-	}
+	own.Topics = topics
 	own.Groups = keysWithin(name, s.Groups)
 	own.DeadLetters = keysWithin(name, s.DeadLetters)
 	return &own

@@ -105,6 +105,8 @@ func operations() []*operation {
 		operate("POST /access/{name}/rights", manager, "add a right", grantRight),
 		operate("DELETE /access/{name}/rights", manager, "remove a right", revokeRight),
 		operate("GET /access/{name}/check", manager, "check whether a user may do something", explainRight),
+		operate("GET /namespaces", viewer, "list namespaces", listNamespaces).shownBy("namespaces"),
+		operate("PUT /namespace-limits", manager, "limit a namespace", limitNamespace),
 		operate("GET /quotas", viewer, "list quotas", listQuotas).shownBy("quotas"),
 		operate("PUT /quotas", manager, "set a quota", setQuota),
 		operate("DELETE /quotas", manager, "delete a quota", deleteQuota),

@@ -177,6 +177,24 @@ func TestRefusedNamespaceKeepsTheReceiptHandle(t *testing.T) {
 	}
 }
 
+func TestRetriesOfAnotherNamespaceAreHidden(t *testing.T) {
+	t.Parallel()
+	bothWays(t, options{broker: withNamespaces}, func(t *testing.T, r *rig) {
+		r.topic("test%T", 1, "")
+		r.askAll(protocol.LimitNamespace, protocol.LimitNamespaceHeader{Namespace: "*", Topics: new(int64(1))}, nil)
+		expect(t, pb.Code_TOPIC_NOT_FOUND, r.connectIn("test").trySend(newMessage("more", "m")))
+		c := r.connect()
+		c.begin("test%T")
+		c.send(newMessage("test%T", "m"))
+		c.take(1, receiveOf("test%T", time.Millisecond))
+		c.take(1, receiveOf("test%T", time.Hour))
+		other := r.connectIn("G_test")
+		eventually(t, "the retry topic has a route", func() bool { return other.route("%RETRY%T").Status.Code == pb.Code_OK })
+		expect(t, pb.Code_TOPIC_NOT_FOUND, other.receive(receiveOf("%RETRY%T", time.Hour)))
+		expect(t, pb.Code_TOPIC_NOT_FOUND, other.pull("%RETRY%T", 0))
+	})
+}
+
 // The group G has no namespace, and its retry topic %RETRY%G_test%T looks like one of the namespace G_test.
 func TestDeadLetterOfARetryWithFullNames(t *testing.T) {
 	t.Parallel()

@@ -43,7 +43,11 @@ func newUserConfine() *cobra.Command {
 				Secret:  auth.NewSecret(),
 				Entries: auth.ConfinedEntries(args[1], role),
 			}
-			return c.run(cmd, change, fixedText(fmt.Sprintf("is confined to the namespace %s, as %s", args[1], role)))
+			err = c.run(cmd, change, fixedText(fmt.Sprintf("is confined to the namespace %s, as %s", args[1], role)))
+			if err == nil && role.Includes(auth.Operator) && c.Output.Value != "json" {
+				warnIfUnlimited(cmd, &c.ClusterFlags, args[1])
+			}
+			return err
 		},
 	}
 	c.AddTo(cmd)

@@ -22,12 +22,14 @@ const (
 	KeyValues Kind = "kv"      // key: see KeyValueKey; value: a string
 	Resends   Kind = "resend"  // key: BROKER/TOPIC of dead letters; value: which of them were sent again
 	Quotas    Kind = "quota"   // see package access/quota
+
+	NamespaceLimits Kind = "namespace-limits" // key: a namespace; see package namespacelimit
 )
 
 // Public reports whether entries of a kind may be sent to clients. All other kinds are secret.
 func Public(kind Kind) bool {
 	switch kind {
-	case Topics, Groups, Settings, KeyValues, Resends, Quotas:
+	case Topics, Groups, Settings, KeyValues, Resends, Quotas, NamespaceLimits:
 		return true
 	}
 	return false

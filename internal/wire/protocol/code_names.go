@@ -229,6 +229,8 @@ var requestNames = map[int32]string{
 	ListRefusals:                         "LIST_REFUSALS",
 	ListQuotas:                           "LIST_QUOTAS",
 	ChangeQuota:                          "CHANGE_QUOTA",
+	ListNamespaces:                       "LIST_NAMESPACES",
+	LimitNamespace:                       "LIMIT_NAMESPACE",
 	GetMessageState:                      "GET_MESSAGE_STATE",
 	SkipMessages:                         "SKIP_MESSAGES",
 	PreviewSkip:                          "PREVIEW_SKIP",

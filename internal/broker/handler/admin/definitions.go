@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/replica/metasync"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/namespacelimit"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -32,6 +33,7 @@ type DefinitionHandler struct {
 	Sharing  *Sharing
 	Topics   *TopicHandler
 	Settings *SettingsHandler
+	Limits   *namespacelimit.Limiter
 }
 
 const (
@@ -142,6 +144,8 @@ func (h *DefinitionHandler) check(x *remoting.Exchange, d *protocol.Definitions,
 		}
 		add(metadata.Topics, c.TopicName, err)
 	}
+	refused, err := h.checkLimits(d.Topics)
+	add(metadata.Topics, refused, err)
 	defined := map[string]*group.Config{}
 	for _, g := range d.Groups {
 		if next, err := group.Preview(nil, g.Config); err == nil {
@@ -170,6 +174,21 @@ func (h *DefinitionHandler) check(x *remoting.Exchange, d *protocol.Definitions,
 		add(metadata.Settings, kv.Key, cmp.Or(err, invalid[kv.Key]))
 	}
 	return faults
+}
+
+// checkLimits returns a topic and an error if the definitions together exceed a limit of a namespace.
+func (h *DefinitionHandler) checkLimits(topics []protocol.TopicDefinition) (refused string, err error) {
+	var planned []namespacelimit.Placed
+	for _, t := range topics {
+		c := t.Config.Clone()
+		for key, value := range c.Attributes {
+			c.Attributes[key] = attr.WithoutUnit(key, value)
+		}
+		for _, broker := range t.Brokers {
+			planned = append(planned, namespacelimit.Placed{Group: broker, Config: c})
+		}
+	}
+	return h.Limits.Check(planned...)
 }
 
 // previewTopic returns c if a topic with the settings before can get these.

@@ -9,10 +9,12 @@ package rights
 import (
 	"errors"
 
+	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/header"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -58,4 +60,14 @@ func (c *storedCheck) checkNamespace(x *remoting.Exchange, name string, inline b
 			"cannot read the message at the offset %d from the tiered store now, try again", offset)
 	}
 	return protocol.Errorf(protocol.SystemError, "can not find message by the offset, %d", offset)
+}
+
+// needNamespace requires a right to the topics of the namespace that a request names, or else to all topics.
+func needNamespace(k *auth.Check, actions auth.Actions, req *remoting.Command) {
+	var h protocol.ListNamespacesHeader
+	if header.Decode(req.Fields, &h) != nil || h.Namespace == "" {
+		k.Need(actions, auth.Topic, nil)
+		return
+	}
+	k.Need(actions, auth.Topic, []byte(namespace.Prefix(h.Namespace)))
 }

@@ -15,9 +15,12 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/auth"
 	"github.com/goddard-mq/goddard/internal/access/router"
+	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/transaction"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/broker/table/retry"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
 	"github.com/goddard-mq/goddard/internal/wire/header"
@@ -72,6 +75,9 @@ type Enforcer struct {
 	Store        *store.Store
 	Groups       *group.Table
 	Transactions *transaction.Manager
+	Topics       *topic.Table
+	Retries      *retry.Owners
+	Pop          *pop.Service
 }
 
 // WithRights adds access control to the broker's table of request handlers. In each entry (a router.Route), it sets the
@@ -86,6 +92,7 @@ func (e Enforcer) WithRights(routes []router.Route) []router.Route {
 		if found, ok := rights[r.Code]; ok {
 			r.Rights = found
 		}
+		r.Resolve = e.resolverOf(r)
 		access, refers := storedAccesses[r.Code]
 		if !refers {
 			continue

@@ -85,6 +85,13 @@ func (m *Master) Define(ctx context.Context, edits []Edit, more func() []metadat
 			}
 			ops = append(ops, op...)
 		}
+		if m.d.Admit != nil {
+			added, err := m.d.Admit(ops)
+			if err != nil {
+				return Decision{}, err
+			}
+			ops = append(ops, added...)
+		}
 		revision, err := m.d.Store.Change(ctx, ops...)
 		if !errors.Is(err, metadata.ErrConflict) {
 			// The store may already have later revisions, such as a report that replaces this decision.

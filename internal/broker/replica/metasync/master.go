@@ -30,6 +30,8 @@ type Deps struct {
 	Cluster, Group string
 	// Controlled is true if controllers elect the master of the broker group. Otherwise a Master does nothing.
 	Controlled bool
+	// Admit, if set, checks a change before Define has it decided. It returns operations to add to the change.
+	Admit func(ops []metadata.Op) ([]metadata.Op, error)
 
 	Topics     *topic.Table
 	Groups     *group.Table

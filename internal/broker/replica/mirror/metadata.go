@@ -19,7 +19,10 @@ import (
 )
 
 // copiedKinds is the metadata that a mirror copies. Topics and groups come with the tables, and each first master imports them.
-var copiedKinds = []metadata.Kind{auth.Users, auth.Passwords, metadata.Settings, metadata.KeyValues, metadata.Resends, metadata.Quotas}
+var copiedKinds = []metadata.Kind{
+	auth.Users, auth.Passwords, metadata.Settings, metadata.KeyValues, metadata.Resends, metadata.Quotas,
+	metadata.NamespaceLimits,
+}
 
 func copiedEntries(s *metadata.Store) (entries []metadata.Entry) {
 	for _, kind := range copiedKinds {

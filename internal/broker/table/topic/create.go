@@ -4,6 +4,7 @@
 package topic
 
 import (
+	"errors"
 	"log/slog"
 	"strings"
 
@@ -32,6 +33,7 @@ type FirstSend struct {
 //   - The name begins with rmq_sys_, and is not one of the broker's system topics.
 //   - The number of topics has reached autoCreateTopicLimit.
 //   - The callback Options.Known reports that the topic must not have queues on this broker.
+//   - The callback Options.Admit refuses the topic.
 func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 	var known *protocol.TopicConfig
 	var refusal error
@@ -90,6 +92,10 @@ func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 		// The topic already exists on other brokers. Use their settings instead of the template's.
 		c = known
 	}
+	if err := t.admitByUseLocked(c); err != nil {
+		t.mu.Unlock()
+		return nil, err
+	}
 	created := newConfig(c)
 	created.AutoCreated = true
 	n := t.putLocked(created)
@@ -97,6 +103,21 @@ func (t *Table) AutoCreate(s FirstSend) (*Config, error) {
 	t.o.Logger.Info("topic created by its first message", "topic", s.Topic, "template", s.Template,
 		"queues", c.WriteQueueNums, "addr", s.Addr)
 	return created, t.settle(n, s.Topic)
+}
+
+// admitByUseLocked calls Options.Admit for a topic that a send creates. A refusal gets the code TOPIC_NOT_EXIST, so that
+// the client tries the brokers that may have the topic. The send of a retry or a dead letter is never refused.
+func (t *Table) admitByUseLocked(c *protocol.TopicConfig) error {
+	if protocol.IsRetryTopic(c.TopicName) || protocol.IsDeadLetterTopic(c.TopicName) {
+		return nil
+	}
+	err := t.o.Admit(c)
+	if refusal, ok := errors.AsType[*protocol.Error](err); ok {
+		t.missing.Failed(t.o.Logger, slog.LevelWarn, "topic does not exist and is not created", "topic", c.TopicName,
+			"err", err)
+		return &protocol.Error{Code: protocol.TopicNotExist, Remark: refusal.Remark}
+	}
+	return err
 }
 
 // fullLocked returns the error for a topic that cannot be auto-created because the broker has reached

@@ -45,6 +45,10 @@ type Options struct {
 	// must not get queues on this broker.
 	Known func(name string) (*protocol.TopicConfig, error)
 
+	// Admit, if set, returns a *protocol.Error if a request or a send must not give a topic these settings. It is called
+	// with Table.mu held, and may use only the methods of the table that take no lock.
+	Admit func(c *protocol.TopicConfig) error
+
 	Now func() time.Time // returns the current time; nil means time.Now
 }
 
@@ -104,6 +108,9 @@ type Table struct {
 func Open(o Options) (*Table, error) {
 	if o.Now == nil {
 		o.Now = time.Now
+	}
+	if o.Admit == nil {
+		o.Admit = func(*protocol.TopicConfig) error { return nil }
 	}
 	o.FS = cmp.Or(o.FS, vfs.OS)
 	t := &Table{
@@ -304,6 +311,9 @@ func (t *Table) update(c *protocol.TopicConfig, changes Changes, keepReadable bo
 	}
 	if before != nil && next.Equal(&before.TopicConfig) {
 		return 0, nil
+	}
+	if err := t.o.Admit(next); err != nil {
+		return 0, err
 	}
 	n = t.putLocked(newConfig(next))
 	t.o.Logger.Info("topic settings changed by an administrator", "topic", c.TopicName, "read", c.ReadQueueNums,

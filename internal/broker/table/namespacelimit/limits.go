@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package namespacelimit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/goddard-mq/goddard/internal/access/namespace"
+	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+	"github.com/goddard-mq/goddard/internal/wire/protocol"
+)
+
+const (
+	maxEntries = 10_000    // namespaces with limits
+	maxLimit   = 1_000_000 // hours, topics or queues
+)
+
+// Limiter applies the limits at one broker. Its methods may be called concurrently.
+type Limiter struct {
+	Store  *metadata.Store
+	Topics *topic.Table
+	// Cluster and Group are the cluster name and the broker name of this broker.
+	Cluster, Group string
+	// Controlled is true if the broker follows the definitions of topics in shared metadata.
+	Controlled bool
+}
+
+// entry is a value of the kind metadata.NamespaceLimits.
+type entry struct {
+	protocol.NamespaceAmounts
+	// Admitted counts the decisions that Limiter.Admit has checked. An unchanged value would keep its revision.
+	Admitted int64 `json:"admitted,omitempty"`
+
+	key      string
+	revision int64 // 0 if there is no such entry
+}
+
+func (l *Limiter) entry(key string) entry {
+	e := entry{key: key}
+	if stored, exists := l.Store.Get(metadata.NamespaceLimits, key); exists {
+		e.revision = stored.Revision
+		_ = stored.Decode(&e) // Only this package writes the value, and the store has checksums.
+	}
+	return e
+}
+
+// put returns the operation that stores the entry, unless it has changed since it was read.
+func (e entry) put() metadata.Op {
+	return metadata.Put(metadata.NamespaceLimits, e.key, e).If(e.revision)
+}
+
+// limitsOf returns the limits that apply to a namespace.
+func (l *Limiter) limitsOf(name string) protocol.NamespaceAmounts {
+	if name == "" {
+		return protocol.NamespaceAmounts{}
+	}
+	own := l.entry(name)
+	defaults := l.entry(protocol.DefaultLimits)
+	return protocol.NamespaceAmounts{
+		Queues:         cmp.Or(own.Queues, defaults.Queues),
+		RetentionHours: cmp.Or(own.RetentionHours, defaults.RetentionHours),
+		Topics:         cmp.Or(own.Topics, defaults.Topics),
+	}
+}
+
+// Change stores new limits, and blocks until they are durable. For invalid input, the error is a *protocol.Error.
+func (l *Limiter) Change(ctx context.Context, c *protocol.LimitNamespaceHeader) error {
+	if err := namespace.Check(c.Namespace); err != nil && c.Namespace != protocol.DefaultLimits {
+		return err
+	}
+	if err := l.Store.Sync(ctx); err != nil {
+		return err
+	}
+	for {
+		e := l.entry(c.Namespace)
+		err := cmp.Or(set(&e.RetentionHours, c.RetentionHours), set(&e.Topics, c.Topics), set(&e.Queues, c.Queues))
+		if err != nil {
+			return err
+		}
+		op := e.put()
+		unlimited := e.NamespaceAmounts == protocol.NamespaceAmounts{}
+		switch {
+		case unlimited && e.revision == 0:
+			return nil
+		case unlimited:
+			op = metadata.Delete(metadata.NamespaceLimits, e.key).If(e.revision)
+		case e.revision == 0 && len(l.Store.List(metadata.NamespaceLimits)) >= maxEntries:
+			return protocol.Errorf(protocol.InvalidParameter,
+				"%d namespaces have limits, which is the maximum: use the default limits '*'", maxEntries)
+		}
+		if _, err := l.Store.Change(ctx, op); !errors.Is(err, metadata.ErrConflict) || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// set changes a limit, unless value is nil.
+func set(limit, value *int64) error {
+	if value == nil {
+		return nil
+	}
+	if *value < 0 || *value > maxLimit {
+		return protocol.Errorf(protocol.InvalidParameter, "invalid limit %d: want 0 (no limit) to %d", *value, maxLimit)
+	}
+	*limit = *value
+	return nil
+}
