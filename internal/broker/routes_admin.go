@@ -375,6 +375,12 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Handle: h.topics.Resends.Add,
 		},
 		{
+			Code:   protocol.ClaimResend,
+			Name:   "claim dead letters for a resend",
+			Access: router.Pub.On(router.Topic).AtMaster(),
+			Handle: h.topics.Resends.Claim,
+		},
+		{
 			Code:   protocol.GetGroupDemand,
 			Name:   "demand of groups",
 			Access: router.Internal.On(router.Cluster),

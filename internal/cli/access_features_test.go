@@ -32,7 +32,7 @@ func TestOnlyMembersMarkDeadLettersAsResent(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t, "--auth", "--console=false")
 	dead := named{protocol.DeadLetterTopic(own.group), own.group}
-	routes := []int32{protocol.GetResends, protocol.AddResends}
+	routes := []int32{protocol.GetResends, protocol.AddResends, protocol.ClaimResend}
 	for words, want := range map[string][]int32{
 		"user create eve --role viewer":                      routes[:1],
 		"user create op --role operator":                     routes,

@@ -35,6 +35,10 @@ type ResendJob struct {
 	Command bool
 	// Memory, if set, accounts for the messages that the job has read.
 	Memory Memory
+	// SkipResent, if set, reports whether to leave out a dead letter that was resent before. It may be called twice.
+	SkipResent func(*protocol.ResentRange) bool
+
+	claims *claims
 }
 
 // Resent is the result for one dead letter.
@@ -60,7 +64,7 @@ type ResendSummary struct {
 }
 
 // Resend sends dead letters again and reports each. The dead letters themselves are not removed. Their brokers store that they were sent,
-// see Resends.
+// see Resends. They refuse a second resend of the same dead letters meanwhile, see ResendJob.Claim.
 //
 // If only one message cannot be sent, for example because its topic was deleted, it is reported and skipped. An error
 // that would also affect the next message stops the job, and so does the end of ctx, which does not interrupt the
@@ -71,13 +75,18 @@ type ResendSummary struct {
 //
 // Without ToTopic, the group must exist (ErrNoGroup): brokers would create it with default settings.
 func Resend(ctx context.Context, a *admin.Conn, job *ResendJob, report func(Resent) error) (ResendSummary, error) {
+	defer job.release(ctx)
 	if err := job.Check(ctx, a); err != nil {
 		return ResendSummary{Next: begins(job.Spans)}, err
 	}
+	if err := job.Claim(ctx, a); err != nil {
+		return ResendSummary{Next: begins(job.Spans)}, err
+	}
+	spans := job.claims.workingFirst(job.Spans)
 	r := &resending{a: a, job: job, routes: map[string]*route.Route{}, keys: map[string]topicKeys{}}
-	for i := range job.Spans {
-		if err := r.span(ctx, &job.Spans[i], report); err != nil {
-			r.summary.Next = append(r.summary.Next, begins(job.Spans[i+1:])...)
+	for i := range spans {
+		if err := r.span(ctx, &spans[i], report); err != nil {
+			r.summary.Next = append(r.summary.Next, begins(spans[i+1:])...)
 			return r.summary, err
 		}
 	}
@@ -136,13 +145,14 @@ func (r *resending) span(ctx context.Context, s *topicadmin.QueueSpan, report fu
 			return stop(err)
 		}
 		next = m.QueueOffset
-		if skip := r.job.Choice.Skip; skip != nil && skip(m.Place()) {
+		skip, err := r.awaitTurn(ctx, s.At(next))
+		if err != nil {
+			return stop(err)
+		}
+		if skip {
 			r.summary.Skipped++
 			next++
 			continue
-		}
-		if err := r.pace(ctx); err != nil {
-			return stop(err)
 		}
 		done := Resent{Stored: m, Topic: m.Origin()}
 		if !r.job.DryRun {
@@ -167,6 +177,31 @@ func (r *resending) span(ctx context.Context, s *topicadmin.QueueSpan, report fu
 	}
 	r.summary.Behind = append(r.summary.Behind, s.At(next))
 	return nil
+}
+
+// awaitTurn waits until a message may be sent, or reports that the job leaves it out.
+func (r *resending) awaitTurn(ctx context.Context, p topicadmin.Place) (skip bool, err error) {
+	if skip, err = r.skips(ctx, p); skip || err != nil {
+		return skip, err
+	}
+	if err := r.pace(ctx); err != nil {
+		return false, err
+	}
+	return r.skips(ctx, p) // The claim may have expired during the wait.
+}
+
+// skips reports whether the job leaves out a message. It returns an error if the job has lost its claim.
+func (r *resending) skips(ctx context.Context, p topicadmin.Place) (bool, error) {
+	if skip := r.job.Choice.Skip; skip != nil && skip(p) {
+		return true, nil
+	}
+	c := r.job.claims.byBroker[p.Broker]
+	if c == nil {
+		return false, nil
+	}
+	marks, err := c.ensure(ctx)
+	earlier := marks.Find(p)
+	return earlier != nil && r.job.SkipResent != nil && r.job.SkipResent(earlier), err
 }
 
 // pace waits until the next message may be sent.

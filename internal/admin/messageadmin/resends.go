@@ -68,6 +68,11 @@ func ReadResends(ctx context.Context, a *admin.Conn, spans []topicadmin.QueueSpa
 	return all, err
 }
 
+// recordsResends reports whether brokers record which messages of a topic were sent again.
+func recordsResends(topic string) bool {
+	return protocol.IsDeadLetterTopic(topic) || topic == protocol.TopicTransCheckMax
+}
+
 // Pauses between two requests that store the progress of a job.
 const (
 	storeEvery = time.Second
@@ -85,7 +90,7 @@ type resendLog struct {
 
 // add adds a message that was sent.
 func (l *resendLog) add(ctx context.Context, offset int64) {
-	if !protocol.IsDeadLetterTopic(l.span.Topic) && l.span.Topic != protocol.TopicTransCheckMax {
+	if !recordsResends(l.span.Topic) {
 		return
 	}
 	now := time.Now()

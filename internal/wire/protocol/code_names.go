@@ -253,6 +253,7 @@ var requestNames = map[int32]string{
 	ApplyDefinitions:                     "APPLY_DEFINITIONS",
 	GetResends:                           "GET_RESENDS",
 	AddResends:                           "ADD_RESENDS",
+	ClaimResend:                          "CLAIM_RESEND",
 	GetTopicDefinition:                   "GET_TOPIC_DEFINITION",
 	ControllerRemoveServer:               "CONTROLLER_REMOVE_SERVER",
 	ControllerGetClusterState:            "CONTROLLER_GET_CLUSTER_STATE",

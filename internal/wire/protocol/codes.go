@@ -213,6 +213,7 @@ const (
 	PauseMember                          int32 = 900810 // sent from admin to broker (Goddard only)
 	GetResends                           int32 = 900113 // sent from admin to broker (Goddard only)
 	AddResends                           int32 = 900114 // sent from admin to broker (Goddard only)
+	ClaimResend                          int32 = 902160 // sent from admin to broker (Goddard only)
 	GetTopicDefinition                   int32 = 900115 // sent from admin to broker (Goddard only)
 	GetState                             int32 = 900010 // sent from slave to master (Goddard only)
 	ActAsMaster                          int32 = 900011 // sent from admin to slave (Goddard only)

@@ -2,7 +2,7 @@
 // Copyright The Goddard Authors
 
 // Which dead letters were sent again: GET_RESENDS (900113) and ADD_RESENDS (900114), both Goddard only. The lists are in the metadata, so
-// every console and tool sees the same ones.
+// every console and tool sees the same ones. CLAIM_RESEND (902160, Goddard only) reserves dead letters for a resend.
 
 package admin
 
@@ -10,8 +10,10 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/handler"
+	"github.com/goddard-mq/goddard/internal/broker/table/resendclaim"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -26,6 +28,8 @@ type ResendHandler struct {
 	Sharing *Sharing
 	Topics  *topic.Table
 	Store   *store.Store
+
+	claims resendclaim.Table
 }
 
 // resent is the value of an entry of the kind metadata.Resends.
@@ -72,6 +76,23 @@ func (h *ResendHandler) Of(name string) protocol.Resends {
 func (h *ResendHandler) Get(x *remoting.Exchange) (*remoting.Command, error) {
 	_, r, _, err := h.read(x)
 	return handler.JSON(r.Resends), err
+}
+
+// Claim serves protocol.ClaimResend.
+func (h *ResendHandler) Claim(x *remoting.Exchange) (*remoting.Command, error) {
+	name, _, _, err := h.read(x)
+	if err != nil {
+		return nil, err
+	}
+	var claim protocol.ResendClaim
+	if err := handler.DecodeBody(x, &claim); err != nil {
+		return nil, err
+	}
+	if err := h.claims.Claim(name, claim, time.Now()); err != nil {
+		return nil, err
+	}
+	// The list is read after the claim, so that it has all that the previous holder has sent.
+	return handler.JSON(h.Of(name)), nil
 }
 
 // Add serves protocol.AddResends.

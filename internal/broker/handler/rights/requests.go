@@ -80,7 +80,7 @@ func requestRights() map[int32]router.Rights {
 
 	// Requests of administration tools.
 	set(router.Rights{Topic: topic},
-		protocol.GetTopicDefinition, protocol.AddResends, protocol.PurgeTopic,
+		protocol.GetTopicDefinition, protocol.AddResends, protocol.ClaimResend, protocol.PurgeTopic,
 		protocol.UpdateAndCreateTopic, protocol.DeleteTopicInBroker, protocol.QueryTopicConsumeByWho,
 		protocol.ListTransactions, protocol.ListTimers,
 		protocol.CancelTimer, protocol.QueryCorrectionOffset, protocol.QueryConsumeQueue, protocol.GetParentTopicInfo)
