@@ -67,6 +67,8 @@ func testCommandsWhileNoBrokerOfAGroupRuns(t *testing.T) {
 		{"topic describe only", "", 1, "as far as the name server knows. But " + absent},
 		{"topic describe everywhere -b broker-b", "", 1, absent + ": start"},
 		{"consume everywhere", "", 0, absent},
+		{"topic export everywhere", "", 1, "the export is incomplete: " + absent},
+		{"topic export elsewhere", "", 0, "exported 0 messages"},
 		{"cluster export", "", 1, "the export is incomplete"},
 		{"cluster apply -", "topics: [{name: everywhere, queues: 5}]", 1, "nothing was changed"},
 		{"cluster apply -", "groups: [{name: readers}]", 0, absent},

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -50,7 +51,8 @@ func newDLQResend() *cobra.Command {
 			"prints at its end.\n\n" +
 			"If a broker refuses a copy, for example because the topic was deleted, the command reports this and\n" +
 			"continues. If a broker does not respond, or after Ctrl-C, the command stops and prints how to\n" +
-			"continue.",
+			"continue. If a broker group is down, the command resends the dead letters of the others, and then\n" +
+			"fails. It is refused while another command or a console is resending any of the same dead letters.",
 		Example: "  goddard dlq resend billing --key order-4711 --to-group\n" +
 			"  goddard dlq resend billing --all --to-group --rate 50\n" +
 			"  goddard dlq resend billing --id 7F0000010EBB18B4AAC216E8B7B10000 --to-topic\n" +
@@ -104,9 +106,25 @@ func (f *resendFlags) check(now time.Time) (*messageadmin.Selection, error) {
 func (f *resendFlags) run(cmd *cobra.Command, a *admin.Conn, group string, sel *messageadmin.Selection) error {
 	ctx := cmd.Context()
 	d, err := groupadmin.ReadDeadLetters(ctx, a, f.Target, group)
+	missed, err := messageadmin.Unreached(ctx, a, f.Target, protocol.DeadLetterTopic(group), d.Spans, err)
 	if err != nil {
 		return f.Explain(err)
 	}
+	err = f.resend(cmd, a, d, sel)
+	named := len(sel.Only) > 0 || len(sel.From) > 0 || sel.ID != ""
+	if missed == nil || (named && err == nil) {
+		return err
+	}
+	return errors.Join(err, fmt.Errorf("the resend is incomplete, so repeat it later with --broker "+
+		"for each broker group that it has not reached: %w", missed))
+}
+
+// resend sends the selected dead letters of the brokers that have answered.
+func (f *resendFlags) resend(
+	cmd *cobra.Command, a *admin.Conn, d *groupadmin.DeadLetters, sel *messageadmin.Selection,
+) error {
+	ctx := cmd.Context()
+	group := d.Group
 	spans, err := messageadmin.Narrow(ctx, a, d, sel)
 	if err != nil {
 		return f.Explain(err)
@@ -118,20 +136,28 @@ func (f *resendFlags) run(cmd *cobra.Command, a *admin.Conn, group string, sel *
 	}
 	job := &messageadmin.ResendJob{Group: group, Spans: spans, Choice: *sel, ToTopic: f.toTopic, Rate: f.rate, DryRun: f.dryRun, Command: true}
 	if f.skipResent || !f.again && !single(job) && sel.Key == "" {
-		resent, err := messageadmin.ReadResends(ctx, a, spans)
-		if err != nil {
-			return fmt.Errorf("%w; --again sends all of them without asking", f.Explain(err))
-		}
-		job.Choice.Skip = func(p topicadmin.Place) bool {
-			found := resent.Find(p)
-			return found != nil && (f.skipResent || !found.Command)
-		}
+		job.SkipResent = f.skipRule(cmd)
 	}
 	summary, err := messageadmin.Resend(ctx, a, job, func(r messageadmin.Resent) error { return f.report(cmd, &r) })
 	if err == nil && sel.Key != "" && summary.Sent+summary.Failed+summary.Skipped == 0 {
 		return fmt.Errorf("group %s has no selected dead letter with the key %s", group, sel.Key)
 	}
 	return f.outcome(cmd, job, summary, err)
+}
+
+// skipRule returns ResendJob.SkipResent. The rule warns before the first dead letter that the command repeats.
+func (f *resendFlags) skipRule(cmd *cobra.Command) func(*protocol.ResentRange) bool {
+	warn := sync.OnceFunc(func() {
+		cmd.PrintErrln("goddard: the selection has dead letters that this command has resent before; " +
+			"they are delivered once more unless you add --skip-resent")
+	})
+	return func(earlier *protocol.ResentRange) bool {
+		if f.skipResent || !earlier.Command {
+			return true
+		}
+		warn()
+		return false
+	}
 }
 
 // newest selects the newest dead letter with the id. There are several if a message was resent and failed again.
@@ -245,7 +271,7 @@ func (f *resendFlags) outcome(cmd *cobra.Command, job *messageadmin.ResendJob, s
 	next := goOn(job, s.Next)
 	if f.again {
 		next += " --again"
-	} else if f.skipResent {
+	} else if f.skipResent || errors.Is(err, protocol.ErrResendRunning) {
 		next += " --skip-resent"
 	}
 	return fmt.Errorf("%s; to continue: %s", what, next)

@@ -20,7 +20,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/goddard-mq/goddard/internal/admin"
-	"github.com/goddard-mq/goddard/internal/admin/clusteradmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
@@ -46,6 +45,7 @@ func newTopicExport() *cobra.Command {
 		Long: "Write the messages that a topic has now, one JSON object per line, with id, tag, keys, properties\n" +
 			"and body. A body that is not UTF-8 is in base64. Queues follow each other, each with its oldest\n" +
 			"message first. Offsets of consumer groups do not change.\n\n" +
+			"If a broker group is down, the command writes the messages of the others, and then fails.\n\n" +
 			"'goddard topic import' reads the result.",
 		Example: "  goddard topic export orders --file orders.jsonl\n" +
 			"  goddard topic export orders --from 2h | gzip > orders.jsonl.gz\n" +
@@ -54,7 +54,7 @@ func newTopicExport() *cobra.Command {
 	}
 	f.AddWith(cmd, "json")
 	flags := cmd.Flags()
-	flags.StringVarP(&f.file, "file", "f", "", "write to this file, which appears when it is complete (default: standard output)")
+	flags.StringVarP(&f.file, "file", "f", "", "write to this file, which appears at the end (default: standard output)")
 	flags.StringVar(&f.from, "from", "", "only messages stored since this time (2026-01-31T08:00:00, @SECONDS, @MILLISECONDS) or duration before now (10m)")
 	flags.StringVar(&f.choice.Until, "until", "", "only messages stored up to this time")
 	flags.StringVarP(&f.choice.Key, "key", "k", "", "only messages with this key")
@@ -79,15 +79,13 @@ func (f *exportFlags) run(cmd *cobra.Command, topic string) error {
 		return err
 	}
 	defer done()
-	spans, err := f.spans(cmd.Context(), a, topic, &sel)
+	spans, err := topicadmin.Spans(cmd.Context(), a, f.Target, topic)
+	missed, err := messageadmin.Unreached(cmd.Context(), a, f.Target, topic, spans, err)
 	if err != nil {
 		return err
 	}
-	masters, _ := clusteradmin.EveryGroup(cmd.Context(), a, spans[0].Broker.Cluster) // only for the warning
-	for _, b := range masters {
-		if b.Addr == "" && f.Target.Broker == "" && !slices.ContainsFunc(spans, func(s topicadmin.QueueSpan) bool { return s.Broker.Name == b.Name }) {
-			cmd.PrintErrf("goddard: %s is down: if it has messages of topic %s, the export lacks them\n", b.Name, topic)
-		}
+	if spans, err = f.narrow(cmd.Context(), a, topic, spans, &sel); err != nil {
+		return errors.Join(err, missed)
 	}
 	var last messageadmin.LastValues
 	if f.latest {
@@ -126,15 +124,16 @@ func (f *exportFlags) run(cmd *cobra.Command, topic string) error {
 		groups = append(groups, s.Broker.Name)
 	}
 	cmd.PrintErrf("exported %s of topic %s at %s\n", render.Counted(count, "message"), topic, strings.Join(slices.Compact(groups), ", "))
+	if missed != nil && len(f.queues) == 0 {
+		return fmt.Errorf("the export is incomplete: %w", missed)
+	}
 	return nil
 }
 
-// spans returns the parts of the queues that the flags select.
-func (f *exportFlags) spans(ctx context.Context, a *admin.Conn, topic string, sel *messageadmin.Selection) ([]topicadmin.QueueSpan, error) {
-	all, err := topicadmin.Spans(ctx, a, f.Target, topic)
-	if err != nil {
-		return nil, err
-	}
+// narrow returns the parts of the queues that the flags select.
+func (f *exportFlags) narrow(
+	ctx context.Context, a *admin.Conn, topic string, all []topicadmin.QueueSpan, sel *messageadmin.Selection,
+) ([]topicadmin.QueueSpan, error) {
 	if len(all) == 0 {
 		return nil, fmt.Errorf("topic %s has no queues", topic)
 	}
