@@ -17,13 +17,13 @@ func (c *Console) callerOf(r *http.Request, o *operation) (u user, ok bool, retr
 		// A wrong key counts as a wrong password below. An address that has to wait must not learn that a guess was right, but
 		// applications that were accepted before go on.
 		secret := ":" + name + "\x00" + key // no name of a login has a colon
-		if _, known := c.sessions.find(secret, true); known {
+		if _, known := c.verified.find(secret, true); known {
 			return u, true, 0
 		}
 		if retry = c.guard.remaining(clientOf(r)); retry > 0 {
 			return user{}, false, retry
 		}
-		c.sessions.add(secret, u, basicTime)
+		c.verified.add(secret, u, basicTime)
 		return u, true, 0
 	}
 	return c.userOf(r)

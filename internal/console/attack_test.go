@@ -86,21 +86,21 @@ func TestFloodOfAuditLog(t *testing.T) {
 	}
 }
 
-// A user with many logins does not prevent those of others.
-func TestSessionsOfUser(t *testing.T) {
+// A user with many verified headers does not displace those of others.
+func TestVerifiedHeadersOfUser(t *testing.T) {
 	t.Parallel()
-	s := newSessions()
-	admin, first := s.start(user{Name: "admin"}), s.start(user{Name: "eve"})
-	last := ""
-	for range maxSessions {
-		last = s.start(user{Name: "eve"})
+	s := newVerifiedHeaders()
+	s.add("admin", user{Name: "admin"}, basicTime)
+	s.add("first", user{Name: "eve"}, basicTime)
+	for i := range maxHeaders {
+		s.add(strings.Repeat("x", i), user{Name: "eve"}, keyTime)
 	}
-	for secret, want := range map[string]bool{admin: true, first: false, last: true} {
+	for secret, want := range map[string]bool{"admin": true, "first": false, "x": true} {
 		if _, found := s.find(secret, true); found != want {
 			t.Errorf("found: %t, want %t", found, want)
 		}
 	}
-	if len(s.byKey) != maxSessions+1 {
+	if len(s.byKey) != maxHeaders+1 {
 		t.Errorf("%d sessions", len(s.byKey))
 	}
 }

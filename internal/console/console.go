@@ -24,6 +24,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/config"
 	"github.com/goddard-mq/goddard/internal/console/httpconsumer"
+	"github.com/goddard-mq/goddard/internal/console/shared"
 	"github.com/goddard-mq/goddard/internal/console/sso"
 	"github.com/goddard-mq/goddard/internal/transport/signing"
 )
@@ -46,7 +47,7 @@ type Config struct {
 	Users *auth.Directory
 	// SSO configures single sign-on. If it is nil, only local users can log in.
 	SSO *sso.Config
-	// Metadata stores the logouts of single sign-on. It is required if SSO is set.
+	// Metadata stores sessions, logouts and jobs. If it is nil, they are kept in memory.
 	Metadata *metadata.Store
 	// Quotas are those of the process. nil: users have none.
 	Quotas *quota.Limiter
@@ -79,7 +80,9 @@ type Console struct {
 	log         *slog.Logger
 	admin       *admin.Conn
 	users       *users
-	sessions    *sessions
+	shared      *shared.Store
+	sessions    *shared.Sessions
+	verified    *verifiedHeaders
 	signOn      *signOn // nil if single sign-on is off
 	guard       *guard
 	audit       *audit.Log
@@ -92,6 +95,7 @@ type Console struct {
 	receivers   *httpconsumer.Service
 	tails       *tails
 	searches    chan struct{} // searches in progress, see maxSearches
+	exports     chan struct{} // exports in progress, see maxExports
 	turns       *budget.Turns // of the requests and jobs that read messages
 	handler     http.Handler
 	password    string // of the first start
@@ -108,12 +112,19 @@ func New(cfg Config) (_ *Console, err error) {
 	if cfg.Interval <= 0 {
 		cfg.Interval = defaultInterval
 	}
+	if cfg.Metadata == nil {
+		cfg.Metadata = metadata.InMemory()
+	}
 	cfg.maxRead = cmp.Or(cfg.maxRead, defaultMaxRead)
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("create the directory of the console: %w", err)
 	}
-	c := &Console{cfg: cfg, log: cfg.Logger, sessions: newSessions(), guard: newGuard(), jobs: newJobs(min(outcomeTime, cfg.Interval)),
+	c := &Console{cfg: cfg, log: cfg.Logger, verified: newVerifiedHeaders(), guard: newGuard(),
 		tails: &tails{byUser: map[string]int{}}, searches: make(chan struct{}, maxSearches), turns: budget.NewTurns(cfg.Memory)}
+	c.exports = make(chan struct{}, maxExports)
+	c.shared = shared.NewStore(cfg.Metadata, func() bool { return c.watcher.hasFinished(sharingFormat) })
+	c.sessions = shared.NewSessions(c.shared)
+	c.jobs = newJobs(c.shared, min(outcomeTime, cfg.Interval))
 	defer func() {
 		if err != nil {
 			_ = c.Close()
@@ -169,6 +180,8 @@ func (c *Console) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { c.users.run(ctx, c.log) })
+	running.Go(func() { c.sessions.Run(ctx) })
+	running.Go(func() { c.jobs.share(ctx) })
 	if c.signOn != nil {
 		running.Go(func() { c.signOn.Run(ctx) })
 	}

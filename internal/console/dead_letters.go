@@ -6,20 +6,17 @@ package console
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
-	"encoding/json"
+	"errors"
 	"net/http"
-	"net/url"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/access/namespace"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/messagesearch"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
 	"github.com/goddard-mq/goddard/internal/text/errorpattern"
-	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -32,7 +29,7 @@ type deadLetterList struct {
 	pageInfo
 	Query  deadLetterQuery   `json:"-"`
 	Groups []deadLetterGroup `json:"groups" doc:"consumer groups that have dead letters; those with the most dead letters still to resend come first"`
-	Jobs   []jobState        `json:"jobs" doc:"running and finished jobs of this console that resend dead letters, the newest first"`
+	Jobs   []jobState        `json:"jobs" doc:"running and finished jobs that resend dead letters, the newest first"`
 }
 
 type deadLetterGroup struct {
@@ -49,6 +46,7 @@ func (c *call) openLetters(group string) int64 {
 func listDeadLetters(ctx context.Context, c *call, in *deadLetterQuery) (*deadLetterList, error) {
 	c.jobs.follow(ctx, "")
 	list := &deadLetterList{Query: *in, Groups: []deadLetterGroup{}, Jobs: c.jobs.all("")}
+	list.Jobs = slices.DeleteFunc(list.Jobs, func(s jobState) bool { return !namespace.Contains(c.namespace, s.Group) })
 	for group, n := range c.snap.DeadLetters {
 		if contains(group, in.Text) {
 			list.Groups = append(list.Groups, deadLetterGroup{group, n, c.openLetters(group)})
@@ -114,7 +112,7 @@ type deadLetterPage struct {
 	Reasons  []reasonCount        `json:"reasons" doc:"the ten most frequent failure reasons among the examined dead letters in the selected state"`
 	Patterns []errorpattern.Group `json:"patterns" doc:"like reasons, but reasons that differ only in ids count together"`
 	Messages []deadLetter         `json:"messages" doc:"dead letters that match the filters, the newest first"`
-	Jobs     []jobState           `json:"jobs" doc:"running and finished jobs of this console that resend the group's dead letters, the newest first"`
+	Jobs     []jobState           `json:"jobs" doc:"running and finished jobs that resend the group's dead letters, the newest first"`
 
 	ToResend int64 `json:"-"` // number of those that the button resends
 	Partly   bool  `json:"-"` // ToResend is unknown: not all dead letters were compared with the query
@@ -229,10 +227,17 @@ type resendInput struct {
 	State   string  `json:"state" enum:"open|resent|all" doc:"which dead letters to resend; open means those that have not been resent yet; default: open"`
 }
 
-// resendDeadLetters starts a job. A group has one job at a time: another one would send the same dead letters again.
+// resendConflict returns the refusal of a resend while another one is running.
+func resendConflict(group string) error {
+	return refused(http.StatusConflict, "dead letters of group %s are being resent: wait until that ends, or stop the job",
+		group)
+}
+
+// resendDeadLetters starts a job. The brokers refuse it if another resend has any of its dead letters. RocketMQ's
+// brokers cannot do that, so a console also runs only one job for each group.
 func resendDeadLetters(ctx context.Context, c *call, in *resendInput) (_ *done, err error) {
 	if !c.jobs.reserve(in.Group) {
-		return nil, refused(http.StatusConflict, "dead letters of group %s are being resent: wait until that ends, or stop the job", in.Group)
+		return nil, resendConflict(in.Group)
 	}
 	defer func() {
 		if err != nil {
@@ -240,8 +245,13 @@ func resendDeadLetters(ctx context.Context, c *call, in *resendInput) (_ *done, 
 		}
 	}()
 	letters, err := groupadmin.ReadDeadLetters(ctx, c.admin, c.target, in.Group)
+	topic := protocol.DeadLetterTopic(in.Group)
+	missed, err := messageadmin.Unreached(ctx, c.admin, c.target, topic, letters.Spans, err)
 	if err != nil {
 		return nil, err
+	}
+	if len(in.Places) > 0 {
+		missed = nil
 	}
 	if in.Rate < 0 {
 		return nil, invalid("rate=%g: want 0 or more", in.Rate)
@@ -272,19 +282,30 @@ func resendDeadLetters(ctx context.Context, c *call, in *resendInput) (_ *done, 
 		total += spans[i].Count()
 	}
 	if total == 0 {
-		return nil, invalid("there is no dead letter to resend")
+		return nil, cmp.Or(missed, invalid("there is no dead letter to resend"))
 	}
 	job := &messageadmin.ResendJob{Group: in.Group, Spans: spans, ToTopic: in.ToTopic, Rate: in.Rate}
 	if err := job.Check(ctx, c.admin); err != nil {
 		return nil, err
 	}
+	if len(in.Places) == 0 && state.State == "open" {
+		// Another resend may have ended between the selection and the claim.
+		job.SkipResent = func(*protocol.ResentRange) bool { return true }
+	}
+	if err := job.Claim(ctx, c.admin); errors.Is(err, protocol.ErrResendRunning) {
+		return nil, resendConflict(in.Group)
+	} else if err != nil {
+		return nil, err
+	}
 	followed, _ := messageadmin.Follow(ctx, c.admin, c.target, job) // without it, the outcome is unknown
+	c.watcher.prepareSharing(ctx)
 	id := c.jobs.start(in.Group, c.user.Name, total, followed, func(ctx context.Context, report func(messageadmin.Resent) error) error {
 		memory, release := c.jobMemory("resend job of " + in.Group)
 		defer release()
 		job.Memory = memory
 		_, err := messageadmin.Resend(c.user.attribute(ctx), c.admin, job, report)
-		return err
+		_ = c.jobs.load(ctx, c.admin, in.Group, letters.Spans) // The watcher asks again.
+		return cmp.Or(err, missed)
 	})
 	c.note("messages", total)
 	return &done{c.say("Resending dead letters: %d.", total), "/jobs/" + id}, nil
@@ -294,29 +315,7 @@ type exportQuery struct {
 	groupName
 	letterFilter
 	resentFilter
-	Format string `json:"format" enum:"jsonl|csv" doc:"file format; jsonl has one JSON object per line; csv is for spreadsheets, and puts an apostrophe before each text that could be read as a formula; default: jsonl"`
-	csvOptions
-}
-
-// Media types of exports.
-const (
-	kindJSONL = "application/x-ndjson"
-	kindCSV   = "text/csv"
-)
-
-// exported is a dead letter in a file.
-type exported struct {
-	ID         string            `json:"id"`
-	Topic      string            `json:"topic"`
-	Place      string            `json:"place"`
-	Stored     time.Time         `json:"stored"`
-	Reason     string            `json:"reason"`
-	Tag        string            `json:"tag"`
-	Keys       string            `json:"keys"`
-	Properties map[string]string `json:"properties"`
-	Body       string            `json:"body,omitempty"`
-	Base64     string            `json:"bodyBase64,omitempty" doc:"instead of body, if it is not text"`
-	GBK        string            `json:"bodyGbk,omitempty" doc:"the body read as GBK, if it is not UTF-8 and may be GBK"`
+	exportOptions
 }
 
 func exportDeadLetters(ctx context.Context, c *call, in *exportQuery) (*download, error) {
@@ -324,58 +323,20 @@ func exportDeadLetters(ctx context.Context, c *call, in *exportQuery) (*download
 	if err != nil {
 		return nil, err
 	}
-	format := cmp.Or(in.Format, "jsonl")
-	d := &download{name: "dead-letters-" + url.PathEscape(in.Group) + "." + format, kind: kindJSONL}
-	if format == "csv" {
-		d.kind = kindCSV + "; charset=utf-8"
-	}
 	_ = c.jobs.load(ctx, c.admin, in.Group, letters.Spans) // the file has what is known
 	sel := c.selectLetters(in.Group, in.letterFilter, in.resentFilter)
-	d.content = func(ctx context.Context, w http.ResponseWriter) error {
-		put := json.NewEncoder(w).Encode
-		if format == "csv" {
-			table := in.table(w)
-			defer table.Flush()
-			if err := table.Write([]string{"id", "topic", "place", "stored", "reason", "tag", "keys", "body", "bodyEncoding", "bodyGbk"}); err != nil {
-				return err
-			}
-			put = func(v any) error {
-				e := v.(*exported)
-				encoding := "utf-8"
-				if e.Base64 != "" {
-					encoding = "base64"
-				}
-				return table.Write(cells(e.ID, e.Topic, e.Place, e.Stored.Format(time.RFC3339), e.Reason, e.Tag, e.Keys, cmp.Or(e.Body, e.Base64), encoding, e.GBK))
-			}
-		}
+	return in.download("dead-letters-"+in.Group, exportColumns, func(ctx context.Context, put exportFunc) error {
 		for m, err := range sel.Messages(ctx, c.admin, letters.Spans, c.reads) {
 			if err != nil {
 				return err
 			}
-			if err := put(exportOf(m)); err != nil {
+			e := exportOf(m)
+			if err := put(e, e.row()); err != nil {
 				return err
 			}
 		}
 		return nil
-	}
-	return d, nil
-}
-
-func exportOf(m *messageadmin.Stored) *exported {
-	e := &exported{
-		ID: m.ID(), Topic: m.Origin(), Place: m.Place().String(), Stored: m.StoredAt().UTC(), Reason: m.FailureReason(), Tag: m.Tag(),
-		Keys: strings.Join(m.Keys(), " "), Properties: message.ParseProperties(m.Properties),
-	}
-	body, err := m.Content()
-	if err != nil {
-		body = m.Body
-	}
-	if isText(body) {
-		e.Body = string(body)
-	} else {
-		e.Base64, e.GBK = base64.StdEncoding.EncodeToString(body), string(fromGBK(body))
-	}
-	return e
+	}), nil
 }
 
 func clearDeadLetters(ctx context.Context, c *call, in *groupName) (*done, error) {

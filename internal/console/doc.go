@@ -18,7 +18,8 @@
 // and sorting send no requests to the brokers. The code in history.go saves the measurements of the last two weeks,
 // which the console shows as charts.
 //
-// Package httpconsumer serves the programs that consume messages over HTTP.
+// Package httpconsumer serves the programs that consume messages over HTTP. Package shared makes sessions and jobs
+// known to the consoles of all servers.
 //
 // The console runs inside a server process. But it reaches the cluster only over the network, so it also works with
 // RocketMQ's brokers. Its counterpart in RocketMQ is rocketmq-dashboard.

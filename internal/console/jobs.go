@@ -7,6 +7,9 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"math"
+	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strconv"
 	"sync"
@@ -15,22 +18,24 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/admin/messageadmin"
 	"github.com/goddard-mq/goddard/internal/admin/topicadmin"
+	"github.com/goddard-mq/goddard/internal/console/shared"
 	"github.com/goddard-mq/goddard/internal/parallel"
 	"github.com/goddard-mq/goddard/internal/text/errorpattern"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // jobs runs the jobs that resend dead letters, and knows which ones were resent. Goddard's brokers store that for all consoles. The
-// console has its own marks for RocketMQ's brokers, and for what a running job has not stored yet. It forgets these and its jobs when it stops.
+// console has its own marks for RocketMQ's brokers, and for what a running job has not stored yet. It forgets these when it stops.
 type jobs struct {
 	ctx    context.Context // ends with the console
 	cancel context.CancelFunc
 	wait   sync.WaitGroup
+	store  *shared.Store
 	maxAge time.Duration // of outcomes, after which a page asks for them again
 
-	mu     sync.Mutex // guards the following fields and the states of all jobs
-	list   []*job     // the newest last
-	last   int
+	mu     sync.Mutex                                // guards the following fields and the states of all jobs
+	list   []*job                                    // the newest last
 	resent map[string]map[topicadmin.Place]time.Time // by group
 	stored map[string]messageadmin.Resends           // by group, see load
 	marks  int                                       // number of entries in resent
@@ -42,6 +47,10 @@ type job struct {
 	cancel   context.CancelFunc
 	followed *messageadmin.Followed // nil if the outcome is unknown, or cannot change any more
 	asked    time.Time              // when the outcome was read
+
+	publishing  vsync.Mutex // guards the fields below, and is locked before jobs.mu
+	published   shared.Report
+	publishedAt time.Time
 }
 
 // jobState is the progress of a job.
@@ -82,15 +91,14 @@ func (s jobState) Changing() bool {
 }
 
 const (
-	keptJobs     = 50
 	keptFailures = 20
 	maxMarks     = 1_000_000
 
 	outcomeTime = 2 * time.Second // a page waits so long for the newest outcomes
 )
 
-func newJobs(maxAge time.Duration) *jobs {
-	j := &jobs{maxAge: maxAge, stored: map[string]messageadmin.Resends{}, resent: map[string]map[topicadmin.Place]time.Time{}, groups: map[string]bool{}}
+func newJobs(store *shared.Store, maxAge time.Duration) *jobs {
+	j := &jobs{store: store, maxAge: maxAge, stored: map[string]messageadmin.Resends{}, resent: map[string]map[topicadmin.Place]time.Time{}, groups: map[string]bool{}}
 	j.ctx, j.cancel = context.WithCancel(context.Background())
 	return j
 }
@@ -115,16 +123,18 @@ func (j *jobs) release(group string) {
 // start runs f in a goroutine and returns the id of the job. f reports each message. The group must be reserved.
 func (j *jobs) start(group, user string, total int64, followed *messageadmin.Followed, f func(context.Context, func(messageadmin.Resent) error) error) string {
 	ctx, cancel := context.WithCancel(j.ctx)
+	id := strconv.FormatInt(1+rand.Int64N(math.MaxInt32), 10) // The servers share no counter.
 	j.mu.Lock()
-	j.last++
-	x := &job{jobState: jobState{ID: strconv.Itoa(j.last), Group: group, User: user, Started: time.Now(), Total: total, Failures: []string{}}, cancel: cancel, followed: followed}
+	x := &job{jobState: jobState{ID: id, Group: group, User: user, Started: time.Now(), Total: total, Failures: []string{}}, cancel: cancel, followed: followed}
 	j.list = append(j.list, x)
-	if i := slices.IndexFunc(j.list, func(x *job) bool { return !x.Running() }); len(j.list) > keptJobs && i >= 0 {
+	if i := slices.IndexFunc(j.list, func(x *job) bool { return !x.Running() }); len(j.list) > shared.MaxJobs && i >= 0 {
 		j.list = slices.Delete(j.list, i, i+1)
 	}
 	j.mu.Unlock()
+	defer j.publish(j.ctx, x, false) // The next request may reach another server.
 	j.wait.Go(func() {
 		defer cancel()
+		defer j.publish(context.WithoutCancel(ctx), x, false)
 		err := f(ctx, func(r messageadmin.Resent) error { return j.report(x, &r) })
 		j.mu.Lock()
 		defer j.mu.Unlock()
@@ -186,6 +196,13 @@ func (j *jobs) load(ctx context.Context, a *admin.Conn, group string, spans []to
 		}
 	}
 	maps.DeleteFunc(stored, func(_ string, list *protocol.Resends) bool { return len(list.Ranges) == 0 })
+	// Drop the own marks that a broker has, because they would outlast a deletion of the dead letters at another server.
+	for place := range j.resent[group] {
+		if stored.Find(place) != nil && len(stored[place.Broker].Ranges) < protocol.MaxResentRanges {
+			delete(j.resent[group], place)
+			j.marks--
+		}
+	}
 	if j.stored[group] = stored; len(stored) == 0 {
 		delete(j.stored, group)
 	}
@@ -238,9 +255,12 @@ func (j *jobs) hasResent(group string) bool {
 
 // all returns the jobs of a group, or of all groups if it is "", the newest first.
 func (j *jobs) all(group string) []jobState {
+	states := []jobState{}
+	for _, x := range j.foreign(group) {
+		states = append(states, x.state)
+	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	states := []jobState{}
 	for _, x := range slices.Backward(j.list) {
 		if group == "" || x.Group == group {
 			state := x.jobState
@@ -248,11 +268,12 @@ func (j *jobs) all(group string) []jobState {
 			states = append(states, state)
 		}
 	}
+	slices.SortStableFunc(states, func(a, b jobState) int { return b.Started.Compare(a.Started) })
 	return states
 }
 
-// follow updates the outcomes of a group's jobs, or of all jobs if the group is "".
-func (j *jobs) follow(ctx context.Context, group string) {
+// followOwn is like follow, but only for the jobs of this server.
+func (j *jobs) followOwn(ctx context.Context, group string) {
 	ctx, cancel := context.WithTimeout(ctx, outcomeTime)
 	defer cancel()
 	type question struct {
@@ -306,11 +327,11 @@ func (j *jobs) find(id string) (*jobState, error) {
 			return &state, nil
 		}
 	}
-	return nil, missing("there is no job %s; jobs are forgotten when the console restarts", id)
+	return nil, missing("there is no job %s; only the last %d jobs are kept", id, shared.MaxJobs)
 }
 
 func showJob(ctx context.Context, c *call, in *jobID) (*jobState, error) {
-	state, err := c.findJob(in.ID)
+	state, err := c.findJob(ctx, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -318,21 +339,17 @@ func showJob(ctx context.Context, c *call, in *jobID) (*jobState, error) {
 	return c.jobs.find(in.ID)
 }
 
-func stopJob(_ context.Context, c *call, in *jobID) (*done, error) {
-	state, err := c.findJob(in.ID)
+func stopJob(ctx context.Context, c *call, in *jobID) (*done, error) {
+	state, err := c.findJob(ctx, in.ID)
 	if err != nil {
 		return nil, err
 	}
 	c.note("group", state.Group)
-	c.jobs.mu.Lock()
-	defer c.jobs.mu.Unlock()
-	for _, x := range c.jobs.list {
-		if x.ID == state.ID {
-			x.cancel()
-		}
-	}
-	if !state.Running() {
+	if !state.Running() && state.Error != silentJob {
 		return &done{Message: c.say("The job has ended already.")}, nil
+	}
+	if err := c.jobs.stop(ctx, state.ID); err != nil {
+		return nil, refused(http.StatusServiceUnavailable, "the server of the job has not confirmed the stop: %v", err)
 	}
 	return &done{Message: c.say("The job stops.")}, nil
 }

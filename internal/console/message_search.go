@@ -15,7 +15,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/wire/match"
 )
 
-type scanQuery struct {
+type scanConditions struct {
 	Topic       string    `json:"topic" doc:"topic to search, which is required; %DLQ%GROUP has the dead letters of a group"`
 	Fields      []string  `json:"field" doc:"return only messages whose JSON body has this PATH=VALUE, such as order.id=4711; can be repeated"`
 	Text        rawText   `json:"text" doc:"return only messages whose body contains this text, also with JSON escapes or in GBK"`
@@ -28,8 +28,12 @@ type scanQuery struct {
 	Until       time.Time `json:"until" doc:"search only messages that were stored before this time"`
 	FromOffset  int64     `json:"fromOffset" doc:"first offset to search in each queue"`
 	UntilOffset *int64    `json:"untilOffset" doc:"offset before which the search of each queue stops"`
-	Limit       int64     `json:"limit" doc:"largest number of messages in the response, from 1 to 1000; the default is 50"`
-	Cursor      string    `json:"cursor" doc:"cursor of the previous response, to continue that search with the same conditions"`
+}
+
+type scanQuery struct {
+	scanConditions
+	Limit  int64  `json:"limit" doc:"largest number of messages in the response, from 1 to 1000; the default is 50"`
+	Cursor string `json:"cursor" doc:"cursor of the previous response, to continue that search with the same conditions"`
 }
 
 type scanResult struct {

@@ -14,6 +14,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"net/http"
 	"reflect"
@@ -170,8 +171,13 @@ func (c *call) selectNamespace(cookie string) {
 }
 
 // findJob returns a job that resends the dead letters of a group in the call's namespace.
-func (c *call) findJob(id string) (*jobState, error) {
+func (c *call) findJob(ctx context.Context, id string) (*jobState, error) {
+	c.shared.Refresh(ctx)
 	state, err := c.jobs.find(id)
+	if err != nil {
+		c.shared.CatchUp(ctx)
+		state, err = c.jobs.find(id)
+	}
 	if err == nil && !namespace.Contains(c.user.namespace, state.Group) {
 		return nil, refused(http.StatusForbidden, "user %s is confined to the namespace %s", c.user.Name, c.user.namespace)
 	}

@@ -263,6 +263,8 @@ func statusOf(err error) int {
 		}
 	}
 	switch {
+	case errors.Is(err, protocol.ErrResendRunning):
+		return http.StatusConflict
 	case errors.Is(err, admin.ErrUnknownName):
 		return http.StatusNotFound
 	case errors.Is(err, admin.ErrInvalid):

@@ -32,6 +32,8 @@ func operations() []*operation {
 		operate("GET /messages", viewer, "find messages", findMessages).shownBy("messages").fromBrokers(),
 		operate("GET /messages/search", viewer, "search a topic by content", scanMessages).
 			shownBy("scan").fromBrokers(),
+		operate("GET /messages/export", viewer, "download the results of a search by content", exportMatches).
+			file(kindJSONL, kindCSV).fromBrokers(),
 		operate("GET /messages/{topic}/{place}", viewer, "show a message", showMessage).
 			reads().shownBy("message").fromBrokers(),
 		operate("GET /messages/{topic}/{place}/body", viewer, "download the body of a message", downloadBody).

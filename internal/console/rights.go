@@ -61,7 +61,7 @@ func (o *operation) require(k *auth.Check, n names) {
 	case "GET /topics/{topic}/tail", "GET /messages/{topic}/{place}", "GET /messages/{topic}/{place}/body",
 		"POST /messages/{topic}/{place}/decode":
 		topic(auth.Sub, n.Topic)
-	case "GET /messages/search":
+	case "GET /messages/search", "GET /messages/export":
 		// Check the permission only if the user searches a topic. The empty search form shows no messages.
 		if n.Topic != "" {
 			topic(auth.Sub, n.Topic)

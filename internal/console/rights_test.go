@@ -133,7 +133,7 @@ func TestNoOperationShowsADeniedTopic(t *testing.T) {
 		}
 	}
 	want := []string{
-		"/messages", "/messages/search",
+		"/messages", "/messages/search", "/messages/export",
 		"/messages/{topic}/{place}", "/messages/{topic}/{place}/body", "/groups/{group}", "/dead-letters/{group}", "/dead-letters/{group}/export",
 		"/transactions/{transaction}",
 	}

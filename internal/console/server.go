@@ -52,7 +52,7 @@ func (c *Console) routes() http.Handler {
 	mux.HandleFunc("GET /favicon.ico", func(w http.ResponseWriter, r *http.Request) {
 		redirect(w, r, assetPath("icon.svg"), http.StatusFound)
 	})
-	mux.HandleFunc("GET /login", func(w http.ResponseWriter, r *http.Request) { pages.login(w, r, http.StatusOK, "") })
+	mux.HandleFunc("GET /login", func(w http.ResponseWriter, r *http.Request) { c.serveLoginPage(w, r, pages) })
 	mux.HandleFunc("POST /login", func(w http.ResponseWriter, r *http.Request) { c.serveLogin(w, r, pages) })
 	mux.HandleFunc("POST /logout", func(w http.ResponseWriter, r *http.Request) { c.serveLogout(w, r, pages) })
 	if c.signOn != nil {
@@ -352,6 +352,15 @@ func (c *Console) notFound(w http.ResponseWriter, r *http.Request, pages *pages)
 	writeError(w, r, err)
 }
 
+// serveLoginPage shows the login form, with the reason if a page has refused the browser's session.
+func (c *Console) serveLoginPage(w http.ResponseWriter, r *http.Request, pages *pages) {
+	reason := ""
+	if sessionOf(r) != "" && r.URL.Query().Has("next") {
+		reason = unknownSession
+	}
+	pages.login(w, r, http.StatusOK, reason)
+}
+
 func (c *Console) serveLogin(w http.ResponseWriter, r *http.Request, pages *pages) {
 	r.Body = http.MaxBytesReader(w, r.Body, 64<<10)
 	u, ok, retry := c.login(r, strings.TrimSpace(r.PostFormValue("name")), r.PostFormValue("password"))
@@ -364,7 +373,7 @@ func (c *Console) serveLogin(w http.ResponseWriter, r *http.Request, pages *page
 		pages.login(w, r, http.StatusUnauthorized, "The name or the password is wrong.")
 		return
 	}
-	setSessionCookie(w, r, c.sessions.start(u), isSecure(r))
+	setSessionCookie(w, r, c.startSession(r.Context(), u), isSecure(r))
 	redirect(w, r, ownPath(r.PostFormValue("next")), http.StatusSeeOther)
 }
 
@@ -383,13 +392,16 @@ func ownPath(next string) string {
 }
 
 func (c *Console) serveLogout(w http.ResponseWriter, r *http.Request, pages *pages) {
-	if cookie, err := r.Cookie(sessionCookie); err == nil {
-		c.sessions.end(cookie.Value)
-	}
 	http.SetCookie(w, &http.Cookie{Name: sessionCookie, Path: prefixOf(r) + "/", MaxAge: -1, HttpOnly: true})
 	if u, ok := c.signOn.sessionUser(r); ok {
 		c.signOn.serveLogout(w, r, pages, *u.person)
 		return
+	}
+	if cookie, err := r.Cookie(sessionCookie); err == nil {
+		if c.sessions.End(context.WithoutCancel(r.Context()), cookie.Value) != nil {
+			pages.login(w, r, http.StatusOK, unsavedLogout)
+			return
+		}
 	}
 	redirect(w, r, "/login", http.StatusSeeOther)
 }

@@ -4,53 +4,59 @@
 package console
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"errors"
 	"maps"
 	"net"
 	"net/http"
 	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/goddard-mq/goddard/internal/console/shared"
 )
 
 const (
 	sessionCookie = "goddard_session"
-	sessionTime   = 12 * time.Hour // after the last request
+	keyTime       = 12 * time.Hour // for which a secret key stays verified after its last request
 	basicTime     = 5 * time.Minute
-	maxSessions   = 100 // of a user
+	maxHeaders    = 100 // of a user
 	logIn         = "log in"
+
+	// These texts appear on the login page.
+	unknownSession = "Your session has ended, or this server does not know it. " +
+		"If this happens right after a login, open one server directly, without the load balancer."
+	unsavedLogout = "This browser is logged out. Other servers accept the session until the cluster can store the logout."
 )
 
-// session is a login, or a verified Authorization header.
-type session struct {
+// verifiedHeader is an Authorization header that was found correct.
+type verifiedHeader struct {
 	user    string
 	changed time.Time // user.Changed at the time of the login
 	expires time.Time
 }
 
-// sessions holds the sessions by the hash of their secret. They end with the process.
-type sessions struct {
+// verifiedHeaders holds verified headers by the hash of their secret, because checking a password is slow.
+type verifiedHeaders struct {
 	mu     sync.Mutex // guards the following fields
-	byKey  map[[sha256.Size]byte]session
+	byKey  map[[sha256.Size]byte]verifiedHeader
 	checks map[[sha256.Size]byte]chan struct{} // see check; closed at the end
 
 	salt string
 }
 
-func newSessions() *sessions {
-	return &sessions{byKey: map[[sha256.Size]byte]session{}, checks: map[[sha256.Size]byte]chan struct{}{}, salt: rand.Text()}
+func newVerifiedHeaders() *verifiedHeaders {
+	return &verifiedHeaders{
+		byKey:  map[[sha256.Size]byte]verifiedHeader{},
+		checks: map[[sha256.Size]byte]chan struct{}{},
+		salt:   rand.Text(),
+	}
 }
 
-// start returns the secret of a new session.
-func (s *sessions) start(u user) string {
-	secret := rand.Text()
-	s.add(secret, u, sessionTime)
-	return secret
-}
-
-// add adds a session. A user with too many loses the one that expires first.
-func (s *sessions) add(secret string, u user, d time.Duration) {
+// add adds a header. A user with too many loses the one that expires first.
+func (s *verifiedHeaders) add(secret string, u user, d time.Duration) {
 	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -65,28 +71,28 @@ func (s *sessions) add(secret string, u user, d time.Duration) {
 			}
 		}
 	}
-	if own >= maxSessions {
+	if own >= maxHeaders {
 		delete(s.byKey, oldest)
 	}
-	s.byKey[s.key(secret)] = session{user: u.Name, changed: u.Changed, expires: now.Add(d)}
+	s.byKey[s.key(secret)] = verifiedHeader{user: u.Name, changed: u.Changed, expires: now.Add(d)}
 }
 
-func (s *sessions) key(secret string) [sha256.Size]byte {
+func (s *verifiedHeaders) key(secret string) [sha256.Size]byte {
 	return sha256.Sum256([]byte(s.salt + secret))
 }
 
-// find returns a valid session. One of a login is extended.
-func (s *sessions) find(secret string, extend bool) (session, bool) {
+// find returns a header that has not expired. If extend is true, it then lasts for keyTime.
+func (s *verifiedHeaders) find(secret string, extend bool) (verifiedHeader, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key, now := s.key(secret), time.Now()
 	x, found := s.byKey[key]
 	if !found || now.After(x.expires) {
 		delete(s.byKey, key)
-		return session{}, false
+		return verifiedHeader{}, false
 	}
 	if extend {
-		x.expires = now.Add(sessionTime)
+		x.expires = now.Add(keyTime)
 		s.byKey[key] = x
 	}
 	return x, true
@@ -94,7 +100,7 @@ func (s *sessions) find(secret string, extend bool) (session, bool) {
 
 // check waits until no other request checks the same secret, and returns the function that ends this check. Otherwise, the first
 // requests of a program that sends many at the same time would count as guesses.
-func (s *sessions) check(secret string) (end func()) {
+func (s *verifiedHeaders) check(secret string) (end func()) {
 	key, ended := s.key(secret), make(chan struct{})
 	for {
 		s.mu.Lock()
@@ -116,40 +122,55 @@ func (s *sessions) check(secret string) (end func()) {
 	}
 }
 
-func (s *sessions) end(secret string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.byKey, s.key(secret))
-}
-
 // userOf returns the user of a request: that of its session, or of its Authorization header. retry is the time after which the
 // address may try a password again, if it has tried too many.
 func (c *Console) userOf(r *http.Request) (u user, ok bool, retry time.Duration) {
-	if u, ok = c.signOn.sessionUser(r); ok {
-		return u, true, 0
-	}
 	name, password, basic := r.BasicAuth()
-	var x session
-	if basic {
-		secret := name + "\x00" + password
-		if x, ok = c.sessions.find(secret, false); !ok {
-			defer c.sessions.check(secret)()
-			x, ok = c.sessions.find(secret, false) // another request may have checked it
-		}
-		if !ok {
-			if u, ok, retry = c.login(r, name, password); ok {
-				c.sessions.add(secret, u, basicTime)
-			}
-			return u, ok, retry
-		}
-	} else if secret := sessionOf(r); secret != "" {
-		x, ok = c.sessions.find(secret, true)
+	if !basic {
+		u, ok = c.cookieUser(r)
+		return u, ok, 0
+	}
+	secret := name + "\x00" + password
+	x, ok := c.verified.find(secret, false)
+	if !ok {
+		defer c.verified.check(secret)()
+		x, ok = c.verified.find(secret, false) // another request may have checked it
 	}
 	if !ok {
-		return user{}, false, 0
+		if u, ok, retry = c.login(r, name, password); ok {
+			c.verified.add(secret, u, basicTime)
+		}
+		return u, ok, retry
 	}
 	u, ok = c.users.find(x.user, x.changed)
 	return u, ok, 0
+}
+
+// cookieUser returns the user of a request's session.
+func (c *Console) cookieUser(r *http.Request) (user, bool) {
+	cookie := sessionOf(r)
+	if cookie == "" {
+		return user{}, false
+	}
+	c.shared.Refresh(r.Context()) // The session may just have ended at another server.
+	if u, ok := c.signOn.sessionUser(r); ok {
+		return u, true
+	}
+	name, changed, ok := c.sessions.Use(r.Context(), cookie)
+	if !ok {
+		return user{}, false
+	}
+	return c.users.find(name, changed)
+}
+
+// startSession returns the cookie for a user who has logged in.
+func (c *Console) startSession(ctx context.Context, u user) string {
+	c.watcher.prepareSharing(ctx)
+	cookie, err := c.sessions.Start(ctx, u.Name, u.Changed)
+	if err != nil && !errors.Is(err, shared.ErrNotYet) {
+		c.log.Warn("a login to the console does not work at other servers yet, retrying", "user", u.Name, "err", err)
+	}
+	return cookie
 }
 
 // stillLoggedIn reports whether the login of a long-running request is still valid.
@@ -159,7 +180,7 @@ func (c *call) stillLoggedIn() bool {
 	}
 	_, found := c.users.find(c.user.Name, c.user.Changed)
 	if found && c.session != "" {
-		_, found = c.sessions.find(c.session, false)
+		found = c.sessions.Valid(c.session)
 	}
 	return found
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin"
 	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/console/sso"
-	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 const logOut = "log out"
@@ -48,13 +47,8 @@ func newSignOn(c *Console) (*signOn, error) {
 // checkLogoutFormat returns an error if a master has not finished its upgrade to the data format V6. The servers need
 // that format to store the time of a user's logout, so that all of them reject the user's earlier sessions.
 func checkLogoutFormat(snaps []*snapshot) error {
-	for _, snap := range snaps {
-		for _, n := range snap.Nodes {
-			finished := n.Number(protocol.FinishedFormatKey)
-			if n.ID == protocol.MasterID && finished > 0 && finished < dataformat.V6 {
-				return dataformat.ErrNotFinished
-			}
-		}
+	if anyBelowFormat(snaps, dataformat.V6) {
+		return dataformat.ErrNotFinished
 	}
 	return nil
 }

@@ -81,6 +81,7 @@ func shownTexts(t *testing.T) []string {
 	texts = append(texts, string(config.Immediately), string(config.AfterRestart), string(config.AtStartOnly))
 	texts = append(texts, beyondLimit, logIn, logOut, "viewer", "operator", "admin", "In", "Out", "Refused", "Median", "99 %", "no response", "stopped",
 		"The name or the password is wrong.", "Too many wrong passwords. Wait a moment, then try again.")
+	texts = append(texts, unknownSession, unsavedLogout, silentJob)
 	slices.Sort(texts)
 	return slices.Compact(texts)
 }

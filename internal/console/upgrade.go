@@ -4,6 +4,9 @@
 package console
 
 import (
+	"context"
+
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -19,4 +22,36 @@ func (c *call) upgradeProblems() []problem {
 		}
 	}
 	return nil
+}
+
+// anyBelowFormat reports whether a master has not finished its upgrade to a data format.
+func anyBelowFormat(snaps []*snapshot, format int) bool {
+	for _, snap := range snaps {
+		for _, n := range snap.Nodes {
+			finished := int(n.Number(protocol.FinishedFormatKey))
+			if n.ID == protocol.MasterID && finished > 0 && finished < format {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// hasFinished reports whether the last round has found brokers, and no master below a data format. It does not block.
+func (w *watcher) hasFinished(format int) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.snaps) > 0 && len(w.snaps[0].Nodes) > 0 && !anyBelowFormat(w.snaps, format)
+}
+
+// sharingFormat is the data format from which consoles store their sessions and jobs in the metadata.
+const sharingFormat = dataformat.V7
+
+// prepareSharing waits for a new round if the last one forbids sharing. That round may have run before the brokers
+// started, or before the upgrade was finished.
+func (w *watcher) prepareSharing(ctx context.Context) {
+	if !w.hasFinished(sharingFormat) {
+		w.changed()
+		_, _ = w.snapshots(ctx)
+	}
 }

@@ -26,6 +26,13 @@ const (
 	NamespaceLimits Kind = "namespace-limits" // key: a namespace; see package namespacelimit
 )
 
+// Kinds that describe the running consoles, see package console/shared. Backups leave them out, so that a restore
+// revives no session.
+const (
+	Sessions Kind = "session"
+	Jobs     Kind = "job"
+)
+
 // Public reports whether entries of a kind may be sent to clients. All other kinds are secret.
 func Public(kind Kind) bool {
 	switch kind {

@@ -10,7 +10,7 @@ import "encoding/json"
 func (s *Store) Export(value func(Entry) (v any, keep bool)) ([]byte, error) {
 	entries := []Entry{}
 	for _, e := range s.Dump() {
-		if e.Deleted {
+		if e.Deleted || e.Kind == Sessions || e.Kind == Jobs {
 			continue
 		}
 		v, keep := value(e)

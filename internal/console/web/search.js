@@ -2,7 +2,7 @@
 // Copyright The Goddard Authors
 
 // This script fills the tables whose messages are fetched after the page has loaded: the results of a search, and the
-// newest messages of a topic. It runs after app.js, and uses its functions.
+// newest messages of a topic. It also opens a row to show the whole body. It runs after app.js, and uses its functions.
 /* global all, clock, here, offline, own */
 "use strict";
 
@@ -26,6 +26,49 @@ async function fetchMessages(path, query, signal) {
   return result;
 }
 
+// wholeBody returns the body of a message as text, or as hexadecimal bytes. path is that of the message's page.
+async function wholeBody(path) {
+  const m = await fetchMessages(path, "");
+  if (m.bodyFault) throw new Error(m.bodyFault);
+  const text = m.json ?? m.text ?? m.textGbk;
+  if (text && !m.cut) return text;
+  const response = await fetch(here(own(`/api/v1${path}/body`))).catch(() => null);
+  if (!response?.ok) throw new Error(offline());
+  const bytes = new Uint8Array(await response.arrayBuffer());
+  if (text) return new TextDecoder(m.textGbk ? "gbk" : "utf-8").decode(bytes);
+  return Array.from(bytes, b => b.toString(16).padStart(2, "0")).join(" ");
+}
+
+// makeOpenable lets a click on a row show or hide the whole body below it.
+function makeOpenable(row) {
+  const cell = row.querySelector(".body");
+  const button = Object.assign(document.createElement("button"), { type: "button", className: "opener" });
+  button.setAttribute("aria-expanded", false);
+  button.append(...cell.childNodes);
+  cell.append(button);
+  const path = row.querySelector("a").pathname.match(/\/messages\/[^/]+\/[^/]+$/)[0];
+  let open = false;
+  row.addEventListener("click", async event => {
+    if (event.target.closest("a")) return;
+    open = !open;
+    button.setAttribute("aria-expanded", open);
+    if (!open) {
+      row.nextElementSibling.remove();
+      return;
+    }
+    const body = Object.assign(document.createElement("pre"), { className: "tall wrap", tabIndex: 0, textContent: "…" });
+    const below = row.parentElement.insertRow(row.sectionRowIndex + 1).insertCell();
+    below.colSpan = row.cells.length;
+    below.append(body);
+    try {
+      body.textContent = await wholeBody(path);
+    } catch (error) {
+      body.replaceWith(Object.assign(document.createElement("p"), { className: "error", textContent: error.message }));
+    }
+  });
+}
+for (const row of all("[data-openable] tr")) makeOpenable(row);
+
 // appendMessages adds rows to the table in a card.
 function appendMessages(card, messages) {
   const list = card.querySelector("table");
@@ -39,6 +82,7 @@ function appendMessages(card, messages) {
     const binary = fillFormat(list.dataset.binary, `${m.size} B`);
     row.querySelector(".body").textContent = m.preview || m.previewGbk || binary;
     list.tBodies[0].append(row);
+    makeOpenable(list.tBodies[0].lastElementChild);
   }
   list.hidden = list.tBodies[0].rows.length === 0;
 }
@@ -90,6 +134,10 @@ class MessageSearch {
     this.showState("stopped");
   }
 
+  offerExport() {
+    for (const link of all("[data-export]", this.card)) Object.assign(link, { href: here(link.href), hidden: false });
+  }
+
   showState(state) {
     for (const element of all("[data-state]", this.card)) element.hidden = element.dataset.state !== state;
     this.card.querySelector("progress").hidden = state !== "running";
@@ -98,6 +146,7 @@ class MessageSearch {
   // add shows the result of one request.
   add(part) {
     appendMessages(this.card, part.messages);
+    if (part.messages.length > 0) this.offerExport();
     this.found += part.messages.length;
     this.searched += part.searched;
     for (const text of part.notes ?? []) this.showNote(text, "notice");

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+// Package shared keeps the sessions and jobs of consoles in the cluster's metadata, so that any server can answer any
+// request. What cannot be stored yet applies at its own server, and is stored later.
+//
+// Entries are reused, with one for each user and a fixed number for jobs, because each deleted key leaves a tombstone.
+package shared
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/goddard-mq/goddard/internal/cluster/metadata"
+)
+
+const (
+	writeTimeout = 3 * time.Second
+	syncTimeout  = 500 * time.Millisecond
+	syncPause    = 10 * time.Second // for which Refresh does nothing after a failure
+	maxSyncs     = 4                // at the same time; anybody can cause one with a cookie
+)
+
+// ErrNotYet is returned for a write before the cluster is known to have finished its upgrade.
+var ErrNotYet = errors.New("consoles share their state only after the upgrade is finished")
+
+// Store is the metadata as consoles use it. It is safe for concurrent use.
+type Store struct {
+	metadata    *metadata.Store
+	upgraded    func() bool
+	syncs       chan struct{}
+	pausedUntil atomic.Pointer[time.Time]
+}
+
+// NewStore returns a Store that creates entries only while upgraded returns true. upgraded must not block.
+func NewStore(m *metadata.Store, upgraded func() bool) *Store {
+	return &Store{metadata: m, upgraded: upgraded, syncs: make(chan struct{}, maxSyncs)}
+}
+
+// Refresh waits briefly for what other servers have stored before the call. It rarely waits while the controllers
+// do not answer.
+func (s *Store) Refresh(ctx context.Context) {
+	if until := s.pausedUntil.Load(); until == nil || time.Now().After(*until) {
+		s.sync(ctx, syncTimeout)
+	}
+}
+
+// CatchUp is like Refresh, but always tries, and waits longer. It is for a caller that has not found what it needs.
+func (s *Store) CatchUp(ctx context.Context) { s.sync(ctx, 2*syncTimeout) }
+
+func (s *Store) sync(ctx context.Context, timeout time.Duration) {
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	select {
+	case s.syncs <- struct{}{}:
+		defer func() { <-s.syncs }()
+	case <-limited.Done():
+		return
+	}
+	if s.metadata.Sync(limited) == nil {
+		s.pausedUntil.Store(nil)
+	} else if ctx.Err() == nil {
+		s.pausedUntil.Store(new(time.Now().Add(syncPause)))
+	}
+}
+
+// update makes the change that plan returns, if its entry still has the returned revision. Otherwise it plans again.
+func (s *Store) update(ctx context.Context, plan func() (op metadata.Op, revision int64, err error)) error {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	for ctx.Err() == nil {
+		op, revision, err := plan()
+		if err != nil {
+			return err
+		}
+		if revision == 0 && !s.upgraded() {
+			return ErrNotYet
+		}
+		if _, err := s.metadata.Change(ctx, op.If(revision)); !errors.Is(err, metadata.ErrConflict) {
+			return err
+		}
+	}
+	return metadata.ErrUnavailable
+}
