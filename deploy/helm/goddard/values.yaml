@@ -7,7 +7,7 @@ imagePullSecrets: []
 # Servers. With 3, the cluster continues if one fails. 1 is for tests. docs/operate/kubernetes.md has the steps to change the number.
 replicas: 3
 
-# Servers that store each broker group, see docs/operate/placement.md. 0: all. It applies when the cluster is created: an upgrade changes nothing.
+# Servers that store each broker group, see docs/operate/cluster-changes.md. 0: all. It applies when the cluster is created: an upgrade changes nothing.
 groupReplicas: 3
 # The field of a pod that names its rack, such as metadata.labels['topology.kubernetes.io/zone'] if your pods have this label. "": none.
 rackField: spec.nodeName

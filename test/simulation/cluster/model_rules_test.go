@@ -17,6 +17,9 @@ type rule struct {
 	quote string
 }
 
+// knownLimits is the page whose rows the rules quote.
+const knownLimits = "reference/known-limits.md"
+
 var rules []*rule
 
 func newRule(name, page, quote string) *rule {
@@ -26,46 +29,72 @@ func newRule(name, page, quote string) *rule {
 
 // Why a message may be missing.
 var (
-	ruleAge          = newRule("age", "operate/retention.md", "the newest message of the file is older than")
-	ruleFullDisk     = newRule("forced cleaning", "operate/retention.md", "removing messages can bring it below")
-	ruleGivenUp      = newRule("transaction given up", "operate/retention.md", "neither committed nor rolled back within `fileReservedTime`, the broker stops waiting")
-	ruleReplaced     = newRule("compaction", "develop/compacted-topics.md", "compaction removes all earlier messages with the same key")
-	ruleRecalled     = newRule("recall", "develop/timed-messages.md", "Clients may cancel messages")
-	ruleDeleted      = newRule("deletion", "operate/metadata.md", "Deleting a topic removes its messages")
-	ruleQueueRemoved = newRule("removed queue", "operate/cluster-changes.md", "The command waits until every consumer group has consumed the messages in these queues")
-	ruleBlocked      = newRule("blocked queue", "develop/pop.md", "An ordered pop locks its queue until all its messages are acknowledged")
-	ruleUnsynced     = newRule("async flush", "operate/durability.md", "messages since the last sync are lost")
-	ruleBackup       = newRule("newer than the backup", "operate/backup.md", "Each broker group is copied as it was at one moment")
-	ruleMirror       = newRule("newer than the mirror", "operate/disaster-drill.md", "those that were not copied yet are missing")
-	ruleRecovery     = newRule("recovery on a stale server", "operate/recovery.md", "Messages that the recovered server does not have are")
+	ruleAge = newRule("age", knownLimits,
+		"A message expires before it is consumed.")
+	ruleFullDisk = newRule("forced cleaning", knownLimits,
+		"A full disk or a size limit removes unexpired messages.")
+	ruleGivenUp = newRule("transaction given up", knownLimits,
+		"A transaction stays undecided for 15 checks or for `fileReservedTime`.")
+	ruleReplaced = newRule("compaction", knownLimits,
+		"Compaction removes a message whose key has a newer one.")
+	ruleRecalled = newRule("recall", knownLimits,
+		"A timed message is recalled.")
+	ruleDeleted = newRule("deletion", knownLimits,
+		"Deleting a topic removes its messages.")
+	ruleQueueRemoved = newRule("removed queue", knownLimits,
+		"The consumed messages of a removed queue cannot be read again.")
+	ruleBlocked = newRule("blocked queue", knownLimits,
+		"An unacknowledged ordered message blocks the later ones of its queue or key.")
+	ruleUnsynced = newRule("async flush", knownLimits,
+		"With `ASYNC_FLUSH`, a power cut or a failed sync loses the messages since the last sync.")
+	ruleBackup = newRule("newer than the backup", knownLimits,
+		"A restored backup lacks the messages that are newer than it.")
+	ruleMirror = newRule("newer than the mirror", knownLimits,
+		"A mirror that is promoted by force lacks what it had not copied.")
+	ruleRecovery = newRule("recovery on a stale server", knownLimits,
+		"A cluster is recovered from a server that lacks messages.")
 )
 
 // Why a message may be stored or delivered again.
 var (
-	ruleRepeatedSend = newRule("repeated send", "develop/duplicates.md", "the response is lost or late, and the client repeats the request")
-	ruleForgotten    = newRule("first message removed", "develop/duplicates.md", "A message that retention has removed")
-	ruleOnlyTiered   = newRule("first message only tiered", "develop/duplicates.md", "forgets the messages in that file, even if the tiered store still has them")
-	ruleResent       = newRule("resent dead letter", "develop/duplicates.md", "are always stored")
-	ruleNoAck        = newRule("no ack in time", "develop/duplicates.md", "a POP message is not acknowledged in time")
-	ruleNoCommit     = newRule("offset not committed", "develop/consumer-groups.md", "the messages again that the crashed member finished after that commit")
-	ruleQueueMoved   = newRule("queue moved to another member", "develop/duplicates.md", "a queue moves to another member, which starts at the committed offset")
-	ruleForcedSite   = newRule("election after a forced promotion", "operate/disaster-drill.md", "If a new master is elected during the 72 hours, the group again goes back to its committed offsets")
-	ruleReset        = newRule("reset", "develop/pop.md", "including those that the group has already acknowledged")
+	ruleRepeatedSend = newRule("repeated send", knownLimits,
+		"A client repeats a send after an error, or after a lost or late response.")
+	ruleForgotten = newRule("first message removed", knownLimits,
+		"The deduplication window forgets a message that retention has removed.")
+	ruleOnlyTiered = newRule("first message only tiered", knownLimits,
+		"The deduplication window forgets a message that is only in the tiered store.")
+	ruleResent = newRule("resent dead letter", knownLimits,
+		"A resent message or dead letter is stored despite the deduplication window.")
+	ruleNoAck = newRule("no ack in time", knownLimits,
+		"A POP message is not acknowledged in time.")
+	ruleNoCommit = newRule("offset not committed", knownLimits,
+		"A member crashes before it commits its offset.")
+	ruleQueueMoved = newRule("queue moved to another member", knownLimits,
+		"A queue moves to another member, which starts at the committed offset.")
+	ruleForcedSite = newRule("election after a forced promotion", knownLimits,
+		"A forced promotion, or an election within 72 hours of it, takes groups back to their committed offsets.")
+	ruleReset = newRule("reset", knownLimits,
+		"An offset reset delivers acknowledged messages again.")
 )
 
 // Why a message of a deleted topic may be seen.
 var (
-	ruleNotApplied   = newRule("deletion not applied yet", "operate/metadata.md", "clients with an old route can read a deleted topic")
-	ruleLateDeletion = newRule("late deletion", "operate/metadata.md", "removes only the messages that it stored before the last confirmation")
-	ruleLateRest     = newRule("rest of a late deletion", "operate/metadata.md", "Timed messages, open transactions and retries of the old topic stay")
-	ruleGroupsCopy   = newRule("copy of a consumer group", "operate/metadata.md", "The brokers keep its dead letters, and the retries of consumer groups that do not use POP. "+
-		"A client may also still process messages that it fetched before the deletion")
+	ruleNotApplied = newRule("deletion not applied yet", knownLimits,
+		"A slave serves a deleted topic until its group has a master.")
+	ruleLateDeletion = newRule("late deletion", knownLimits,
+		"A master that learns of a deletion late keeps the messages since it was cut off.")
+	ruleLateRest = newRule("rest of a late deletion", knownLimits,
+		"Timed messages, open transactions and retries outlast a late deletion.")
+	ruleGroupsCopy = newRule("copy of a consumer group", knownLimits,
+		"Dead letters, retries of groups without POP, and messages that a client has fetched outlast their topic.")
 )
 
 // Why the messages of a key may be in several queues.
 var (
-	ruleOtherQueues = newRule("other number of queues", "operate/outages.md", "Changing the number of queues moves keys")
-	ruleDrained     = newRule("drain", "operate/outages.md", "deliberately stops producers from sending to the queues")
+	ruleOtherQueues = newRule("other number of queues", knownLimits,
+		"Changing the number of queues moves keys.")
+	ruleDrained = newRule("drain", knownLimits,
+		"Draining or removing a broker group moves keys.")
 )
 
 func TestRulesAreInTheManual(t *testing.T) {
