@@ -24,7 +24,7 @@ import (
 var finishUpgrade = []string{"cluster", "upgrade", "finish", "--yes"}
 
 // needNewFormat lists commands whose effects the last release would not understand.
-var needNewFormat = []string{}
+var needNewFormat = []string{"namespace limit test --topics 50"}
 
 // needLastFormat lists commands that work during an upgrade, and whose effects the last release must understand.
 var needLastFormat = []string{

@@ -11,6 +11,8 @@ var features = []struct {
 	{V5, "gRPC push consumers keep their messages when a server restarts"},
 	{V6, "consumer lanes, broadcasting at the server, paused members, purging topics, and namespaces"},
 	{V7, "exact shares of consumer lanes"},
+	{V7, "limits of namespaces"},
+	{V7, "logins and jobs of the console at every server"},
 }
 
 // Waiting returns the features that need a higher format than finished.
