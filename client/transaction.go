@@ -44,7 +44,7 @@ var ErrUndecided = errors.New("outcome unknown")
 //   - This process cannot reach the broker to report the outcome.
 //
 // The broker then asks for the outcome later, and the function set by [CheckTransaction] answers. By default, the
-// broker asks after 6 to 36 seconds (broker settings transactionTimeOut and transactionCheckInterval). In the meantime,
+// broker asks after 6 seconds (broker setting transactionTimeOut), and then every 30 seconds. In the meantime,
 // consumers may receive messages that were sent after this one.
 func (p *Producer) SendInTransaction(ctx context.Context, m *Message, local func(context.Context) error) (SendResult, error) {
 	ctx, m = p.cfg.tracers.sendStart(ctx, m)

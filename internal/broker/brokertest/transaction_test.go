@@ -468,6 +468,7 @@ func TestCheckIntervalIsChanged(t *testing.T) {
 	topic, group := r.topic(), name("P")
 	p := r.producer("p", group)
 	r.sendHalf(topic, group, "x", "")
+	p.check(t)
 	r.success(protocol.UpdateBrokerConfig, nil, text("transactionCheckInterval=100")...)
 	p.check(t)
 }
@@ -476,7 +477,7 @@ func TestCheckIntervalIsChanged(t *testing.T) {
 func TestChecksWaitForAnswers(t *testing.T) { virtual.Test(t, testChecksWaitForAnswers) }
 
 func testChecksWaitForAnswers(t *testing.T) {
-	r := start(t, quickChecks, func(c *broker.Config) { c.Transactions.CheckInterval = time.Hour }) // no round but that of the test
+	r := start(t, quickChecks, func(c *broker.Config) { c.Transactions.CheckInterval = time.Hour }) // a single round
 	const all = 1500
 	topic, group := r.topic(), name("P")
 	p := r.producer("p", group)
@@ -484,10 +485,8 @@ func testChecksWaitForAnswers(t *testing.T) {
 	for range all {
 		halves = append(halves, r.sendHalf(topic, group, "x", ""))
 	}
-	var checking sync.WaitGroup
-	t.Cleanup(checking.Wait)
-	checking.Go(func() { r.Probe().Transactions.CheckNow(t.Context()) })
 	r.until("the first checks came", func() bool { return len(p.checks) >= 1000 })
+	time.Sleep(5 * time.Second) // Later scans keep the limit.
 	if pending := r.transactionsOf(topic); pending[1000].Checks != 0 || pending[999].Checks != 1 {
 		t.Errorf("checks: %d and %d", pending[999].Checks, pending[1000].Checks)
 	}

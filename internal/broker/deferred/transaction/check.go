@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
-	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
@@ -29,32 +28,6 @@ type due struct {
 	about                                  *about
 }
 
-// CheckNow asks producers for the outcome of old transactions, and gives up those that were checked often enough. It returns when all
-// are checked, or when the next round is due: then producers are slow, and the others come first in the next round.
-func (m *Manager) CheckNow(ctx context.Context) {
-	s := m.cfg.Settings()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	go func() {
-		sleep.Interval(ctx, m.interval)
-		cancel()
-	}()
-	groups, old := m.due(ctx, &s)
-	m.giveUp(ctx, old)
-	r := round{manager: m, unanswered: map[group.Peer]*unanswered{}}
-	for {
-		groups = slices.DeleteFunc(groups, r.checkGroup)
-		if len(groups) == 0 {
-			return
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-m.pending.answered:
-		}
-	}
-}
-
 // groupDue holds the transactions of a producer group that are due.
 type groupDue struct {
 	name string
@@ -62,12 +35,21 @@ type groupDue struct {
 }
 
 // due returns the transactions to check by producer group, those that have waited longest first, and those to give up.
-func (m *Manager) due(ctx context.Context, s *Settings) (groups []*groupDue, old []due) {
+// Without sweep, it leaves out those that only CheckNow handles.
+func (m *Manager) due(ctx context.Context, s *Settings, sweep bool) (groups []*groupDue, old []due) {
 	now, aged := m.store.TimeOfDay().UnixMilli(), m.store.Now().UnixMilli()
+	// A time is in the future if the clock was set back. Its real age is then unknown, so it waits for the next sweep.
+	passed := func(since int64, wait time.Duration) bool {
+		return now-since >= wait.Milliseconds() || (sweep && since > now)
+	}
+	isDue := func(d due) bool {
+		return d.about != nil && passed(d.storeTime, d.about.immunity) && passed(d.lastCheck, s.Interval)
+	}
 	var all []due
 	m.pending.each(func(h *half) {
-		if age := now - h.storeTime; h.ending == 0 && (age < 0 || age >= s.Timeout.Milliseconds()) { // below 0: the clock was set back
-			all = append(all, due{h.queueOffset, h.physicalOffset, h.storeTime, h.checks, h.lastCheck, h.about})
+		d := due{h.queueOffset, h.physicalOffset, h.storeTime, h.checks, h.lastCheck, h.about}
+		if h.ending == 0 && passed(d.storeTime, s.Timeout) && (sweep || isDue(d)) {
+			all = append(all, d)
 		}
 	})
 	slices.SortStableFunc(all, func(a, b due) int { return cmp.Compare(a.lastCheck, b.lastCheck) })
@@ -78,9 +60,11 @@ func (m *Manager) due(ctx context.Context, s *Settings) (groups []*groupDue, old
 			break
 		}
 		exhausted := d.checks >= s.Max && d.checks-m.javaChecks(&r, d.physicalOffset) >= s.Max
-		expired := d.storeTime >= 0 && aged-d.storeTime > s.Reserved.Milliseconds()
+		expired := sweep && d.storeTime >= 0 && aged-d.storeTime > s.Reserved.Milliseconds()
 		if exhausted {
-			old = append(old, d)
+			if sweep && passed(d.lastCheck, s.Interval) { // The producer has had time to answer the last check.
+				old = append(old, d)
+			}
 			continue
 		}
 		if d.about == nil {
@@ -100,7 +84,7 @@ func (m *Manager) due(ctx context.Context, s *Settings) (groups []*groupDue, old
 			old = append(old, d)
 			continue
 		}
-		if age := now - d.storeTime; age >= 0 && age < d.about.immunity.Milliseconds() {
+		if !isDue(d) {
 			continue
 		}
 		g := byName[d.about.group]
@@ -136,7 +120,7 @@ func (m *Manager) javaChecks(r *record, physicalOffset int64) int32 {
 	return int32(max(checks, 0))
 }
 
-// round is one round of checks.
+// round holds the state of the checks between two calls of CheckNow.
 type round struct {
 	manager    *Manager
 	unanswered map[group.Peer]*unanswered
@@ -145,7 +129,7 @@ type round struct {
 	properties []byte
 }
 
-// checkGroup sends the checks of a group until all members have maxUnanswered. It returns true if nothing is left to do in this round:
+// checkGroup sends the checks of a group until all members have maxUnanswered. It returns true if nothing is left to do for now:
 // all checks are sent, or no member is connected.
 func (r *round) checkGroup(g *groupDue) (done bool) {
 	for len(g.list) > 0 {

@@ -22,6 +22,6 @@
 // After a restart, Manager.Load finds the pending transactions in the store. It also detects a commit that a crash has
 // interrupted between its two messages.
 //
-// Manager.CheckNow runs periodically and checks the transactions that have been pending for long. For each of them, the
+// Manager.Run checks the transactions that have been pending for long, see schedule.go. For each of them, the
 // broker asks a producer of the same producer group whether to commit or to roll back.
 package transaction

@@ -17,6 +17,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/disk/vfs"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/store"
+	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -69,6 +70,9 @@ type Manager struct {
 	senders senders
 	// unrecorded are queue offsets of half messages whose transactions have ended, but without an op message. They are found at the start.
 	unrecorded []int64
+
+	roundMu vsync.Mutex // It is held while checks are sent, and is taken before pending.mu.
+	round   *round
 }
 
 // New returns a manager. Load must be called before messages are appended to the store.
@@ -200,11 +204,7 @@ const saveInterval = 5 * time.Second
 func (m *Manager) Run(ctx context.Context) error {
 	var checking sync.WaitGroup
 	defer checking.Wait()
-	checking.Go(func() {
-		for sleep.Interval(ctx, m.interval) {
-			m.CheckNow(ctx)
-		}
-	})
+	checking.Go(func() { m.runChecks(ctx) })
 	m.endCopiedHalves()
 	m.recordEnds()
 	for sleep.For(ctx, saveInterval) {
@@ -216,9 +216,6 @@ func (m *Manager) Run(ctx context.Context) error {
 	m.save()
 	return nil
 }
-
-// interval returns the time between two rounds of checks.
-func (m *Manager) interval() time.Duration { return m.cfg.Settings().Interval }
 
 const (
 	defaultList = 1000

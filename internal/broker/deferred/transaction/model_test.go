@@ -80,7 +80,8 @@ func (m *model) decide(rt *rapid.T) {
 // check counts a check and gives up the transactions that had 2.
 func (m *model) check(rt *rapid.T) {
 	x := m.pick(rt)
-	if _, _, ok := m.manager.pending.asked(x.QueueOffset, new(unanswered), time.Now()); ok != (x.outcome == 0) {
+	longAgo := time.Now().Add(-time.Minute)
+	if _, _, ok := m.manager.pending.asked(x.QueueOffset, new(unanswered), longAgo); ok != (x.outcome == 0) {
 		rt.Fatalf("transaction %d, %s: pending %t", x.QueueOffset, x.outcome, ok)
 	}
 	x.checks++
