@@ -13,6 +13,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/access/router"
 	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
+	"github.com/goddard-mq/goddard/internal/broker/consume/pop/clientclock"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
@@ -28,6 +29,7 @@ type PopHandler struct {
 	Lite    *LiteHandler
 	Members *group.Members
 	Gate    router.Gate
+	Clocks  *clientclock.Table
 }
 
 // identify adds the client id and the address of a classic client to its request, which names neither.
@@ -76,6 +78,7 @@ func (h PopHandler) Pop(x *remoting.Exchange) (*remoting.Command, error) {
 	}
 	limitForwarded(x, &req.BornTime, &req.PollTime)
 	h.identify(x, req.ConsumerGroup, &req.MemberFields, &req.ClientAddr)
+	req.BornTime = h.Clocks.Correct(x.Conn, req.BornTime, x.Arrived)
 	reply := x.ReplyTo()
 	if req.PollTime > 0 {
 		reply = reply.Held()
@@ -168,6 +171,7 @@ func (h PopHandler) Notification(x *remoting.Exchange) (*remoting.Command, error
 		return h.Lite.notification(x, &req)
 	}
 	h.identify(x, req.ConsumerGroup, &req.MemberFields, &req.ClientAddr)
+	req.BornTime = h.Clocks.Correct(x.Conn, req.BornTime, x.Arrived)
 	reply := x.ReplyTo().Held()
 	h.Service.StartNotification(&req, popPeer(x.Conn), func(found bool, err error) { reply.Send(notificationAnswer(found, err)) })
 	return nil, nil
