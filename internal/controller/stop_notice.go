@@ -4,6 +4,8 @@
 package controller
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
@@ -14,6 +16,9 @@ import (
 
 // stopNoticeLifetime ends the announcement of a stop that never happens, which would block the stops of other servers.
 const stopNoticeLifetime = 5 * time.Minute
+
+// releaseLifetime ends a release that no waiting command has taken up, so that it does not end a later wait.
+const releaseLifetime = 30 * time.Second
 
 // stopNotice holds what 'goddard cluster may-stop' has announced about this server. The notice is only in memory, so it
 // ends with the process. The controller does not act on it, see package maystop.
@@ -26,12 +31,18 @@ type stopNotice struct {
 	expires time.Time
 }
 
-// set replaces the notice.
+// set replaces the notice. A waiting command repeats its announcement, which does not undo a release.
 func (n *stopNotice) set(stage string, now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if stage == protocol.StopWaiting && n.stage == protocol.StopReleased && !now.After(n.expires) {
+		return
+	}
 	n.stage = stage
 	n.expires = now.Add(stopNoticeLifetime)
+	if stage == protocol.StopReleased {
+		n.expires = now.Add(releaseLifetime)
+	}
 }
 
 // stageAt returns protocol.ClusterState.Stop.
@@ -53,9 +64,10 @@ func (qs *queries) announceStop(x *remoting.Exchange) (*remoting.Command, error)
 	if err := header.Decode(x.Request.Fields, &q); err != nil {
 		return nil, err
 	}
-	if q.Stage != "" && q.Stage != protocol.StopWaiting && q.Stage != protocol.StopReserved {
+	stages := []string{protocol.StopWaiting, protocol.StopReleased, protocol.StopReserved}
+	if q.Stage != "" && !slices.Contains(stages, q.Stage) {
 		return nil, protocol.Errorf(protocol.ControllerInvalidRequest,
-			"the stage of a stop must be %s, %s or empty", protocol.StopWaiting, protocol.StopReserved)
+			"the stage of a stop must be %s or empty", strings.Join(stages, ", "))
 	}
 	qs.stop.set(q.Stage, time.Now())
 	return &remoting.Command{}, nil

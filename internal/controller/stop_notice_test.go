@@ -22,3 +22,19 @@ func TestStopNoticeExpires(t *testing.T) {
 		t.Errorf("after its lifetime, the notice is %q", got)
 	}
 }
+
+func TestStopNoticeKeepsAReleaseForAWhile(t *testing.T) {
+	t.Parallel()
+	for after, want := range map[time.Duration]string{
+		releaseLifetime:               protocol.StopReleased,
+		releaseLifetime + time.Second: protocol.StopWaiting,
+	} {
+		var n stopNotice
+		now := time.Now()
+		n.set(protocol.StopReleased, now)
+		n.set(protocol.StopWaiting, now.Add(after))
+		if got := n.stageAt(now.Add(after)); got != want {
+			t.Errorf("after %s, the notice is %q, want %q", after, got, want)
+		}
+	}
+}

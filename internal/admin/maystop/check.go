@@ -32,6 +32,11 @@ func (a *Answer) isFinal() bool {
 	return !slices.ContainsFunc(a.Obstacles, func(o Obstacle) bool { return !o.Permanent })
 }
 
+// hasLeader reports whether the controllers have a leader.
+func (a *Answer) hasLeader() bool {
+	return !slices.ContainsFunc(a.Obstacles, func(o Obstacle) bool { return o.Kind == NoLeader })
+}
+
 // check returns whether the server with an address may stop now. It changes nothing.
 func check(ctx context.Context, conn *admin.Conn, server string) (*Answer, error) {
 	s, err := takeSurvey(ctx, conn)
@@ -63,11 +68,7 @@ func takeSurvey(ctx context.Context, conn *admin.Conn) (*survey, error) {
 	}
 	// A server that fails to answer has no report, and so counts as absent.
 	reports, _ := admin.Each("ask the servers", servers, func(server admin.Broker) (*protocol.ClusterState, error) {
-		resp, err := conn.Ask(ctx, server.Addr, &remoting.Command{Code: protocol.ControllerGetClusterState})
-		if err != nil {
-			return nil, err
-		}
-		return admin.Read[protocol.ClusterState](resp, "the state of the cluster")
+		return readReport(ctx, conn, server.Addr)
 	})
 	s := &survey{
 		ClusterState: state.ClusterState,
@@ -85,6 +86,15 @@ func takeSurvey(ctx context.Context, conn *admin.Conn) (*survey, error) {
 		s.Leader = "" // The others have not yet noticed that their leader is gone.
 	}
 	return s, nil
+}
+
+// readReport returns one server's view of the cluster.
+func readReport(ctx context.Context, conn *admin.Conn, server string) (*protocol.ClusterState, error) {
+	resp, err := conn.Ask(ctx, server, &remoting.Command{Code: protocol.ControllerGetClusterState})
+	if err != nil {
+		return nil, err
+	}
+	return admin.Read[protocol.ClusterState](resp, "the state of the cluster")
 }
 
 // readSettings reads minInSyncReplicas for each group of a server, from a broker that could be the master afterwards.

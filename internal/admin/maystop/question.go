@@ -19,11 +19,14 @@ import (
 const (
 	// pollInterval is the shortest time between two checks. A random part separates callers that have collided.
 	pollInterval = time.Second
-	// patience is how long a waiting caller tolerates errors, or a cluster in which all servers wait to stop.
+	// patience is how long a waiting caller tolerates errors, or a lost quorum while all servers wait to stop.
 	patience = 30 * time.Second
 	// withdrawTimeout limits the attempt to withdraw an announcement after the caller has given up.
 	withdrawTimeout = 2 * time.Second
 )
+
+// DefaultAllStopWait is the usual value of Question.AllStopWait.
+const DefaultAllStopWait = 30 * time.Second
 
 // ErrAllStop is returned with Question.UnlessAllStop when the whole cluster is being shut down.
 var ErrAllStop = errors.New("all running servers wait to stop, so the whole cluster is being shut down")
@@ -37,13 +40,18 @@ type Question struct {
 	Wait          bool // Ask repeats the check until the answer is "yes", or only permanent obstacles remain.
 	UnlessAllStop bool // The wait ends with ErrAllStop if every running server waits in this way.
 
+	// AllStopWait is how long all running servers must have waited for ErrAllStop. A server that has stopped has this
+	// time to return.
+	AllStopWait time.Duration
+
 	// MaxWait ends the wait with the last answer. Zero means no limit.
 	MaxWait time.Duration
 
 	// Waiting is called with each answer after which Ask waits. It may be nil.
 	Waiting func(*Answer)
 
-	announced bool // The server may hold an announcement of this question.
+	announced   bool      // The server may hold an announcement of this question.
+	lastStaying time.Time // when a running server was last seen that does not wait to stop
 }
 
 // Ask returns the answer. With Wait, it blocks until the answer is final or ctx ends.
@@ -53,7 +61,9 @@ func (q *Question) Ask(ctx context.Context) (*Answer, error) {
 		ask = q.await
 	}
 	answer, err := ask(ctx)
-	if q.announced && (err != nil || !answer.Reserved) {
+	// The announcement stays if the server stops anyway. Otherwise the other callers would begin their waits again.
+	stops := errors.Is(err, ErrAllStop) || errors.Is(err, ErrReleased) || (err == nil && answer.Reserved)
+	if q.announced && !stops {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawTimeout)
 		defer cancel()
 		_ = q.announce(ctx, "") // If this fails, the announcement expires.
@@ -64,6 +74,7 @@ func (q *Question) Ask(ctx context.Context) (*Answer, error) {
 func (q *Question) await(ctx context.Context) (*Answer, error) {
 	began := time.Now()
 	lastHope := began // the last time at which waiting made sense
+	q.lastStaying = began
 	for {
 		answer, err := q.askOnce(ctx)
 		switch {
@@ -74,6 +85,10 @@ func (q *Question) await(ctx context.Context) (*Answer, error) {
 		case err != nil:
 		case answer.isFinal():
 			return answer, nil
+		case q.UnlessAllStop && answer.stage == protocol.StopReleased:
+			return nil, errors.Join(ErrReleased, q.announce(ctx, protocol.StopReserved))
+		case q.UnlessAllStop && answer.allStop && time.Since(q.lastStaying) > q.AllStopWait:
+			return nil, ErrAllStop
 		default:
 			err = q.keepWaiting(ctx, answer)
 		}
@@ -99,13 +114,29 @@ func (q *Question) keepWaiting(ctx context.Context, answer *Answer) error {
 	if !q.UnlessAllStop {
 		return nil
 	}
-	if answer.stage != protocol.StopWaiting {
-		return q.announce(ctx, protocol.StopWaiting)
-	}
 	if answer.allStop {
-		return ErrAllStop
+		q.disconnect(ctx)
+	} else {
+		q.lastStaying = time.Now()
+	}
+	// The announcement is repeated, so that it does not expire.
+	if err := q.announce(ctx, protocol.StopWaiting); err != nil {
+		return err
+	}
+	if answer.allStop && !answer.hasLeader() {
+		return ErrAllStop // There is no quorum left to protect.
 	}
 	return nil
+}
+
+// disconnect makes the next request look up the name of the server again. When a Helm release is uninstalled, the names
+// of its servers disappear. The resulting errors end the wait, because no server will return.
+func (q *Question) disconnect(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, q.Conn.Timeout())
+	defer cancel()
+	if conn, err := q.Conn.Connect(ctx, q.Server); err == nil {
+		_ = conn.Close()
+	}
 }
 
 // askOnce checks the cluster. If a reservation is wanted, it reserves the stop and checks again, see the package

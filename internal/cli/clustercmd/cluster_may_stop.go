@@ -20,6 +20,7 @@ import (
 func newClusterMayStop() *cobra.Command {
 	var f command.ClusterFlags
 	var q maystop.Question
+	var release bool
 	cmd := &cobra.Command{
 		Use:   "may-stop [HOST[:PORT]]",
 		Short: "Check whether a server may stop now without stopping a broker group",
@@ -30,8 +31,10 @@ func newClusterMayStop() *cobra.Command {
 			"groups are in sync and enough to accept messages. The command does not stop the server.\n\n" +
 			"If several scripts may stop servers at the same time, each must use --reserve. The command then\n" +
 			"counts a reserved server as stopped, until that server restarts or 5 minutes have passed.\n\n" +
-			"The check needs the right Get on the cluster. --reserve and --unless-all-stop need the same rights\n" +
-			"as 'goddard cluster remove'.",
+			"The hook of the Helm chart waits with --unless-all-stop. --release ends such a wait, so that the pod\n" +
+			"stops even if that causes an outage. The waiting command then exits with 1.\n\n" +
+			"The check needs the right Get on the cluster. --reserve, --unless-all-stop and --release need the\n" +
+			"same rights as 'goddard cluster remove'.",
 		Example: "  goddard cluster may-stop mq2\n" +
 			"  goddard cluster may-stop mq2 --wait --reserve && systemctl restart goddard",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -44,6 +47,11 @@ func newClusterMayStop() *cobra.Command {
 				return command.Usagef("name the server, as in 'goddard cluster describe'")
 			case (q.UnlessAllStop || q.MaxWait != 0) && !q.Wait:
 				return command.Usagef("--unless-all-stop and --max-wait need --wait")
+			case release && (q.Wait || q.Reserve):
+				return command.Usagef("--release ends the wait of another command: omit --wait and --reserve")
+			}
+			if err := readAllStopWait(cmd, &q); err != nil {
+				return err
 			}
 			conn, done, err := f.Open()
 			if err != nil {
@@ -59,6 +67,12 @@ func newClusterMayStop() *cobra.Command {
 			if err != nil {
 				return f.Explain(err)
 			}
+			if release {
+				if err := maystop.Release(cmd.Context(), conn, q.Server); err != nil {
+					return f.Explain(err)
+				}
+				return printReleased(cmd, f.Output.Value, q.Server)
+			}
 			answer, err := q.Ask(cmd.Context())
 			if err != nil {
 				return f.Explain(err)
@@ -71,8 +85,36 @@ func newClusterMayStop() *cobra.Command {
 	cmd.Flags().DurationVar(&q.MaxWait, "max-wait", 0, "longest time for --wait; 0 means no limit")
 	cmd.Flags().BoolVar(&q.Reserve, "reserve", false, "if the server may stop, make other checks count it as stopped")
 	cmd.Flags().BoolVar(&q.UnlessAllStop, "unless-all-stop", false,
-		"end --wait with an error when all running servers have waited with this flag for 30 s")
+		"end --wait with an error when all running servers have waited with this flag for --all-stop-wait")
+	cmd.Flags().DurationVar(&q.AllStopWait, "all-stop-wait", maystop.DefaultAllStopWait,
+		"time that --unless-all-stop gives a stopped server to return; also $"+command.AllStopWaitVariable)
+	cmd.Flags().BoolVar(&release, "release", false, "end the wait of a command with --unless-all-stop for this server")
 	return cmd
+}
+
+// readAllStopWait checks --all-stop-wait, and takes its default from the environment.
+func readAllStopWait(cmd *cobra.Command, q *maystop.Question) error {
+	given := cmd.Flags().Changed("all-stop-wait")
+	if given && !q.UnlessAllStop {
+		return command.Usagef("--all-stop-wait needs --unless-all-stop")
+	}
+	if text := os.Getenv(command.AllStopWaitVariable); text != "" && q.UnlessAllStop && !given {
+		if err := cmd.Flags().Set("all-stop-wait", text); err != nil {
+			return command.Usagef("%s: %v", command.AllStopWaitVariable, err)
+		}
+	}
+	if q.AllStopWait <= 0 {
+		return command.Usagef("--all-stop-wait must be above 0, such as 10m")
+	}
+	return nil
+}
+
+func printReleased(cmd *cobra.Command, format, server string) error {
+	if format == "json" {
+		return render.PrintJSON(cmd.OutOrStdout(), map[string]any{"server": server, "released": true})
+	}
+	_, err := fmt.Fprintln(cmd.OutOrStdout(), server, "no longer waits to stop")
+	return err
 }
 
 // reportWaiting returns a function that prints the obstacles of an answer whenever they have changed.

@@ -53,6 +53,9 @@ const (
 	ContextVariable   = "GODDARD_CONTEXT" // selects a context for one command or one shell
 	AccessKeyVariable = "GODDARD_ACCESS_KEY"
 	SecretKeyVariable = "GODDARD_SECRET_KEY"
+
+	// AllStopWaitVariable replaces --all-stop-wait in the Helm chart, whose image may be too old to know that flag.
+	AllStopWaitVariable = "GODDARD_ALL_STOP_WAIT"
 )
 
 func contextsFile() (string, error) {

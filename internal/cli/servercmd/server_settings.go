@@ -396,6 +396,7 @@ func (f *serverFlags) layersAbove(
 	}
 	notSettings := slices.Concat(flagNames, command.TLSVariables, []string{
 		command.ContextVariable, command.AccessKeyVariable, command.SecretKeyVariable, mirrorSecretVariable,
+		command.AllStopWaitVariable,
 	})
 	env, warnings := config.Environment(environ, s.targets, notSettings)
 	s.warnings = append(s.warnings, warnings...)

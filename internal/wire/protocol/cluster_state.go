@@ -13,20 +13,21 @@ type ClusterState struct {
 
 	Impaired []Impairment `json:"impaired,omitempty"` // sorted by server
 
-	// Stop is what has been announced about the responding server: "", StopWaiting or StopReserved.
+	// Stop is what has been announced about the responding server: "" or one of the stages below.
 	Stop string `json:"stop,omitempty"`
 }
 
 // These are the stages of a planned stop of a server.
 const (
 	StopWaiting  = "waiting"  // The server is to stop as soon as the cluster can do without it.
+	StopReleased = "released" // An operator has asked to end the wait, although the cluster needs the server.
 	StopReserved = "reserved" // The server is about to stop, so no other server may count on it.
 )
 
 // AnnounceStopRequest is the header of CONTROLLER_ANNOUNCE_STOP (900201, Goddard only). The request is about the server
 // that receives it.
 type AnnounceStopRequest struct {
-	Stage string `header:"stage"` // StopWaiting, StopReserved, or "" to withdraw the announcement
+	Stage string `header:"stage"` // a stage such as StopWaiting, or "" to withdraw the announcement
 }
 
 // ServerState is a server in a ClusterState.
