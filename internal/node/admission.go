@@ -35,21 +35,51 @@ func (c *Config) balancers() []netip.Prefix {
 	return ranges
 }
 
+// watchContact follows the contact of this server with its cluster, for /servingz and for the eviction of clients.
+func (n *node) watchContact(c *controller.Controller) {
+	if c == nil {
+		return
+	}
+	dial := n.dialAsServer
+	if n.key.Shared() {
+		dial = n.key.Dial
+	}
+	wire := n.signedWire()
+	wire.Logger = slog.New(slog.DiscardHandler)
+	client := remoting.NewClient(nil, dial, wire)
+	n.background("contact with the masters", func(ctx context.Context) error {
+		n.masters.Run(ctx, c.Masters, client)
+		return client.Close()
+	})
+	n.startEviction(c)
+}
+
+// leaderlessContact returns what this server can offer to clients without a leader of the controllers.
+func (n *node) leaderlessContact() admission.Contact {
+	if n.health.disk.hangs(unreadyAfterHang) != nil {
+		return admission.Isolated
+	}
+	return n.masters.Contact()
+}
+
 // evictionInterval is the time between two checks of whether clients should move to another server.
 const evictionInterval = time.Second
 
 // startEviction closes connections while this server is cut off from its cluster or has a slow link. It covers the
 // clients that use the whole cluster through this server: those of the listeners, and all gRPC clients.
 func (n *node) startEviction(c *controller.Controller) {
-	if c == nil || (n.proxy == nil && len(n.ports.listeners) == 0) {
+	if n.proxy == nil && len(n.ports.listeners) == 0 {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	n.running.Go(func() {
 		eviction := admission.NewEviction(time.Now())
 		for sleep.For(ctx, evictionInterval) {
-			_, hasLeader := c.Masters()
-			openedBefore := eviction.Update(time.Now(), !hasLeader, c.HasSlowLink())
+			contact := admission.Full
+			if _, hasLeader := c.Masters(); !hasLeader {
+				contact = n.leaderlessContact()
+			}
+			openedBefore := eviction.Update(time.Now(), contact, c.HasSlowLink())
 			if openedBefore.IsZero() {
 				continue
 			}

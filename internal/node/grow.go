@@ -184,7 +184,7 @@ func (n *node) becomeCluster(ctx context.Context, q protocol.ControllerJoinReque
 	}
 	n.health.ask(RoleController, c.Unready)
 	n.nameServer.SetMasters(c.Masters)
-	n.startEviction(c)
+	n.watchContact(c)
 	n.warnWithoutKey()
 	handlers := map[int32]router.HandlerFunc{}
 	for _, r := range c.Routes() {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/goddard-mq/goddard/internal/transport/admission"
 	"github.com/goddard-mq/goddard/internal/vsync"
 )
 
@@ -110,7 +111,9 @@ func (n *node) clusterFaults() []string {
 	if c == nil {
 		return faults
 	}
-	faults = append(faults, c.Unready()...)
+	if n.leaderlessContact() == admission.Isolated {
+		faults = append(faults, c.Unready()...)
+	}
 	if c.HasSlowLink() {
 		faults = append(faults, "the link to the other servers is slow")
 	}

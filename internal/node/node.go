@@ -38,6 +38,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/listener"
 	"github.com/goddard-mq/goddard/internal/nameserver"
 	"github.com/goddard-mq/goddard/internal/node/diagnostics"
+	"github.com/goddard-mq/goddard/internal/node/leaderless"
 	"github.com/goddard-mq/goddard/internal/node/metrics"
 	"github.com/goddard-mq/goddard/internal/node/mirrorsite"
 	"github.com/goddard-mq/goddard/internal/node/stray"
@@ -124,6 +125,7 @@ type node struct {
 	log      *slog.Logger
 	ports    *ports
 	health   *health
+	masters  leaderless.Watch
 	registry *prometheus.Registry
 	gatherer prometheus.Gatherer             // reads the registry, and adds the labels of the setting metricsLabel
 	console  atomic.Pointer[console.Console] // nil until the console has started
@@ -302,7 +304,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		default:
 		}
 	}
-	n.startEviction(n.controller)
+	n.watchContact(n.controller)
 	n.health.started.Store(true)
 	n.history.Started(cfg.Version)
 	if cfg.Started != nil {

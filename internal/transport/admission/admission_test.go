@@ -120,7 +120,11 @@ func TestEviction(t *testing.T) {
 		{"clients that came back stay", 200, false, true, at(46)},
 		{"fast again", 201, false, false, time.Time{}},
 	} {
-		if got := e.Update(at(step.second), step.isolated, step.slow); !got.Equal(step.want) {
+		contact := Full
+		if step.isolated {
+			contact = Isolated
+		}
+		if got := e.Update(at(step.second), contact, step.slow); !got.Equal(step.want) {
 			t.Errorf("%s: got %v, want %v", step.name, got, step.want)
 		}
 	}

@@ -11,14 +11,28 @@ const (
 	// because the other servers may have failed.
 	isolationLimit = 10 * time.Second
 
+	// partialLimit replaces isolationLimit at a server that reaches some working masters. Such a server cannot know
+	// whether the others have failed or work behind a partition, so its clients try another server from time to time.
+	partialLimit = time.Minute
+
 	// slowLinkLimit is how long a server with a slow link keeps its connections. By then, a load balancer has noticed
 	// the fault. Clients that connect later may stay: they may have no better server, or be at the same distant site.
 	slowLinkLimit = 30 * time.Second
 )
 
+// Contact is how much of its cluster a server can offer to clients.
+type Contact int32
+
+// These are the degrees of contact.
+const (
+	Isolated Contact = iota // The server is cut off from the controllers' leader, or no master works.
+	Partial                 // There seems to be no leader, and the server reaches some working masters.
+	Full                    // The server reaches the leader, or a working master of each broker group.
+)
+
 // Eviction decides which connections a server closes, so that their clients move to a healthy server.
 type Eviction struct {
-	lastContact time.Time // when the server last had a controller leader
+	lastContact time.Time // when the server last had full contact
 	lastFast    time.Time // when the link of the server was last not slow
 }
 
@@ -29,16 +43,20 @@ func NewEviction(now time.Time) *Eviction {
 
 // Update records the health of the server, and returns a time: the server must close the connections that were opened
 // before that time. The zero time means that all connections stay. The caller calls Update about once a second.
-func (e *Eviction) Update(now time.Time, isolated, slowLink bool) (openedBefore time.Time) {
-	if !isolated {
+func (e *Eviction) Update(now time.Time, contact Contact, slowLink bool) (openedBefore time.Time) {
+	if contact == Full {
 		e.lastContact = now
 	}
 	if !slowLink {
 		e.lastFast = now
 	}
+	limit := isolationLimit
+	if contact == Partial {
+		limit = partialLimit
+	}
 	switch {
-	case now.Sub(e.lastContact) >= isolationLimit:
-		return now.Add(-isolationLimit)
+	case now.Sub(e.lastContact) >= limit:
+		return now.Add(-limit)
 	case now.Sub(e.lastFast) >= slowLinkLimit:
 		return e.lastFast.Add(slowLinkLimit)
 	}

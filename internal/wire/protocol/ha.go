@@ -10,6 +10,10 @@ type HAStatus struct {
 	InSyncSlaves int32                `json:"inSyncSlaveNums"`
 	Master       bool                 `json:"master"`
 	MasterLogEnd int64                `json:"masterCommitLogMaxOffset"`
+
+	// Only a Goddard master with controllers sets the remaining fields.
+	Acknowledges bool `json:"acknowledges,omitempty"` // It leads, and all replicas that must have a message respond.
+	Leased       bool `json:"leased,omitempty"`       // The leader of the controllers has just confirmed its role.
 }
 
 // BrokerHAInfo is the header of the request EXCHANGE_BROKER_HA_INFO (906) and of its response.

@@ -487,6 +487,11 @@ func (r *Replica) Isolated(now time.Duration) bool {
 	if r.role != RoleMaster || r.lease.Valid(now) || !unanswered {
 		return false
 	}
+	return r.LacksFollower(now)
+}
+
+// LacksFollower reports whether a follower that the master needs has stopped responding.
+func (r *Replica) LacksFollower(now time.Duration) bool {
 	return slices.ContainsFunc(r.Needed(), func(id int64) bool {
 		f := r.followers[id]
 		return f == nil || f.failed(now)

@@ -32,6 +32,9 @@ func (r *Role) HAStatus() protocol.HAStatus {
 		return status
 	}
 	status.Master, status.MasterLogEnd = true, end
+	if f, ok := r.mode.(*failover); ok && r.Leads() {
+		f.describeContact(&status)
+	}
 	for _, f := range r.replicas.master.Followers() {
 		c := protocol.HAConnectionStatus{
 			Addr: f.Addr, BrokerID: f.ID, Behind: end - f.Reported, InSync: r.mode.inSync(f.ID, end-f.Reported), Reported: f.Reported, Sent: f.Sent, Rate: f.Rate,
@@ -42,6 +45,16 @@ func (r *Role) HAStatus() protocol.HAStatus {
 		status.Connections = append(status.Connections, c)
 	}
 	return status
+}
+
+// describeContact adds to a master's status whether it has contact with its followers and with the controllers.
+func (f *failover) describeContact(s *protocol.HAStatus) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.replica != nil {
+		s.Acknowledges = f.status.Load().refusal == nil && !f.replica.LacksFollower(f.now())
+		s.Leased = f.replica.Leased(f.now())
+	}
 }
 
 // Epochs serves GET_BROKER_EPOCH_CACHE (1007): which part of the log is of which master.
