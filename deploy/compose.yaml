@@ -26,7 +26,7 @@ services:
       timeout: 5s
       retries: 3
       start_period: 5m # the recovery after a crash may take long
-    stop_grace_period: 60s
+    stop_grace_period: 90s
     restart: unless-stopped
 
   prometheus:

@@ -303,6 +303,15 @@ func TestChartRefusesMistakes(t *testing.T) {
 		"listener: {enabled: true, port: 9856, groupPorts: 3}":     "use 9876 themselves",
 		"listener: {enabled: true, port: 65530, groupPorts: 1}":    "65540 is above 65535",
 
+		"config: {drainTimeSeconds: soon}":       "want a whole number of seconds",
+		"config: {drainTimeSeconds: 2M}":         "want a whole number of seconds",
+		"config: {drainTimeSeconds: 1500ms}":     "want a whole number of seconds",
+		"podLabels: {app.kubernetes.io/name: x}": "Use another label",
+		"podLabels: {version: 1.10}":             "Put it in quotes",
+		"ingress: {enabled: true}":               "needs ingress.hosts",
+
+		"serviceMonitor: {enabled: true, interval: 5, scrapeTimeout: 1m}": "must not be longer",
+
 		"image: {tag: 1.10}": "Put the tag in quotes",
 		"image: {tag: 2.0}":  "Put the tag in quotes",
 

@@ -48,6 +48,7 @@ func TestChartWarns(t *testing.T) {
 		{strings.Replace(production, "auth: true", "auth: log", 1) + balancer, []string{"no access control"}},
 		{"config: {listenPort: 9876}", []string{"config.listenPort moves a port"}},
 		{"config: {listenPort: 10911}", nil},
+		{"ingress: {enabled: true, hosts: [{host: mq}]}", []string{"no certificate"}},
 		{"replicas: 2", []string{"ends the quorum"}},
 		{"groupReplicas: 1", []string{"stops its broker groups"}},
 	} {
@@ -75,13 +76,22 @@ func TestChartGivesPodsTimeToStop(t *testing.T) {
 		seconds int
 	}
 	for values, want := range map[string]stop{
-		"{}":                               {true, 86460},
-		"stopGuard: null":                  {true, 86460},
-		"stopGuard: {maxWaitSeconds: 600}": {true, 660},
-		"stopGuard: {enabled: false}":      {false, 60},
-		"image: {tag: 1.0.0}":              {false, 60},
-		"{replicas: 1, config: {drainTimeSeconds: 100}}":          {false, 129},
-		"{replicas: 1, config: {shutdownWaitTimeSeconds: '100'}}": {false, 130},
+		"{}":                               {true, 86490},
+		"stopGuard: null":                  {true, 86490},
+		"stopGuard: {maxWaitSeconds: 600}": {true, 690},
+		"stopGuard: {enabled: false}":      {false, 90},
+		"image: {tag: 1.0.0}":              {false, 90},
+		"{replicas: 1, config: {drainTimeSeconds: 100}}":          {false, 159},
+		"{replicas: 1, config: {shutdownWaitTimeSeconds: '100'}}": {false, 160},
+
+		"stopGuard: {maxWaitSeconds: 1d12h}":                     {true, 129690},
+		"{replicas: 1, config: {drainTimeSeconds: 2m}}":          {false, 179},
+		"{replicas: 1, config: {drainTimeSeconds: '0120'}}":      {false, 179},
+		"{replicas: 1, config: {drainTimeSeconds: 1.5 Min 30s}}": {false, 179},
+		"{replicas: 1, config: {shutdownWaitTimeSeconds: 2分钟}}":  {false, 180},
+		"{replicas: 1, extraArgs: [--set, drainTimeSeconds=2m]}": {false, 179},
+
+		"{replicas: 1, extraEnv: [{name: GODDARD_DRAIN_TIME_SECONDS, value: 2m}]}": {false, 179},
 	} {
 		objects, err := renderChart(t, values)
 		if err != nil {
@@ -90,6 +100,32 @@ func TestChartGivesPodsTimeToStop(t *testing.T) {
 		pod := objects["StatefulSet"].Spec.Template.Spec
 		if got := (stop{pod.Containers[0].Lifecycle != nil, pod.GraceSeconds}); got != want {
 			t.Errorf("%s: got %+v, want %+v", values, got, want)
+		}
+	}
+}
+
+func TestChartPassesOnTheUsualValues(t *testing.T) {
+	t.Parallel()
+	const ingress = "ingress: {enabled: true, hosts: [{host: mq.test}]}"
+	const monitor = "serviceMonitor: {enabled: true, interval: 1m}"
+	const tls = "\ntls: {secretName: s}"
+	for _, c := range []struct{ values, want string }{
+		{"stopGuard: null", "GODDARD_ALL_STOP_WAIT value: 900s"},
+		{"stopGuard: {allStopWaitSeconds: 20m}", "GODDARD_ALL_STOP_WAIT value: 1200s"},
+		{"podLabels: {a: true, b: 20270101}", `instance: mq "a": "true" "b": "20270101" annotations:`},
+		{"priorityClassName: high", `priorityClassName: "high"`},
+		{"affinity: {nodeAffinity: {}}", "affinity: nodeAffinity: {} podAntiAffinity: preferred"},
+		{`podSecurityContext: {runAsUser: "", runAsGroup: 0}`, "runAsGroup: 0 runAsNonRoot: true seccompProfile:"},
+		{"podSecurityContext: {runAsUser: 1000680000}", "runAsUser: 1000680000"},
+		{"securityContext: {readOnlyRootFilesystem: false}", "- ALL readOnlyRootFilesystem: false"},
+		{ingress, `host: "mq.test" http: paths: - path: "/" pathType: Prefix backend: service: {name: mq-console,`},
+		{ingress + tls, "appProtocol: https"},
+		{monitor, "port: http path: /metrics interval: 60s"},
+		{monitor + tls, `scheme: https tlsConfig: serverName: mq.test.svc ca: {secret: {name: "s"`},
+	} {
+		out, err := renderText(t, c.values)
+		if got := strings.Join(strings.Fields(string(out)), " "); !strings.Contains(got, c.want) {
+			t.Errorf("%s: want %s, got %v %s", c.values, c.want, err, got)
 		}
 	}
 }

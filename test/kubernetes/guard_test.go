@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -90,6 +91,11 @@ func TestScalingDownKeepsTheQuorum(t *testing.T) {
 
 	r.step("scale to no pod")
 	r.run("", "kubectl scale statefulset/mq --replicas 0")
+	r.awaitLog(r.pod("mq-0"), waits)
+	r.await(func() error {
+		_, err := r.exec(held.Metadata.Name, "cluster may-stop --release")
+		return err
+	})
 	r.awaitRollout()
 
 	r.step("scale to three pods")
@@ -97,6 +103,30 @@ func TestScalingDownKeepsTheQuorum(t *testing.T) {
 	r.awaitRollout()
 	r.awaitReplicas(3)
 	r.startLoad("after-the-shutdown").awaitReceived(load.sent())
+	r.step("done")
+}
+
+// A node autoscaler deletes all pods at once, and the first new pod has to wait for its node.
+func TestDeletingAllPodsKeepsTheQuorum(t *testing.T) {
+	onlyInLongRun(t)
+	r := newRelease(t, "deleted")
+	r.install(`
+podLabels: {team: 7}
+ingress: {enabled: true, hosts: [{host: mq.example.com}]}`)
+	r.awaitReplicas(3)
+	old := nodes.podsIn(r.namespace)
+
+	r.step("delete all pods, while no node is free")
+	nodes.unschedulable.Store(r.namespace, true)
+	r.run("", "kubectl delete pods --all --wait=false")
+	sleep(t.Context(), time.Minute) // This is twice the default of --all-stop-wait.
+	if running := slices.DeleteFunc(old, func(p *pod) bool { return p.signalled.Load() }); len(running) < 2 {
+		t.Fatalf("only %d servers still run", len(running))
+	}
+
+	r.step("uninstall") // The hooks must not wait for stopGuard.allStopWaitSeconds, which exceeds the test's patience.
+	r.run("", "helm uninstall mq")
+	r.await(func() error { return r.hasReadyPods(0) })
 	r.step("done")
 }
 

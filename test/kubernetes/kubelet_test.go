@@ -22,6 +22,8 @@ const nodeCount = 5
 type kubelet struct {
 	images map[string]*image // The key is the name of the image in a pod.
 
+	unschedulable sync.Map // The keys are namespaces whose new pods get no node.
+
 	mu   sync.Mutex
 	pods []*pod // all pods that were ever started, the oldest first
 }
@@ -56,7 +58,9 @@ func (k *kubelet) run() {
 			uid := o.Metadata.UID
 			switch {
 			case o.Spec.NodeName == "":
-				schedule(o)
+				if _, held := k.unschedulable.Load(o.Metadata.Namespace); !held {
+					schedule(o)
+				}
 			case known[uid] == nil:
 				known[uid] = k.start(o)
 			case o.isDeleted():

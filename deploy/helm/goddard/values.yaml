@@ -18,6 +18,7 @@ zoneSpread: ScheduleAnyway
 stopGuard:
   enabled: true # a pod that is deleted keeps running until "goddard cluster may-stop" agrees
   maxWaitSeconds: 86400 # after this time, the pod stops anyway
+  allStopWaitSeconds: 900 # if all pods are deleted, the time that a stopped pod has to return before the others stop, too
   checkUpgrade: true # helm upgrade fails if it would stop a server while another pod is not ready
 
 storage: 50Gi # of each server. docs/operate/kubernetes.md has the steps to grow it
@@ -120,7 +121,31 @@ tls:
 
 # Annotations with which Prometheus finds the pods.
 prometheusAnnotations: true
+# A ServiceMonitor for the Prometheus Operator, which must be installed.
+serviceMonitor:
+  enabled: false
+  labels: {} # by which your Prometheus selects its monitors
+  interval: "" # such as 30s. Default: that of Prometheus
+  scrapeTimeout: ""
+  relabelings: []
+  metricRelabelings: []
+  tlsConfig: {} # default: verify the servers with ca.crt of tls.secretName
+
+# An Ingress for the web console. It also exposes /metrics, which needs no login.
+ingress:
+  enabled: false
+  className: ""
+  annotations: {}
+  hosts: [] # such as [{host: mq.example.com}]. Each may have paths. Default: [{path: /, pathType: Prefix}]
+  tls: [] # as in the specification of an Ingress
+
 podAnnotations: {}
+podLabels: {}
+priorityClassName: ""
+# In the next three values, each key replaces the default for that key, and "" removes it. See templates/_defaults.tpl.
+affinity: {} # default: the pods prefer different nodes
+podSecurityContext: {} # default: user and group 65532
+securityContext: {} # of the container. Default: no privileges, and a read-only root file system
 nodeSelector: {}
 tolerations: []
 

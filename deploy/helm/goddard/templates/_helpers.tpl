@@ -3,6 +3,34 @@ app.kubernetes.io/name: goddard
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
+{{/* The chart's labels and further ones. The argument is a list of the context, the name of a value, and that value. */}}
+{{- define "goddard.labelsWith" -}}
+{{- $own := include "goddard.labels" (first .) }}
+{{- range $key, $_ := last . }}
+{{- if hasKey (fromYaml $own) $key }}
+{{- fail (printf "%s: the chart finds its objects by the label %s. Use another label" (index $ 1) $key) }}
+{{- end }}
+{{- end }}
+{{- $own }}
+{{- include "goddard.texts" (rest .) }}
+{{- end }}
+
+{{/* The entries of a map as texts, each after a line break. The argument is a list of the name and the map. */}}
+{{- define "goddard.texts" -}}
+{{- range $key, $value := last . }}
+{{- if and (kindIs "float64" $value) (ne $value (floor $value)) }}
+{{- fail (printf "%s.%s was read as the number %v, which may lack zeros at its end. Put it in quotes" (first $) $key $value) }}
+{{- else if not (kindIs "invalid" $value) }}
+{{ quote $key }}: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Not empty if the servers refuse connections without TLS. */}}
+{{- define "goddard.enforcesTLS" -}}
+{{- if and .Values.tls.secretName (eq .Values.tls.mode "enforcing") }}true{{ end }}
+{{- end }}
+
 {{/* The name servers, separated by the argument "by". */}}
 {{- define "goddard.servers" -}}
 {{- $servers := list -}}

@@ -1,13 +1,13 @@
 {{/* The pod template of the StatefulSet. */}}
 {{- define "goddard.pod" -}}
 metadata:
-  labels: {{- include "goddard.labels" . | nindent 4 }}
+  labels: {{- include "goddard.labelsWith" (list . "podLabels" .Values.podLabels) | nindent 4 }}
   annotations:
     checksum/config: {{ toJson .Values.config | sha256sum }}
     {{- if .Values.prometheusAnnotations }}
     prometheus.io/scrape: "true"
     prometheus.io/port: "8080"
-    {{- if and .Values.tls.secretName (eq .Values.tls.mode "enforcing") }}
+    {{- if include "goddard.enforcesTLS" . }}
     prometheus.io/scheme: https
     {{- end }}
     {{- end }}
@@ -27,21 +27,11 @@ spec:
   {{- $maxWait := include "goddard.maxWaitSeconds" . }}
   {{- $stopSeconds := include "goddard.stopSeconds" . }}
   terminationGracePeriodSeconds: {{ add $stopSeconds (ternary $maxWait 0 (not (empty $guarded))) }}
-  securityContext:
-    runAsNonRoot: true
-    runAsUser: 65532
-    runAsGroup: 65532
-    fsGroup: 65532
-    fsGroupChangePolicy: OnRootMismatch
-    seccompProfile: {type: RuntimeDefault}
-  affinity:
-    podAntiAffinity:
-      preferredDuringSchedulingIgnoredDuringExecution:
-        - weight: 100
-          podAffinityTerm:
-            topologyKey: kubernetes.io/hostname
-            labelSelector:
-              matchLabels: {{- include "goddard.labels" . | nindent 16 }}
+  {{- with .Values.priorityClassName }}
+  priorityClassName: {{ quote . }}
+  {{- end }}
+  securityContext: {{- include "goddard.overridden" (list . "podSecurityContext") | nindent 4 }}
+  affinity: {{- include "goddard.overridden" (list . "affinity") | nindent 4 }}
   {{- with .Values.zoneSpread }}
   topologySpreadConstraints:
     - topologyKey: topology.kubernetes.io/zone
@@ -90,6 +80,11 @@ spec:
         - name: GODDARD_LISTENER
           value: "clients=:{{ include "goddard.listenerPort" . }},{{ include "goddard.listenerAddress" . }}{{ with int .Values.listener.groupPorts }},group-ports={{ . }}{{ end }}"
         {{- end }}
+        {{- if $guarded }}
+        # This is --all-stop-wait of the hook. With an image of version 1.1, that flag would make the hook fail at once.
+        - name: GODDARD_ALL_STOP_WAIT
+          value: {{ include "goddard.allStopWaitSeconds" . }}s
+        {{- end }}
         - name: GODDARD_CONFIG
           value: /etc/goddard/goddard.conf
         {{- range $name, $value := print (include "goddard.security" .) (include "goddard.operations" .) (include "goddard.mirror" .) (include "goddard.oidc" .) | fromYaml }}
@@ -108,10 +103,7 @@ spec:
         {{- if (.Values.listener).enabled }}
         - {name: clients, containerPort: {{ include "goddard.listenerPort" . }}}
         {{- end }}
-      securityContext:
-        allowPrivilegeEscalation: false
-        readOnlyRootFilesystem: true
-        capabilities: {drop: [ALL]}
+      securityContext: {{- include "goddard.overridden" (list . "securityContext") | nindent 8 }}
       {{- if $guarded }}
       # Kubernetes sends SIGTERM when this hook has ended, also if it has failed. The server then drains.
       lifecycle:

@@ -11,13 +11,43 @@ After helm upgrade --reuse-values, the values under stopGuard may be missing.
 
 {{/* The longest time for which the hook waits. */}}
 {{- define "goddard.maxWaitSeconds" -}}
-{{- (.Values.stopGuard).maxWaitSeconds | default 86400 | int }}
+{{- include "goddard.seconds" (list "stopGuard.maxWaitSeconds" (.Values.stopGuard).maxWaitSeconds) | int | default 86400 }}
 {{- end }}
 
-{{/* The time from SIGTERM to SIGKILL: the longer of the server's two waits, and 29 s to finish requests and save. */}}
+{{/* The time that the hooks give a stopped pod to return, if all other pods are being deleted. */}}
+{{- define "goddard.allStopWaitSeconds" -}}
+{{- include "goddard.seconds" (list "stopGuard.allStopWaitSeconds" (.Values.stopGuard).allStopWaitSeconds) | int | default 900 }}
+{{- end }}
+
+{{/*
+The time from SIGTERM to SIGKILL: the longer of the server's two waits for clients, 25 s in which a master may wait for
+its successor, and 34 s to finish requests and save.
+*/}}
 {{- define "goddard.stopSeconds" -}}
-{{- $config := .Values.config | default dict }}
-{{- max 31 (int $config.drainTimeSeconds) (add1 (int $config.shutdownWaitTimeSeconds)) | add 29 }}
+{{- $drain := include "goddard.longestSetting" (list . "drainTimeSeconds") }}
+{{- $routes := include "goddard.longestSetting" (list . "shutdownWaitTimeSeconds") | add1 }}
+{{- max 31 $drain $routes | add 25 34 }}
+{{- end }}
+
+{{/* The most seconds that config, extraArgs or extraEnv give a setting. The argument is a list of context and key. */}}
+{{- define "goddard.longestSetting" -}}
+{{- $values := (first .).Values }}
+{{- $key := last . }}
+{{- $given := list (get ($values.config | default dict) $key) }}
+{{- range $values.extraArgs }}
+{{- $setting := toString . | trimPrefix "--set=" }}
+{{- if hasPrefix (print $key "=") $setting }}{{ $given = append $given (trimPrefix (print $key "=") $setting) }}{{ end }}
+{{- end }}
+{{- range $values.extraEnv }}
+{{- if eq (toString .name) (snakecase $key | upper | print "GODDARD_") }}{{ $given = append $given (.value | default "$(elsewhere)") }}{{ end }}
+{{- end }}
+{{- $longest := 0 }}
+{{- range $given }}
+{{- /* A value that only the kubelet can resolve counts as the highest that the server accepts. */}}
+{{- $value := contains "$(" (toString .) | ternary 3600 . }}
+{{- $longest = include "goddard.seconds" (list $key $value) | max $longest }}
+{{- end }}
+{{- $longest }}
 {{- end }}
 
 {{/* Not empty if a rollout would stop a pod of a cluster that has no hook. The pods of chart 1.0.0 have none. */}}

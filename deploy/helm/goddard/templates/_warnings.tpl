@@ -3,12 +3,15 @@
 {{- include "goddard.unknownValues" (list "" .Values (include "goddard.knownValues" . | fromYaml)) }}
 {{- $type := ((.Values.listener).service).type | default "ClusterIP" }}
 {{- if and (.Values.listener).enabled (ne $type "ClusterIP") }}
-{{- if not (and .Values.tls.secretName (eq .Values.tls.mode "enforcing")) }}
+{{- if not (include "goddard.enforcesTLS" .) }}
 The {{ $type }} Service accepts connections without TLS. Set tls.secretName, with tls.mode=enforcing.
 {{- end }}
 {{- if ne (include "goddard.auth" .) "on" }}
 The {{ $type }} Service has no access control, so everybody who reaches it can read and delete all data. Set auth=true.
 {{- end }}
+{{- end }}
+{{- if and (eq (toString (.Values.ingress).enabled) "true") (not .Values.ingress.tls) }}
+The Ingress has no certificate, so passwords may cross the network as plain text. Set ingress.tls, unless a load balancer provides TLS.
 {{- end }}
 {{- range $key, $port := dict "listenPort" "10911" "haListenPort" "10912" "grpcServerPort" "8081" }}
 {{- if ne (get ($.Values.config | default dict) $key | default $port | toString) $port }}
@@ -53,7 +56,7 @@ replicas:
 groupReplicas:
 rackField:
 zoneSpread:
-stopGuard: {enabled, maxWaitSeconds, checkUpgrade}
+stopGuard: {enabled, maxWaitSeconds, allStopWaitSeconds, checkUpgrade}
 storage:
 storageClass:
 resources: {requests, limits, claims}
@@ -79,7 +82,14 @@ s3: {secretName}
 serviceAccount: {create, name, annotations}
 tls: {secretName, mode, hasCA, clientAuth, userFrom}
 prometheusAnnotations:
+serviceMonitor: {enabled, labels, interval, scrapeTimeout, relabelings, metricRelabelings, tlsConfig}
+ingress: {enabled, className, annotations, hosts, tls}
 podAnnotations:
+podLabels:
+priorityClassName:
+affinity:
+podSecurityContext:
+securityContext:
 nodeSelector:
 tolerations:
 extraArgs:

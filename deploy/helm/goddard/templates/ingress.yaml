@@ -1,0 +1,55 @@
+{{- if eq (toString (.Values.ingress).enabled) "true" }}
+{{- $ingress := .Values.ingress }}
+{{- if not $ingress.hosts }}
+{{- fail "ingress.enabled needs ingress.hosts, such as [{host: mq.example.com}]" }}
+{{- end }}
+{{- $annotations := deepCopy ($ingress.annotations | default dict) }}
+{{- $protocol := "http" }}
+{{- if include "goddard.enforcesTLS" . }}
+{{- $protocol = "https" }}
+{{- $annotations = merge $annotations (dict "nginx.ingress.kubernetes.io/backend-protocol" "HTTPS") }}
+{{- end }}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-console
+  labels: {{- include "goddard.labels" . | nindent 4 }}
+spec:
+  selector: {{- include "goddard.labels" . | nindent 4 }}
+  {{- if not (.Values.oidc).issuer }}
+    # Each server generates its own password for the console, so all requests go to one server.
+    statefulset.kubernetes.io/pod-name: {{ .Release.Name }}-0
+  publishNotReadyAddresses: true
+  {{- end }}
+  ports:
+    # The name differs from "http", so that the ServiceMonitor does not find a pod twice.
+    - {name: {{ $protocol }}-console, port: 8080, appProtocol: {{ $protocol }}}
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "goddard.labels" . | nindent 4 }}
+  {{- with include "goddard.texts" (list "ingress.annotations" $annotations) }}
+  annotations: {{- trim . | nindent 4 }}
+  {{- end }}
+spec:
+  {{- with $ingress.className }}
+  ingressClassName: {{ quote . }}
+  {{- end }}
+  {{- with $ingress.tls }}
+  tls: {{- toYaml . | nindent 4 }}
+  {{- end }}
+  rules:
+    {{- range $ingress.hosts }}
+    - host: {{ quote .host }}
+      http:
+        paths:
+          {{- range .paths | default (list dict) }}
+          - path: {{ .path | default "/" | quote }}
+            pathType: {{ .pathType | default "Prefix" }}
+            backend:
+              service: {name: {{ $.Release.Name }}-console, port: {number: 8080}}
+          {{- end }}
+    {{- end }}
+{{- end }}

@@ -1,0 +1,45 @@
+{{- if eq (toString (.Values.serviceMonitor).enabled) "true" }}
+{{- $monitor := .Values.serviceMonitor }}
+{{- $interval := include "goddard.seconds" (list "serviceMonitor.interval" $monitor.interval) | int }}
+{{- $timeout := include "goddard.seconds" (list "serviceMonitor.scrapeTimeout" $monitor.scrapeTimeout) | int }}
+{{- if and $interval (gt $timeout $interval) }}
+{{- fail "serviceMonitor.scrapeTimeout must not be longer than serviceMonitor.interval" }}
+{{- end }}
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: {{ .Release.Name }}
+  labels: {{- include "goddard.labelsWith" (list . "serviceMonitor.labels" $monitor.labels) | nindent 4 }}
+spec:
+  selector:
+    matchLabels: {{- include "goddard.labels" . | nindent 6 }}
+  endpoints:
+    # Only the servers' own Service has this port. It includes the pods that are not ready.
+    - port: http
+      path: /metrics
+      {{- with $interval }}
+      interval: {{ . }}s
+      {{- end }}
+      {{- with $timeout }}
+      scrapeTimeout: {{ . }}s
+      {{- end }}
+      {{- range $key := list "relabelings" "metricRelabelings" }}
+      {{- with get $monitor $key }}
+      {{ $key }}: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- end }}
+      {{- if $monitor.tlsConfig }}
+      scheme: https
+      tlsConfig: {{- toYaml $monitor.tlsConfig | nindent 8 }}
+      {{- else if include "goddard.enforcesTLS" . }}
+      {{- if eq .Values.tls.clientAuth "require" }}
+      {{- fail "with tls.clientAuth=require, Prometheus needs a certificate: set serviceMonitor.tlsConfig" }}
+      {{- end }}
+      scheme: https
+      tlsConfig:
+        serverName: {{ .Release.Name }}.{{ .Release.Namespace }}.svc
+        {{- if .Values.tls.hasCA }}
+        ca: {secret: {name: {{ quote .Values.tls.secretName }}, key: ca.crt}}
+        {{- end }}
+      {{- end }}
+{{- end }}
