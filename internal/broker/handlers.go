@@ -119,6 +119,7 @@ func (b *Broker) newHandlers(d *Deps) *handlers {
 			Offsets:    b.offsets,
 			Store:      b.store,
 			Broadcasts: b.broadcasts,
+			Canary:     b.canary,
 			Wake:       b.wakeConsumers,
 			State:      b.state,
 			Role:       b.role,

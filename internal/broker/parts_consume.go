@@ -71,6 +71,7 @@ func (b *Broker) openCanary(context.Context, *Deps) error {
 		Logger:        b.log,
 		State:         b.state,
 		Store:         b.store,
+		Format:        b.format,
 		Subgroups:     b.subgroups,
 		Topics:        b.topics,
 		Groups:        b.groups,

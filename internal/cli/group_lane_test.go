@@ -133,3 +133,27 @@ func TestConsumeSaysThatItsLaneIsDeleted(t *testing.T) {
 		t.Errorf("exit code %d after the lane was created again: %s", code, output.String())
 	}
 }
+
+func TestLaneSharesLimitsAndDrain(t *testing.T) {
+	t.Parallel()
+	c := testcluster.Start(t, testcluster.Config{Brokers: 2})
+	must(t, c, "", "group", "create", "billing", "early")
+	for _, step := range []struct {
+		command string
+		code    int
+		want    string
+	}{
+		{"group create x --lane-of billing --lane-percent 60", exitOK, "takes 60%"},
+		{"group create y --lane-of billing --lane-percent 60", exitOK, "add up to 120%"},
+		{"group describe y", exitOK, "40%"},
+		{"group create early --lane-of billing --lane-percent 0", 1, "is an ordinary group"},
+		{"group update x --lane-filter a='" + strings.Repeat("x", 1021) + "'", exitUsage, "at most 1024 bytes"},
+		{"group update x --lane-filter " + strings.Repeat("(a=1)OR", 32) + "(a=2)", exitUsage, "at most 32"},
+		{"group delete x --drain", exitOK, "x deleted"},
+	} {
+		got := run(t, c, "", strings.Fields(step.command)...)
+		if got.code != step.code || !strings.Contains(got.out+got.err, step.want) {
+			t.Errorf("%.80s: %+v, want exit code %d and %q", step.command, got, step.code, step.want)
+		}
+	}
+}

@@ -315,6 +315,8 @@ var cases = []tableCase{{
 		lane["offset"], lane["delayLevel"], lane["commitOffset"] = records[0].PhysicalOffset, 2, 1
 		s.ask(protocol.ConsumerSendMsgBack, lane)
 		s.ask(protocol.UpdateConsumerOffset, lane)
+		s.ask(protocol.UpdateConsumerOffset, fields{"commitOffset": 1})
+		s.pull(0, fields{"topic": protocol.RetryTopic(s.name)}) // the base shows that it reads retries
 		s.ask(protocol.DeleteSubscriptionGroup, lane)
 	},
 	kept: func(s *subject) {

@@ -21,6 +21,10 @@ func CreateGroup(ctx context.Context, a *admin.Conn, t admin.Target, cfg *protoc
 	if err != nil && !errors.Is(err, ErrNoGroup) {
 		return nil, err
 	}
+	if base := cfg.Attributes["+"+protocol.AttrLaneOf]; base != "" && len(there) > 0 && there.LaneOf() == "" {
+		a.Notice("%s is an ordinary group, so it gets all messages, also those that %s handles. Its members may have "+
+			"started too early: make it a lane with 'goddard group update' and the same flags", cfg.GroupName, base)
+	}
 	same := true
 	for _, old := range there {
 		same = same && old.RetryMaxTimes == cfg.RetryMaxTimes && old.RetryQueueNums == cfg.RetryQueueNums && old.ConsumeEnable == cfg.ConsumeEnable &&

@@ -131,6 +131,9 @@ func setGroupAtAll(ctx context.Context, a *admin.Conn, masters []admin.Broker, a
 	if source := cfg.Attributes["+"+protocol.AttrLaneFilter]; len(done) > 0 && source != "" {
 		noteComparedProperties(a, cfg.GroupName, source)
 	}
+	if len(done) > 0 && cfg.Attributes["+"+protocol.AttrLanePercent] != "" {
+		noteShares(ctx, a, done[0], cfg.GroupName)
+	}
 	if len(done) > 0 && attr.Group.MayBeIneffective(cfg.Attributes) {
 		groups, _ := GroupsAt(ctx, a, done[0].Addr) // the user may lack the right
 		if now := groups[cfg.GroupName]; now != nil {
@@ -172,7 +175,7 @@ func DeleteGroup(ctx context.Context, a *admin.Conn, t admin.Target, group strin
 	}
 	isLane := configs.LaneOf() != ""
 	if isLane {
-		if err := checkLaneDeletion(ctx, a, t, group, configs); err != nil {
+		if err := checkLaneDeletion(ctx, a, t, group); err != nil {
 			return nil, err
 		}
 	}

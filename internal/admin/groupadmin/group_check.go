@@ -24,6 +24,12 @@ func CheckGroups(ctx context.Context, a *admin.Conn, t admin.Target, group strin
 	if err != nil {
 		return nil, err
 	}
+	return checkGroupsAt(ctx, a, masters, group)
+}
+
+func checkGroupsAt(
+	ctx context.Context, a *admin.Conn, masters []admin.Broker, group string,
+) (map[string]*protocol.GroupCheck, error) {
 	results, err := admin.Each("check the consumer groups", masters, func(b admin.Broker) (*protocol.GroupCheck, error) {
 		resp, err := a.Ask(ctx, b.Addr, &remoting.Command{
 			Code: protocol.CheckConsumerGroups, Header: header.Of(&protocol.CheckGroupsHeader{Group: group}),

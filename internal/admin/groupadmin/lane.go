@@ -154,24 +154,18 @@ func checkOrderlyBase(ctx context.Context, a *admin.Conn, t admin.Target, base s
 	return nil
 }
 
-// checkLaneDeletion returns an error if some master would refuse to delete a lane. The master that has a deletion
-// decided for the cluster knows only its own queues.
-func checkLaneDeletion(ctx context.Context, a *admin.Conn, t admin.Target, lane string, configs GroupConfigs) error {
-	orderly := false
-	for _, c := range configs {
-		orderly = orderly || c.ConsumeMessageOrderly
-	}
-	checks, err := CheckGroups(ctx, a, t, lane)
-	for _, l := range LanesIn(checks) {
-		if l.Lane == lane && l.Undeletable != "" {
-			return admin.Invalid("%s: %s", l.Broker, l.Undeletable)
+// noteShares warns if the shares in the family of a lane add up to more than all messages.
+func noteShares(ctx context.Context, a *admin.Conn, b admin.Broker, lane string) {
+	groups, _ := GroupsAt(ctx, a, b.Addr) // the user may lack the right
+	base := groups[lane].LaneOf()
+	sum := 0
+	for _, g := range groups {
+		if base != "" && g.LaneOf() == base {
+			sum += g.Lane().Percent
 		}
 	}
-	if absent := a.Absent(t); err == nil && len(absent) > 0 {
-		err = &admin.AbsentError{Groups: absent}
+	if sum > 100 {
+		a.Notice("the shares of the lanes of group %s add up to %d%%, which is more than 100%%, so a lane gets less "+
+			"than its share: 'goddard group describe %s' shows the real shares", base, sum, base)
 	}
-	if err != nil && orderly && !errors.Is(err, ErrNoCheck) {
-		return fmt.Errorf("an orderly lane is deleted only if it is empty at all brokers: %w", err)
-	}
-	return nil
 }

@@ -23,6 +23,9 @@ import (
 type OffsetPlan struct {
 	Group   string
 	Changes []OffsetChange // sorted by topic, broker and queue
+	// OtherSides has the lanes of the group, or its base. The numbers of a reset include their messages, which the reset
+	// neither repeats nor skips.
+	OtherSides []string
 
 	// at is the time that the offsets were calculated from, in ms, or latest. It is set if the plan contains all queues of a topic.
 	// Brokers then calculate the offsets again when they apply the plan.
@@ -192,6 +195,7 @@ func PlanReset(ctx context.Context, a *admin.Conn, t admin.Target, group, topic 
 		}
 		return plan, plan.addLite(ctx, a, queues, protocol.LiteMoveHeader{Topic: topic, Group: group, Timestamp: to.millis()})
 	}
+	plan.OtherSides = noteFamily(ctx, a, queues, group)
 	for _, q := range queues {
 		c := OffsetChange{Broker: q.broker, Topic: topic, QueueID: q.id, From: q.committed, To: q.first, First: q.first, End: q.end, ahead: q.ahead}
 		switch {
@@ -251,6 +255,10 @@ func PlanClone(ctx context.Context, a *admin.Conn, t admin.Target, from, to stri
 			}
 			continue
 		}
+		if err := lowerToFamily(ctx, a, source, from, to, topic); err != nil {
+			return nil, err
+		}
+		noteFamily(ctx, a, target, to)
 		for _, s := range source {
 			for _, q := range target {
 				if q.broker == s.broker && q.id == s.id {

@@ -66,6 +66,7 @@ func PlanSkip(ctx context.Context, a *admin.Conn, t admin.Target, s Skip) (*Offs
 	if err := s.check(skip.effect.Skipped); err != nil {
 		return nil, err
 	}
+	noteFamily(ctx, a, []queueState{{broker: brokers[i]}}, s.Group)
 	skip.request.Offset, skip.request.Count = skip.effect.First, skip.effect.End-skip.effect.First
 	return &OffsetPlan{Group: s.Group, Changes: []OffsetChange{
 		{Broker: brokers[i], Topic: s.Topic, QueueID: s.Queue.ID, From: skip.effect.Before, To: skip.effect.After, skip: skip},
@@ -89,6 +90,7 @@ func planPullSkip(ctx context.Context, a *admin.Conn, t admin.Target, s *Skip, s
 	if err != nil {
 		return nil, err
 	}
+	noteFamily(ctx, a, queues, s.Group)
 	q := queues[0]
 	c := OffsetChange{Broker: q.broker, Topic: s.Topic, QueueID: q.id, From: q.committed, First: q.first, End: q.end, ahead: q.ahead}
 	next := max(q.committed, q.first)

@@ -32,6 +32,14 @@ func (f *family) joins(p *popper, model protocol.MessageModel) (leave func()) {
 	}
 }
 
+// baseReadsRetries connects a member of the base that subscribes to some tags of the topic, and to its retries.
+func (f *family) baseReadsRetries(tags string) {
+	f.Helper()
+	base := f.base.groupName
+	f.join(f.dial(nil), name("client"), base, protocol.Clustering,
+		subscription(f, f.base.topicName, tags, 1), subscription(f, protocol.RetryTopic(base), "*", 1))
+}
+
 // oldTopic returns a topic in which the base has an offset, although it will not subscribe to the topic.
 func (f *family) oldTopic() string {
 	topic := f.topic()
@@ -41,7 +49,7 @@ func (f *family) oldTopic() string {
 
 func (f *family) hasFault(want string) {
 	f.Helper()
-	if faults := f.Probe().Canary.Faults(); len(faults) != 1 || !strings.Contains(faults[0].Text, want) {
+	if faults := f.Probe().Canary.Faults(); len(faults) == 0 || !strings.Contains(faults[0].Text, want) {
 		f.Errorf("the faults are %+v, want one with %q", faults, want)
 	}
 }
@@ -123,19 +131,20 @@ func TestOldOffsetOfTheBaseKeepsNoLaneRules(t *testing.T) {
 	})
 }
 
-func TestLaneRemembersThatItsBaseReadsNoRetries(t *testing.T) {
+func TestLaneKeepsMessagesUntilItsBaseReadsRetries(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		f := start(t).family(false)
 		f.Probe().Offsets.Commit(f.base.topicName, f.base.groupName, 0, 0)
 		leave := f.joins(f.base, protocol.Broadcasting)
 		f.define(map[string]string{"+lane.fallback": "5s"})
 		f.sends("c")
+		f.pulls(f.base, f.base.topicName, "")
 		time.Sleep(2 * time.Second)
 		leave()
 		time.Sleep(20 * time.Second)
-		f.hasFault("read no retries")
-		f.refused(f.tryDelete(f.lane.groupName), "read no retries")
-		f.joins(f.base, protocol.Clustering)
+		f.hasFault("no member that reads retries")
+		f.refused(f.tryDelete(f.lane.groupName), "no member that reads retries")
+		f.baseReadsRetries("*")
 		time.Sleep(3 * time.Second)
 		f.pulls(f.base, protocol.RetryTopic(f.base.groupName), "c")
 	})
@@ -153,12 +162,14 @@ func TestLaneKeepsRetriesThatItsBaseWouldNotRead(t *testing.T) {
 		f.Probe().Offsets.Commit(topic, lane, 0, 1)
 
 		time.Sleep(20 * time.Second) // The retry waits for its delay of 30 s.
-		f.hasFault("has retries")
 		f.rollBack()
 		f.refused(f.tryDelete(lane), "has retries")
 
 		time.Sleep(20 * time.Second)
 		f.refused(f.tryDelete(lane), "has retries")
+		f.hasFault("has retries")
+		f.joins(f.lane, protocol.Clustering)
+		time.Sleep(2 * time.Second)
 		f.pulls(f.lane, protocol.RetryTopic(lane), "c")
 		f.Probe().Offsets.Commit(protocol.RetryTopic(lane), lane, 0, 1)
 		f.deleteLane()
@@ -169,21 +180,20 @@ func TestLaneReturnsOnlyTopicsOfItsBase(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		f := start(t).family(false)
 		f.base.gets("")
-		f.define(nil)
+		f.define(map[string]string{"+lane.fallback": "5s"})
 		own := &popper{f.running, f.topic(), f.lane.groupName, ext{}}
-		f.send(own.topicName, "own-flight", props("env=canary"))
-		own.gets("own-flight")
-		f.send(own.topicName, "own-unread", props("env=canary"))
-		f.joins(f.lane, protocol.Clustering)() // creates the retry topic
-		f.send(protocol.RetryTopic(f.lane.groupName), "no-retry", nil)
+		f.send(own.topicName, "own-retry", props("env=canary"))
+		own.hide(own.gets("own-retry")[0], 0)
 		f.sends("c")
-		f.deleteLane()
-		time.Sleep(5 * time.Second)
+		f.base.gets("")
+		time.Sleep(10 * time.Second)
 		if n := f.end(protocol.RetryTopic(f.base.groupName)); n != 1 {
 			t.Errorf("%d messages are returned, want 1", n)
 		}
 		f.base.gets("c")
-		f.pulls(f.base, own.topicName, "own-flight own-unread")
+		f.refused(f.tryDelete(f.lane.groupName), "does not read topic")
+		own.ack(own.gets("own-retry")...)
+		f.deleteLane()
 	})
 }
 
@@ -200,7 +210,7 @@ func TestLaneRefusesBroadcastingMembers(t *testing.T) {
 			f.refused(f.ask(c, protocol.PullMessage, pullExt(topic, f.lane.groupName, 0, nil)), "CLUSTERING")
 			time.Sleep(time.Second)
 		}
-		f.pulls(f.base, protocol.RetryTopic(f.base.groupName), "c")
+		f.pulls(f.base, topic, "c")
 	})
 }
 
@@ -212,6 +222,7 @@ func TestOrderlyLaneThatWasDeletedElsewhereKeepsItsMessages(t *testing.T) {
 		f.define(nil)
 		f.sends("c1")
 		time.Sleep(time.Second)
+		f.base.gets("")
 		f.noError(f.Probe().Canary.RemoveGroup(f.lane.groupName, true))
 		time.Sleep(15 * time.Second)
 		f.sends("c2")
@@ -248,6 +259,8 @@ func TestLaneRulesAreDeletedWithTheOffsetsOfTheBase(t *testing.T) {
 				if !row.retired {
 					f.sendBack(&f.pull(topic, f.lane.groupName, 0, nil).records()[0], f.lane.groupName, 5, 0, nil)
 				}
+				f.pulls(f.base, topic, "a")
+				f.pulls(f.base, protocol.RetryTopic(base), "")
 				f.deleteLane()
 				time.Sleep(3 * time.Second)
 				if f.Probe().Canary.Sides().IsLane(f.lane.groupName) == row.retired {

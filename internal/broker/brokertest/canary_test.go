@@ -180,6 +180,7 @@ func TestDeletedLaneReturnsPoppedMessages(t *testing.T) {
 		time.Sleep(time.Second)
 		f.sends("c-unread")
 		f.base.ack(f.base.gets("a")...)
+		f.base.gets("") // the base passes c-unread
 		f.deleteLane()
 		time.Sleep(3 * time.Second)
 		returned := f.base.take(ext{"pollTime": 5000})
@@ -228,7 +229,8 @@ func TestDeletedLaneReturnsDelayedRetries(t *testing.T) {
 		failed := f.pull(topic, f.lane.groupName, 0, nil).records()[0]
 		f.success(protocol.ConsumerSendMsgBack, ext{"group": f.lane.groupName, "offset": failed.PhysicalOffset, "delayLevel": 4})
 		f.Probe().Offsets.Commit(topic, f.lane.groupName, 0, 1)
-		f.join(f.dial(nil), "base", f.base.groupName, protocol.Clustering, subscription(t, topic, "c-failed || c-unread", 1))
+		f.baseReadsRetries("c-failed || c-unread")
+		f.pulls(f.base, topic, "")
 		f.deleteLane()
 		time.Sleep(2 * time.Second)
 		f.pulls(f.base, retries, "c-unread")
@@ -250,6 +252,8 @@ func TestLaneFallsBackAndTakesOver(t *testing.T) {
 		for i := range 40 { // more periods than a family keeps
 			n := strconv.Itoa(i)
 			f.sends("c-left" + n)
+			f.pull(topic, f.base.groupName, int64(2*i), nil) // the base passes the message
+			f.pull(retries, f.base.groupName, 0, nil)
 			time.Sleep(13 * time.Second)
 			f.sends("c-after" + n)
 			returned = append(returned, "c-left"+n)
@@ -281,6 +285,8 @@ func TestLaneReturnsOnceAlthoughItsProgressIsLost(t *testing.T) {
 		f.Probe().Offsets.Commit(topic, f.base.groupName, 0, 0)
 		f.define(map[string]string{"+lane.fallback": "5s"})
 		f.sends("c1 c2")
+		f.baseReadsRetries("*")
+		f.pulls(f.base, topic, "")
 		time.Sleep(8 * time.Second)
 		row := *f.Probe().Subgroups.Get(lane)
 		floor := f.Probe().Canary.Families().ByLane[lane].Lanes[lane].Floor
@@ -290,6 +296,7 @@ func TestLaneReturnsOnceAlthoughItsProgressIsLost(t *testing.T) {
 		f.stop()
 
 		f = f.at(startWith(t, f.cfg))
+		f.baseReadsRetries("*")
 		f.lane.hasOffset(2)
 		time.Sleep(3 * time.Second)
 		f.pulls(f.base, protocol.RetryTopic(f.base.groupName), "c1 c2")
@@ -310,12 +317,12 @@ func TestOrderlyLaneKeepsTheOrder(t *testing.T) {
 		f.lane.ack(f.lane.gets("c2")...)
 
 		f.sends("c3")
+		time.Sleep(time.Second)
+		f.base.gets("")
 		time.Sleep(time.Minute)
 		f.base.gets("")
-		if faults := f.Probe().Canary.Faults(); len(faults) != 1 || !strings.Contains(faults[0].Text, "consumes in order") {
-			t.Errorf("a fallback that waits has the faults %+v", faults)
-		}
-		f.refused(f.tryDelete(f.lane.groupName), "--lane-percent 0")
+		f.hasFault("consumes in order")
+		f.refused(f.tryDelete(f.lane.groupName), "--drain")
 		third := f.lane.gets("c3")
 		f.define(map[string]string{"-lane.filter": "", "+lane.percent": "0"})
 		f.sends("c4")

@@ -270,6 +270,7 @@ func TestDeletedLaneReturnsNoPurgedMessage(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		f.success(protocol.PurgeTopic, request)
+		f.baseReadsRetries("*")
 		f.deleteLane()
 		time.Sleep(3 * time.Second)
 		f.pulls(f.base, protocol.RetryTopic(f.base.groupName), "c-kept")

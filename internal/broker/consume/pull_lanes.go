@@ -31,7 +31,7 @@ func (h *Reader) checkLaneMember(p *attempt) *pullRefusal {
 // admitSide prepares the read of a group that has lanes, or is a lane.
 func (h *Reader) admitSide(p *attempt) {
 	if !h.isPaused(p) {
-		h.d.Sides.Asked(p.group)
+		h.d.Sides.Asked(p.group, p.topic.TopicName)
 	}
 	family, lane := h.d.Sides.Of(p.group.GroupName)
 	p.inCanary = family != nil

@@ -41,7 +41,7 @@ broker found:
   hidden_messages        unread messages are in queues that the topic no longer offers for reading, for example after
                          a client has created the topic again with fewer queues; also for groups without members
   not_orderly            POP or gRPC consumers receive the messages of a FIFO topic out of order
-  blocked_lane           a consumer lane cannot fall back or take a change, or its messages wait for nobody
+  blocked_lane           a consumer lane keeps messages that its base cannot take, or cannot take a change
 
 Causes are listed before their symptoms. Groups that are throttled by their quota, have paused
 members, or have unread messages and consume nothing are listed too, but that is not a fault.

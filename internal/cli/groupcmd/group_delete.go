@@ -20,7 +20,7 @@ import (
 func newGroupDelete() *cobra.Command {
 	var f command.ClusterFlags
 	var confirm command.Confirmation
-	var keepOffsets, dryRun bool
+	var keepOffsets, dryRun, drain bool
 	cmd := &cobra.Command{
 		Use:   "delete GROUP...",
 		Short: "Delete consumer groups with their offsets and retry topics",
@@ -29,8 +29,10 @@ func newGroupDelete() *cobra.Command {
 			"If a member is still connected, the group is auto-created again at its next heartbeat\n" +
 			"(autoCreateSubscriptionGroup). On a terminal, the command asks for confirmation if the group has\n" +
 			"members or lag. Without a terminal, it prints a warning and deletes the group.\n\n" +
-			"The unread messages and retries of a lane go to its base group. A lane keeps no offsets, and is not\n" +
-			"auto-created again. A group that has lanes cannot be deleted.",
+			"The unread messages and retries of a lane go to its base group. If the base cannot take them, or a\n" +
+			"broker group is down, the deletion is refused. With --drain, the lane gets no new messages, and the\n" +
+			"command deletes it when it has finished the others. You can interrupt and repeat that command.\n" +
+			"A lane keeps no offsets, and is not auto-created again. A group that has lanes cannot be deleted.",
 		RunE: func(cmd *cobra.Command, groups []string) error {
 			a, done, err := f.Open()
 			if err != nil {
@@ -43,7 +45,12 @@ func newGroupDelete() *cobra.Command {
 					errs = append(errs, f.Explain(previewGroupDelete(cmd, a, &f, group)))
 					continue
 				}
-				if err := confirmGroup(cmd, a, &f, &confirm, group); err != nil {
+				if drain {
+					err = groupadmin.DrainLane(cmd.Context(), a, f.Target, group)
+				} else {
+					err = confirmGroup(cmd, a, &f, &confirm, group)
+				}
+				if err != nil {
 					errs = append(errs, f.Explain(err))
 					continue
 				}
@@ -57,6 +64,7 @@ func newGroupDelete() *cobra.Command {
 	confirm.AddTo(cmd)
 	command.DryRunFlag(cmd, &dryRun)
 	cmd.Flags().BoolVar(&keepOffsets, "keep-offsets", false, "keep the offsets: a new group of the same name continues there")
+	cmd.Flags().BoolVar(&drain, "drain", false, "give a lane no new messages, and delete it when it has finished")
 	return cmd
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
 	"github.com/goddard-mq/goddard/internal/cli/command"
 	"github.com/goddard-mq/goddard/internal/cli/render"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/filter"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -48,7 +49,7 @@ func (s *laneSettings) check(flags *pflag.FlagSet) error {
 	case s.percent < 0 || s.percent > 100:
 		return command.Usagef("--lane-percent=%d: want a number from 0 to 100", s.percent)
 	case hasFilter:
-		if _, err := filter.Compile(s.filter); err != nil {
+		if err := checkLaneFilter(s.filter); err != nil {
 			return command.Usagef("--lane-filter: %w", err)
 		}
 	}
@@ -58,6 +59,17 @@ func (s *laneSettings) check(flags *pflag.FlagSet) error {
 		}
 	}
 	return nil
+}
+
+func checkLaneFilter(text string) error {
+	if err := attr.Group[protocol.AttrLaneFilter].Check(text); err != nil {
+		return err
+	}
+	expr, err := filter.Compile(text)
+	if err != nil {
+		return err
+	}
+	return protocol.CheckLaneConditions(expr.Cost())
 }
 
 // addChanges adds the given flags to the changes of attributes. before has the attributes of the group, if it exists.
@@ -90,25 +102,40 @@ func laneText(cfg *protocol.SubscriptionGroupConfig) (text string) {
 
 // laneLine is the state of a lane at one master.
 type laneLine struct {
-	Lane     string `json:"lane"`
-	Base     string `json:"base"`
-	Broker   string `json:"broker"`
-	Takes    string `json:"takes,omitempty"`
-	Fallback string `json:"fallback,omitempty"`
-	State    string `json:"state"`
+	Lane     string   `json:"lane"`
+	Base     string   `json:"base"`
+	Broker   string   `json:"broker"`
+	Takes    string   `json:"takes,omitempty"`
+	Fallback string   `json:"fallback,omitempty"`
+	State    string   `json:"state"`
+	Share    *float64 `json:"share,omitempty"` // the percentage that the lane really takes
+	Keeps    string   `json:"keeps,omitempty"` // the messages that the lane cannot hand back
+
+	shareText string
 }
 
 func laneLines(checks map[string]*protocol.GroupCheck) (lines []laneLine) {
 	for _, l := range groupadmin.LanesIn(checks) {
-		lines = append(lines, laneLine{l.Lane, l.Base, l.Broker, l.Takes, l.Fallback, l.State})
+		lines = append(lines, laneLine{
+			Lane:      l.Lane,
+			Base:      l.Base,
+			Broker:    l.Broker,
+			Takes:     l.Takes,
+			Fallback:  l.Fallback,
+			State:     l.State,
+			Share:     l.Share,
+			Keeps:     l.Keeps,
+			shareText: l.ShareText(),
+		})
 	}
 	return lines
 }
 
 func laneTable(lines []laneLine) render.Table {
-	t := render.Table{Head: []string{"LANE", "BASE", "BROKER", "TAKES", "FALLBACK", "STATE"}}
+	t := render.Table{Head: []string{"LANE", "BASE", "BROKER", "TAKES", "FALLBACK", "STATE", "REAL SHARE"}}
 	for _, l := range lines {
-		t.Add(l.Lane, l.Base, l.Broker, cmp.Or(l.Takes, "-"), cmp.Or(l.Fallback, "-"), l.State)
+		t.Add(l.Lane, l.Base, l.Broker, cmp.Or(l.Takes, "-"), cmp.Or(l.Fallback, "-"), l.State,
+			cmp.Or(l.shareText, "-"))
 	}
 	return t
 }

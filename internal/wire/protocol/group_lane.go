@@ -25,6 +25,8 @@ const (
 	FallbackNever = "never"
 	// DefaultLaneFallback applies to a lane without the attribute AttrLaneFallback.
 	DefaultLaneFallback = time.Minute
+	// MaxLaneConditions limits the cost of a lane's filter. Each read of a family evaluates the filters of all lanes.
+	MaxLaneConditions = 32
 	// PendingLanes names the messages that a master still has to return from consumer lanes to their base groups.
 	PendingLanes = "messages of consumer lanes"
 )
@@ -112,4 +114,28 @@ type LaneStatus struct {
 	Fallback string `json:"fallback,omitempty"` // see LaneDefinition.FallbackText; "" for a deleted lane
 	// Undeletable is the reason why the master would refuse to delete the lane now, or "".
 	Undeletable string `json:"undeletable,omitempty"`
+	// Share is the percentage of the messages that an active lane really takes, which other lanes can make lower than
+	// Takes. Messages that the filter of an older lane selects do not count. Share is nil for a lane with a filter.
+	Share *float64 `json:"share,omitempty"`
+	// Keeps says which messages the lane cannot hand back to its base, and why. It is "" if there are none.
+	Keeps string `json:"keeps,omitempty"`
+	// Unfinished is false if the lane takes 0 percent, and has finished all its messages and retries.
+	Unfinished bool `json:"unfinished,omitempty"`
+}
+
+// ShareText returns Share as a text such as "12.5%", or "" if it is nil.
+func (s *LaneStatus) ShareText() string {
+	if s.Share == nil {
+		return ""
+	}
+	return strconv.FormatFloat(*s.Share, 'f', -1, 64) + "%"
+}
+
+// CheckLaneConditions returns an error if the filter of a lane costs more than MaxLaneConditions.
+func CheckLaneConditions(cost int) error {
+	if cost > MaxLaneConditions {
+		return fmt.Errorf("the filter is too expensive to evaluate for each message: it counts as %d conditions, "+
+			"and at most %d are allowed (a CONTAINS counts as 16)", cost, MaxLaneConditions)
+	}
+	return nil
 }

@@ -22,6 +22,8 @@ type feature struct {
 	fits  func(shape) bool
 	needs []string // features that are turned on with this one
 	only  []string // if set, all features but these and the needed ones are turned off
+	// anywhere is set if no list in the field only turns this feature off.
+	anywhere bool
 
 	settings  map[string]string           // of all brokers, as in a configuration file
 	configure func(*server, *node.Config) // before each start of a process
@@ -135,5 +137,5 @@ func (p *plan) add(f *feature) {
 func (f *feature) runsOn(s shape) bool { return f != nil && (f.fits == nil || f.fits(s)) }
 
 func (f *feature) excludes(other *feature) bool {
-	return f.only != nil && !slices.Contains(f.only, other.name) && !slices.Contains(f.needs, other.name)
+	return f.only != nil && !other.anywhere && !slices.Contains(f.only, other.name) && !slices.Contains(f.needs, other.name)
 }

@@ -4,6 +4,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,19 +17,14 @@ import (
 
 	"github.com/goddard-mq/goddard/client"
 	"github.com/goddard-mq/goddard/internal/admin/groupadmin"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/sleep"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
 // The operator creates, changes and deletes consumer lanes, and stops their members. Rules: each message is handled, and
 // by one side only. An orderly family handles the messages of a key in order.
-var _ = register(feature{
-	name: "lanes", share: 0.15, start: startLanes, operation: changeLanes,
-	only: []string{
-		"kill", "restart", "cut", "one-way-cut", "elect", "power-loss", "crash-point", "lost-disk", "lost-file",
-		"stale-file", "normal", "pop",
-	},
-})
+var _ = register(feature{name: "lanes", share: 0.2, anywhere: true, start: startLanes, operation: changeLanes})
 
 var ruleLaneRepeat = newRule("not acknowledged by its side", "develop/canary.md",
 	"A message that the lane has processed but not yet acknowledged also goes to the base")
@@ -39,6 +35,7 @@ const laneFallback = 5 * time.Second
 type laneFamily struct {
 	*group
 	lane   string
+	reader bool // the base is a client.Reader, which sends no heartbeats and reads no retries
 	exists bool // the operator has created the lane
 
 	wanted  atomic.Bool // the member of the lane shall run
@@ -55,9 +52,13 @@ type sideHandling struct {
 }
 
 func startLanes(w *world, _ *rand.Rand) {
-	for _, name := range []string{"pulled", "popped", "orderly-pulled", "orderly-popped"} {
+	var attributes map[string]string
+	if w.has("tiered") {
+		attributes = tieredAttributes
+	}
+	for _, name := range []string{"pulled", "popped", "read", "orderly-pulled", "orderly-popped"} {
 		ordered := strings.HasPrefix(name, "orderly")
-		t := w.createTopic(topic{name: "canary-" + name, queues: 2})
+		t := w.createTopic(topic{name: "canary-" + name, queues: 2, attributes: attributes})
 		w.produceTo(t, pace, func(ctx context.Context, p *client.Producer, rng *rand.Rand) error {
 			key, slot := "", rng.IntN(6)
 			if ordered {
@@ -69,11 +70,16 @@ func startLanes(w *world, _ *rand.Rand) {
 			return w.sendAs(ctx, p, m, out)
 		})
 		g := w.createGroup("base-"+name, t, func(c *protocol.SubscriptionGroupConfig) { c.ConsumeMessageOrderly = ordered })
-		g.pulls = strings.HasSuffix(name, "pulled")
+		g.pulls = !strings.HasSuffix(name, "popped")
 		f := &laneFamily{group: g, lane: "lane-" + name, handledAt: map[*message][]sideHandling{}}
+		f.reader = name == "read"
 		w.families = append(w.families, f)
+		if w.upgradedTo(dataformat.V6) && !ordered { // so that the first operation already meets lanes
+			w.defineLane(f, protocol.AttrLanePercent, "30")
+		}
 		w.client(func(ctx context.Context) { w.consumeSide(ctx, f, g.name, func() bool { return true }) })
 		w.client(func(ctx context.Context) {
+			w.followRollBack(ctx, f)
 			for sleep.For(ctx, pace) {
 				f.running.Store(true)
 				w.consumeSide(ctx, f, f.lane, f.wanted.Load)
@@ -83,12 +89,36 @@ func startLanes(w *world, _ *rand.Rand) {
 	}
 }
 
+// upgradedTo reports whether the cluster may use a data format.
+func (w *world) upgradedTo(format int) (upgraded bool) {
+	w.model.locked(func() {
+		finished, err := strconv.Atoi(w.model.facts[finishedFormat].want)
+		upgraded = !w.has("upgrade") || (err == nil && finished >= format)
+	})
+	return upgraded
+}
+
+// followRollBack lets the member of a lane run if the lane exists in the earlier state to which a disaster has returned
+// the cluster.
+func (w *world) followRollBack(ctx context.Context, f *laneFamily) {
+	for w.model.rollBacks.Load() > 0 && sleep.For(ctx, pace) {
+		configs, err := groupadmin.Group(ctx, w.admin(), everywhere, f.lane)
+		if err == nil || errors.Is(err, groupadmin.ErrNoGroup) {
+			f.wanted.Store(configs.LaneOf() != "")
+			return
+		}
+	}
+}
+
 // consumeSide runs a member of one side while wanted reports true.
 func (w *world) consumeSide(ctx context.Context, f *laneFamily, side string, wanted func() bool) {
 	for ctx.Err() == nil && wanted() {
-		if f.pulls {
+		switch {
+		case f.reader && side == f.name:
+			w.readBase(ctx, f)
+		case f.pulls:
 			w.pullSide(ctx, f, side, wanted)
-		} else {
+		default:
 			w.popSide(ctx, f, side, wanted)
 		}
 		sleep.For(ctx, pace)
@@ -126,6 +156,26 @@ func (w *world) pullSide(ctx context.Context, f *laneFamily, side string, wanted
 	}
 }
 
+// readBase reads as the base of a family until the first error.
+func (w *world) readBase(ctx context.Context, f *laneFamily) {
+	r, err := client.NewReader(f.topic.name,
+		w.clientOptions(), client.ReadGroup(f.name), client.StartAt(client.Committed()))
+	w.must(err)
+	defer func() { _ = r.Close() }()
+	for ctx.Err() == nil {
+		waiting, cancel := context.WithTimeout(ctx, 5*time.Second)
+		batch, err := r.Poll(waiting)
+		cancel()
+		if err != nil && !errors.Is(err, context.DeadlineExceeded) {
+			return
+		}
+		for _, received := range batch {
+			w.handleAtSide(f, f.name, received)
+		}
+		_ = r.Commit(ctx) // the next commit includes this one
+	}
+}
+
 func (w *world) popSide(ctx context.Context, f *laneFamily, side string, wanted func() bool) {
 	options := []client.SimpleConsumerOption{w.clientOptions(), client.StartAt(f.startOf(side))}
 	if f.ordered {
@@ -152,6 +202,9 @@ func (w *world) popSide(ctx context.Context, f *laneFamily, side string, wanted 
 // handleAtSide passes a message to the model, and returns it unless the handler fails.
 func (w *world) handleAtSide(f *laneFamily, side string, r *client.Received) *message {
 	o := w.model
+	if r.Properties()["RETURNED_BY_LANE"] != "" { // the copy belongs to the group, like a retry
+		o.locked(func() { f.receivedLocked(o.findLocked(r.Body)...) })
+	}
 	m := o.seen(f.group, f.topic, r.Body)
 	if m == nil {
 		return nil
@@ -159,12 +212,15 @@ func (w *world) handleAtSide(f *laneFamily, side string, r *client.Received) *me
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now := sideHandling{byLane: side == f.lane, at: time.Now()}
+	f.receivedLocked(m)
 	earlier := f.handledAt[m]
-	if len(earlier) > 0 && !o.allowsLocked(o.sideRepeatLocked(m, earlier, now), m) {
+	if len(earlier) > 0 && !o.allowsLocked(o.sideRepeatLocked(f, m, earlier, now), m) {
 		o.failf("group %s got %s again (attempt %d, from %s), and no rule allows that. It was handled: %+v",
 			side, m, r.Attempt, r.Queue, earlier)
 	}
-	if !failSome(7)(m, r.Attempt) {
+	// A small disk is cleaned by force, and retry topics are not tiered.
+	canRetry := (now.byLane || !f.reader) && !w.has("small-disk")
+	if canRetry && !failSome(7)(m, r.Attempt) {
 		return nil
 	}
 	f.handledAt[m] = append(earlier, now)
@@ -175,18 +231,31 @@ func (w *world) handleAtSide(f *laneFamily, side string, r *client.Received) *me
 	return m
 }
 
+func (f *laneFamily) receivedLocked(messages ...*message) {
+	for _, m := range messages {
+		if f.receipts[m] == nil {
+			f.receipts[m] = &receipt{first: time.Now()}
+		}
+		f.receipts[m].last = time.Now()
+	}
+}
+
 // sideRepeatLocked returns the rule by which a side may get a message that was handled before, or nil.
-func (o *model) sideRepeatLocked(m *message, earlier []sideHandling, now sideHandling) *rule {
+func (o *model) sideRepeatLocked(f *laneFamily, m *message, earlier []sideHandling, now sideHandling) *rule {
 	copies, why := o.copiesLocked(m)
 	if len(earlier) < copies {
 		return why
 	}
+	resets := f.resets.count(m.sent, now.at)
+	if len(earlier) < copies*(1+resets) {
+		return ruleReset
+	}
 	last := earlier[len(earlier)-1]
 	from, to := last.at.Add(-aftermath), last.at.Add(commitTime)
 	switch {
-	case copies == 1 && (last.acked || (now.byLane && !last.byLane)): // no message goes from the base to a lane
+	case copies == 1 && resets == 0 && (last.acked || (now.byLane && !last.byLane)): // a lane gets nothing back
 		return o.lossLocked(earlier[0].at, to)
-	case !o.faults.overlap(from, to) && !o.elections.overlap(from, to):
+	case !o.faults.overlap(from, to) && !o.elections.overlap(from, to) && !m.topic.changes.overlap(from, to):
 		return o.lossLocked(earlier[0].at, to)
 	case last.byLane != now.byLane:
 		return ruleLaneRepeat
@@ -196,6 +265,9 @@ func (o *model) sideRepeatLocked(m *message, earlier []sideHandling, now sideHan
 
 // changeLanes makes one change in each family.
 func changeLanes(w *world, rng *rand.Rand) {
+	if !w.upgradedTo(dataformat.V6) {
+		return
+	}
 	var changes []func()
 	for _, f := range w.families {
 		choice, size := rng.IntN(4), 1+rng.IntN(5)
@@ -290,39 +362,64 @@ func (w *world) stopLaneMember(f *laneFamily) {
 	}
 }
 
-// deleteLane deletes a lane some time after its member has stopped. An orderly lane is emptied first, as in the manual.
+// deleteLane tries to delete a lane some time after its member has stopped. If that is refused, or the deleted lane
+// keeps messages, the operator drains the lane, as the manual says.
 func (w *world) deleteLane(f *laneFamily, pause time.Duration) {
-	if f.ordered {
-		w.defineLane(f, protocol.AttrLanePercent, "0")
-		w.awaitEmptyLane(f)
-	}
 	w.stopLaneMember(f)
 	w.sleep(pause)
 	w.do("delete "+f.lane, func() error {
 		_, err := groupadmin.DeleteGroup(w.ctx, w.admin(), everywhere, f.lane, true)
-		if errors.Is(err, groupadmin.ErrNoGroup) {
-			return nil
+		if err == nil {
+			err = w.awaitRetired(f)
+		}
+		if err != nil {
+			w.logf("%s is drained, because: %v", f.lane, err)
+			w.drainLane(f)
 		}
 		return err
 	})
 	f.exists = false
 }
 
-// awaitEmptyLane waits until a lane has had no lag for so long that no crash can undo its progress.
-func (w *world) awaitEmptyLane(f *laneFamily) {
-	w.eventually(f.lane+" has no lag", func() error {
-		for range 2 {
-			progress, err := groupadmin.Progress(w.ctx, w.admin(), everywhere, f.lane)
-			if err != nil {
-				return err
+// awaitRetired waits until no master has a deleted lane any more. It returns an error if the lane keeps messages.
+func (w *world) awaitRetired(f *laneFamily) (keeps error) {
+	w.eventually(f.lane+" has handed back its messages", func() error {
+		checks, err := groupadmin.CheckGroups(w.ctx, w.admin(), everywhere, f.name)
+		for _, l := range groupadmin.LanesIn(checks) {
+			if l.Keeps != "" {
+				keeps = errors.New(l.Keeps)
+				return nil
 			}
-			for q, p := range progress {
-				if p.Lag() > 0 {
-					return fmt.Errorf("the lag in %v is %d", q, p.Lag())
-				}
-			}
-			w.sleep(flushTime)
+			err = fmt.Errorf("it is %s at %s", l.State, l.Broker)
 		}
-		return nil
+		return cmp.Or(err, w.healthy())
 	})
+	return keeps
+}
+
+// drainLane runs the member of a lane until the lane has finished. It creates the lane where it is deleted.
+func (w *world) drainLane(f *laneFamily) {
+	w.defineLane(f, protocol.AttrLanePercent, "0")
+	w.do("drain "+f.lane, func() error {
+		ctx, cancel := context.WithTimeout(w.ctx, time.Minute)
+		defer cancel()
+		return groupadmin.DrainLane(ctx, w.admin(), everywhere, f.lane)
+	})
+	w.stopLaneMember(f)
+}
+
+// resetLaneOf resets the lane of a group, if it has one, as the notice of the group's own reset asks.
+func (w *world) resetLaneOf(g *group) {
+	for _, f := range w.families {
+		if f.group == g && !w.upgradedTo(dataformat.V7) { // only then does the base get the messages of former lanes
+			features["upgrade"].operation(w, nil)
+		}
+		if f.group == g && f.exists {
+			lane := &group{name: f.lane, topic: g.topic}
+			end := w.model.begin(&g.resets)
+			w.resetOffsets(lane)
+			end()
+			w.model.locked(func() { g.resets = append(g.resets, lane.resets[1:]...) })
+		}
+	}
 }

@@ -128,6 +128,7 @@ func (w *world) topicValues(name string, value func(*protocol.TopicConfig) strin
 // reset moves a running group back to the first messages, which it then has to get again.
 func (w *world) reset(g *group) {
 	began := time.Now()
+	w.resetLaneOf(g)
 	w.resetOffsets(g)
 	w.model.locked(func() {
 		maps.DeleteFunc(g.handled, func(m *message, at time.Time) bool { return at.Before(began) && !m.removed })

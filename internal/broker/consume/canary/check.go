@@ -6,6 +6,7 @@ package canary
 // The checks of requests that create, change or delete groups, and what tools see of lanes.
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -18,8 +19,8 @@ import (
 const (
 	// maxLanes is the maximum number of lanes of one group.
 	maxLanes = 8
-	// maxFilterCost limits filter.Expr.Cost. Each read of a family evaluates the filters of all its lanes.
-	maxFilterCost = 32
+	// busyFor is how long after one message of a lane the next one is expected at any moment.
+	busyFor = 10 * time.Second
 	// faultAfter is how long a change has to wait until that counts as a fault.
 	faultAfter = 10 * time.Second
 )
@@ -138,9 +139,9 @@ func (s *Service) checkRule(c *group.Config) error {
 		return refusef("the filter of lane %s is no valid SQL92 expression: %v", c.GroupName, err)
 	case strings.TrimSpace(expr.Unread()) != "":
 		return refusef("the filter of lane %s has text behind its expression: %.100q", c.GroupName, expr.Unread())
-	case expr.Cost() > maxFilterCost:
-		return refusef("the filter of lane %s is too expensive to evaluate for each message: use fewer conditions",
-			c.GroupName)
+	}
+	if err := protocol.CheckLaneConditions(expr.Cost()); err != nil {
+		return refusef("lane %s: %v", c.GroupName, err)
 	}
 	return nil
 }
@@ -177,16 +178,30 @@ func (s *Service) CheckDeletion(name string) error {
 		return refusef("group %s has lanes: delete %s first", name, strings.Join(lanes, ", "))
 	}
 	e := s.view().lanes[name]
-	if e == nil || !e.Lane.Active() || !s.defines(e) || !s.d.Groups.Exists(e.base()) {
+	if e == nil || !s.defines(e) || !s.d.Groups.Exists(e.base()) {
 		return nil
 	}
-	// A lane that takes messages could get another one between this check and its cut-over.
-	if reason := s.whyNoReturn(e); reason != "" && !e.rule().TakesNothing() {
-		return refusef("lane %s must be empty before it is deleted, because %s: run 'goddard group update %s "+
-			"--lane-percent 0', and wait until the lane has no lag", name, reason, name)
+	err := cmp.Or(s.checkReturn(e, s.d.Store.Released()), s.checkQuiet(e))
+	if err != nil {
+		return refusef("%v. 'goddard group delete %s --drain' deletes the lane when it has finished", err, name)
 	}
-	if err := s.checkReturn(e, s.d.Store.Released()); err != nil {
-		return refusef("%v", err)
+	return nil
+}
+
+// checkQuiet returns an obstacle if a lane is likely to get a message that it would have to keep, between the check of
+// its deletion and its cut-over.
+func (s *Service) checkQuiet(e *entry) error {
+	p := e.last()
+	for _, topic := range s.topicsToFinish(e) {
+		if !e.takes() || !p.AppliesTo(topic) {
+			continue
+		}
+		// In an orderly family, one such message would stop its queue.
+		risky := s.requests.skippedWithin(e.base(), topic, busyFor) || (e.Orderly && s.wants(e.base(), topic))
+		if reason := s.whyNoCopy(e, topic); risky && reason != "" {
+			return obstaclef("lane %s still takes messages of topic %s, which could not go to the base, because %s",
+				e.name(), topic, reason)
+		}
 	}
 	return nil
 }
@@ -200,16 +215,20 @@ func (s *Service) Status(name string) (list []protocol.LaneStatus) {
 		g := s.d.Groups.Get(lane)
 		e := v.lanes[lane]
 		status := protocol.LaneStatus{Lane: lane, Base: g.LaneOf()}
+		s.addObserved(&status, g)
 		switch {
 		case e == nil && g.LaneOf() == "":
 			continue
 		case g.LaneOf() == "":
-			list = append(list, protocol.LaneStatus{Lane: lane, Base: e.base(), State: protocol.LaneDeleted})
+			status.Base = e.base()
+			status.State = protocol.LaneDeleted
+			list = append(list, status)
 			continue
 		case e == nil || e.Deleted:
 			status.State = protocol.LaneStarting
 		case e.Lane.Active():
 			status.State = protocol.LaneActive
+			status.Share = v.shareOf(e)
 		default:
 			status.State = protocol.LaneFallenBack
 		}
@@ -223,22 +242,39 @@ func (s *Service) Status(name string) (list []protocol.LaneStatus) {
 	return list
 }
 
-// Faults returns a fault for each lane whose messages or changes have waited for some time. It does not block.
+// addObserved adds the results of a lane's last step to its status. g is the settings of its group, or nil.
+func (s *Service) addObserved(status *protocol.LaneStatus, g *group.Config) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w := s.watched[status.Lane]
+	status.Unfinished = w == nil || w.definition != g || !w.drained
+	if w != nil && isKept(w.fault) {
+		status.Keeps = w.fault.Error()
+	}
+}
+
+// Faults returns a fault for each lane whose messages or changes wait. If the lane keeps messages or is deleted, the
+// fault is also one of its base. Faults does not block.
 func (s *Service) Faults() (faults []protocol.GroupFault) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for name, w := range s.watched {
-		if w.fault == nil || time.Since(w.faultSince) < faultAfter {
+	for _, name := range slices.Sorted(maps.Keys(s.watched)) {
+		w := s.watched[name]
+		keeps := isKept(w.fault)
+		if w.fault == nil || (!keeps && time.Since(w.faultSince) < faultAfter) {
 			continue
 		}
 		fault := protocol.GroupFault{Kind: protocol.FaultBlockedLane, Group: name, Text: w.fault.Error()}
-		if w.definition == nil { // nobody can ask for the faults of a deleted group
-			if e := s.view().lanes[name]; e != nil {
-				fault.Group = e.base()
-				fault.Text = "the deleted lane " + name + " cannot return its messages: " + fault.Text
-			}
+		deleted := w.definition == nil // nobody can ask for the faults of a deleted group
+		if !deleted {
+			faults = append(faults, fault)
+		} else if !keeps {
+			fault.Text = "the deleted lane " + name + " cannot return its messages: " + fault.Text
 		}
-		faults = append(faults, fault)
+		if e := s.view().lanes[name]; e != nil && (keeps || deleted) {
+			fault.Group = e.base()
+			faults = append(faults, fault)
+		}
 	}
 	return faults
 }

@@ -68,7 +68,22 @@ func (r *reconciler) create(name string, d protocol.LaneDefinition) error {
 	e := &entry{row: subgroup.Subgroup{Name: name, Base: d.Base, Kind: subgroup.Lane}}
 	e.Lane.Name = name
 	e.Orderly = r.readsInOrder(d.Base, name)
+	exact, err := r.hasExactShares(d.Base)
+	if err != nil {
+		return err
+	}
+	e.Lane.Exact = exact
 	return r.beginPeriod(e, ruleOf(d, e.Orderly))
+}
+
+// periodFor returns the period that a lane would get for a rule now, without its place in the log.
+func (s *Service) periodFor(e *entry, rule split.Rule) split.Period {
+	p := split.Period{Rule: rule, Buckets: s.bucketsFor(e, rule)}
+	if !e.Deleted {
+		wanted := func(topic string) bool { return s.wants(e.name(), topic) }
+		p.Except = slices.DeleteFunc(slices.Clone(e.last().Except), wanted)
+	}
+	return p
 }
 
 // beginPeriod gives a lane a new rule. It modifies next, which is the entry of a new, active or inactive lane.
@@ -86,13 +101,12 @@ func (r *reconciler) beginPeriod(next *entry, rule split.Rule) error {
 		if isNew && !next.Deleted {
 			next.Lane.Floor = at
 		}
-		if next.Orderly {
+		if movesKeys := next.takes() || !rule.TakesNothing(); next.Orderly && movesKeys {
 			next.addHold(at)
 		}
+		next.startPeriod(r.periodFor(next, rule), at)
 		next.Deleted = false
-		next.endPeriod(at)
-		period := split.Period{Rule: rule, Rank: next.row.Start, From: at, Open: true}
-		next.Lane.Periods = append(next.Lane.Periods, period)
+		next.Keeps = false
 		return nil
 	})
 	if err != nil {
@@ -137,143 +151,6 @@ func (s *Service) checkCutOver(base string, orderly bool) error {
 		}
 	}
 	return nil
-}
-
-// fallBack stops a lane that has no member, unless its base cannot take the lane's unread messages.
-func (r *reconciler) fallBack(ctx context.Context, e *entry) error {
-	if !r.d.Groups.Exists(e.base()) {
-		return obstaclef("the lane has no member, and its base group %s does not exist: create the base, or delete "+
-			"the lane", e.base())
-	}
-	// This first check needs no pause of the family. A lane can wait for days.
-	if err := r.checkReturn(e, r.d.Store.Released()); err != nil {
-		return err
-	}
-	return r.stop(ctx, e, false)
-}
-
-// checkReturn returns an obstacle if a lane has messages that it cannot return: unread messages below a physical
-// offset, or retries.
-func (s *Service) checkReturn(e *entry, before int64) error {
-	reason := s.whyNoReturn(e)
-	if reason == "" {
-		return nil
-	}
-	topic, err := s.unreadTopic(e.name(), s.topicsToFinish(e), before)
-	if err != nil {
-		return err
-	}
-	if topic == "" {
-		return s.checkReturnOfRetries(e)
-	}
-	return obstaclef("lane %s has unread messages in topic %s, which cannot go to the base, because %s: "+
-		"let a member of the lane consume them, or skip them with 'goddard offset reset'", e.name(), topic, reason)
-}
-
-// checkReturnOfRetries returns an obstacle if a lane has retries, and its base reads no retry topic.
-func (s *Service) checkReturnOfRetries(e *entry) error {
-	if !s.readsNoRetries(e) {
-		return nil
-	}
-	topic, err := s.topicWithRetries(e)
-	if err != nil || topic == "" {
-		return err
-	}
-	return obstaclef("lane %s has retries in topic %s, and the members of group %s read no retries: when the retries "+
-		"are due, let a member of the lane consume them, or skip them with 'goddard offset reset'",
-		e.name(), topic, e.base())
-}
-
-// whyNoReturn returns why the base cannot take the unread messages of a lane, or "" if it can. The messages would go to
-// the retry topic of the base, which does not work in two cases:
-//   - The base or one of its lanes consumes in order. The retry topic would deliver the messages out of order.
-//   - The base's consumers read no retry topic, as with lite pull or broadcasting.
-//
-// In these cases, the lane stays active until one of its consumers reads the messages, or an operator skips them.
-func (s *Service) whyNoReturn(e *entry) string {
-	switch {
-	case e.Orderly || s.readsInOrder(e.base(), e.name()):
-		return "group " + e.base() + " consumes in order"
-	case s.readsNoRetries(e):
-		return "the members of group " + e.base() + " are lite pull or broadcasting consumers, and read no retries"
-	}
-	return ""
-}
-
-// readsNoRetries reports whether the members of a lane's base read no retry topic. While the base has no members, the
-// result is that for its last members.
-func (s *Service) readsNoRetries(e *entry) bool {
-	members := s.d.Members.Consumers(e.base())
-	switch {
-	case members == nil:
-		return e.NoRetries
-	case members.Model == protocol.Broadcasting:
-		return true
-	}
-	return members.Type == protocol.ConsumeActively && members.Subscriptions[protocol.RetryTopic(e.base())] == nil
-}
-
-// stopDeleted stops a deleted lane. The master that has checked the deletion knew only its own queues, so the lane may
-// have unread messages here that it cannot return. The lane is then rolled back, and keeps these messages.
-func (r *reconciler) stopDeleted(ctx context.Context, e *entry) error {
-	var err error
-	if r.mustBeEmpty(e) { // this first check needs no pause of the family
-		err = r.checkReturn(e, r.d.Store.Released())
-	}
-	if err == nil {
-		err = r.stop(ctx, e, true)
-	}
-	switch {
-	case !isObstacle(err):
-		return err
-	case !e.rule().TakesNothing():
-		return r.beginPeriod(e.clone(), ruleOf(protocol.LaneDefinition{}, e.Orderly))
-	}
-	return obstaclef("%v. Before that, run 'goddard group create %s --lane-of %s --lane-percent 0'",
-		err, e.name(), e.base())
-}
-
-// mustBeEmpty reports whether a lane can stop only if it has no unread message.
-func (s *Service) mustBeEmpty(e *entry) bool {
-	return e.Lane.Active() && s.d.Groups.Exists(e.base()) && s.whyNoReturn(e) != ""
-}
-
-// stop ends the period of a lane that falls back or was deleted.
-func (r *reconciler) stop(ctx context.Context, e *entry, deleted bool) error {
-	next := e.clone()
-	next.Deleted = deleted
-	err := r.cutOver(next, func(at int64) error {
-		if r.mustBeEmpty(e) {
-			if err := r.awaitReadable(ctx, at); err != nil {
-				return err
-			}
-			if err := r.checkReturn(e, at); err != nil {
-				return err
-			}
-			// After a failover, older offsets would make the finished messages look unread.
-			if err := r.d.State.SaveOffsets(); err != nil {
-				return err
-			}
-		}
-		if !e.Lane.Active() {
-			return nil
-		}
-		next.endPeriod(at)
-		topics := r.topicsToReturn(e)
-		for i := range next.Lane.Periods {
-			if p := &next.Lane.Periods[i]; !p.Limited {
-				p.Limited = true
-				p.Topics = topics
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	r.d.Logger.Info("consumer lane returns its messages to the base", "lane", e.name(), "base", e.base(),
-		"deleted", deleted)
-	return errMore
 }
 
 // readableTimeout limits how long a paused family waits for the replicas to confirm messages.

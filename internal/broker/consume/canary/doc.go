@@ -17,15 +17,26 @@
 //  1. Defined: the user has created the lane, but it takes no messages yet.
 //  2. Active: the lane takes its share of the messages. This state ends when the user deletes the lane, or when the
 //     lane has had no consumers for too long.
-//  3. Returning: new messages go to the base. The master also returns the messages that the lane has not read or not
-//     acknowledged, by copying them to the retry topic of the base.
+//  3. Returning: new messages go to the base, and the master hands back those that the lane has not finished.
 //  4. Retired or Fallen back: all these messages have been returned. If the user deleted the lane, it is Retired, and
 //     the master has deleted its offsets and retry topics. If the lane only had no consumers, it is Fallen back, and
 //     becomes Active again when a consumer joins it.
 //
-// A lane stays Active while it has unread messages that cannot be returned (see Service.whyNoReturn).
-//
 // The user can create a deleted lane again, even before it is Retired. It then becomes Active again.
+//
+// # Handing back
+//
+// Each unfinished message takes the first of three ways that is open to it:
+//  1. The lane cedes it (cede.go), if the base has not passed it. The base gets it at its place in the queue.
+//  2. The master copies it to the retry topic of the base (return.go), if there is evidence that the base gets the
+//     copy, and that a late message does no harm (keep.go). For a retry, it copies the stored original (original.go).
+//  3. The lane keeps it, and reports a fault. The master tries the second way again in each round, and a member makes
+//     the lane Active again. If newer messages must not overtake the kept one, the lane does not stop at all.
+//
+// An Active lane does the same in the topics that its members do not subscribe to. After a fallback, a lane goes on
+// taking the messages of the topics that its base does not read.
+//
+// Ceded spans, exact shares, periods for some topics and inactive lanes that keep messages need data format 7.
 //
 // # Terms
 //
@@ -46,12 +57,12 @@
 // Each master stores the actual state of its lanes in a subgroup.Table. All progress is in that table and in the
 // consumer offsets, so a new master continues where the previous master has stopped.
 //
-// A single background goroutine changes the state of the lanes. The only exception is Service.RemoveGroup, which runs
-// on the goroutine of the request.
+// A single background goroutine changes the state of the lanes. The exceptions are Service.RemoveGroup and
+// Service.PrepareReset, which run on the goroutine of the request.
 //
 // # Where to start reading
 //
 //   - reconcile.go compares the state of each lane with its definition, and moves the lane to its next state.
 //   - cutover.go changes rules. For groups that consume in order, order.go keeps the order across such a change.
-//   - return.go returns the messages of a lane to its base, and retire.go removes deleted lanes.
+//   - stop.go ends the rule of a lane, and retire.go removes deleted lanes.
 package canary

@@ -4,6 +4,7 @@
 package canary
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
@@ -25,8 +26,12 @@ type laneData struct {
 	Deleted bool `json:"deleted,omitempty"`
 	// Orderly is true if a side of the family has ever consumed in order. Such members may be away when it matters.
 	Orderly bool `json:"orderly,omitempty"`
-	// NoRetries is true if the base had members that read no retry topic when it last had members.
+	// NoRetries is only read by version 1.1, which copies no messages to the base while it is true.
 	NoRetries bool `json:"noRetries,omitempty"`
+	// Reads has the topics that members of the lane have subscribed to or asked for. It is sorted.
+	Reads []string `json:"reads,omitempty"`
+	// Keeps is true if the lane is inactive, and has messages that it cannot hand back.
+	Keeps bool `json:"keeps,omitempty"`
 }
 
 func (e *entry) name() string { return e.Lane.Name }
@@ -46,15 +51,27 @@ func (e *entry) encode() subgroup.Subgroup {
 	return row
 }
 
-// rule returns the rule of an active lane.
-func (e *entry) rule() split.Rule { return e.Lane.Periods[len(e.Lane.Periods)-1].Rule }
-
-// end returns the physical offset at which the last period of an inactive lane has ended.
-func (e *entry) end() int64 {
+// last returns the newest period, or the zero value.
+func (e *entry) last() split.Period {
 	if len(e.Lane.Periods) == 0 {
-		return 0
+		return split.Period{}
 	}
-	return e.Lane.Periods[len(e.Lane.Periods)-1].To
+	return e.Lane.Periods[len(e.Lane.Periods)-1]
+}
+
+// rule returns the rule of an active lane.
+func (e *entry) rule() split.Rule { return e.last().Rule }
+
+// takes reports whether new messages can go to the lane.
+func (e *entry) takes() bool { return e.last().Open && !e.rule().TakesNothing() }
+
+// end returns the physical offset of the lane's last cut-over.
+func (e *entry) end() int64 {
+	p := e.last()
+	if p.Open {
+		return p.From
+	}
+	return p.To
 }
 
 // returning reports whether the lane is inactive, and may have unread messages in the topics of the family.
@@ -62,11 +79,19 @@ func (e *entry) returning() bool { return !e.Lane.Active() && e.Lane.Floor < e.e
 
 // endPeriod ends the open period, if there is one, at a physical offset.
 func (e *entry) endPeriod(at int64) {
-	if e.Lane.Active() {
-		last := &e.Lane.Periods[len(e.Lane.Periods)-1]
+	if last := e.Lane.Current(); last != nil {
 		last.Open = false
 		last.To = at
 	}
+}
+
+// startPeriod ends the open period, if there is one, and opens p at a physical offset.
+func (e *entry) startPeriod(p split.Period, at int64) {
+	e.endPeriod(at)
+	p.Rank = e.row.Start
+	p.From = at
+	p.Open = true
+	e.Lane.Periods = append(e.Lane.Periods, p)
 }
 
 // addHold makes the family wait at a physical offset, after it has passed the lane's present Hold.
@@ -78,10 +103,10 @@ func (e *entry) addHold(at int64) {
 	}
 }
 
-// isRollback reports whether a rule leaves an active lane without new messages. e may be nil. A rollback is never
+// isRollback reports whether a rule leaves a lane only the messages that it has. e may be nil. A rollback is never
 // refused, because each other remedy for a broken lane could be overtaken by the lane's next message.
 func (e *entry) isRollback(rule split.Rule) bool {
-	return e != nil && e.Lane.Active() && rule.TakesNothing()
+	return e != nil && (e.Lane.Active() || e.Keeps) && rule.TakesNothing()
 }
 
 // confine moves all positions above the end of the log to that end, and reports whether there were any.
@@ -97,6 +122,9 @@ func (e *entry) confine(end int64) (changed bool) {
 			changed = true
 		}
 	}
+	ceded := e.Lane.Ceded.Within(-1, end)
+	changed = changed || !maps.EqualFunc(ceded, e.Lane.Ceded, slices.Equal)
+	e.Lane.Ceded = ceded
 	return changed
 }
 

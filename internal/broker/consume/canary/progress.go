@@ -8,25 +8,16 @@ package canary
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/message"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
-
-// topicsOf returns the topics that lanes divide, and in which a group has an offset or a subscription. It is sorted.
-func (s *Service) topicsOf(group string) []string {
-	topics := s.d.Offsets.TopicsOf(group)
-	if members := s.d.Members.Consumers(group); members != nil {
-		topics = slices.AppendSeq(topics, maps.Keys(members.Subscriptions))
-	}
-	topics = slices.DeleteFunc(topics, func(name string) bool { return !split.Divides(name) || !s.d.Topics.Exists(name) })
-	slices.Sort(topics)
-	return slices.Compact(topics)
-}
 
 // sidesOf returns the names of a base and of its lanes.
 func (s *Service) sidesOf(base string) []string {
@@ -35,53 +26,6 @@ func (s *Service) sidesOf(base string) []string {
 		names = append(names, e.name())
 	}
 	return names
-}
-
-// familyTopics returns the result of topicsOf for all sides of a family.
-func (s *Service) familyTopics(base string) (topics []string) {
-	for _, side := range s.sidesOf(base) {
-		topics = append(topics, s.topicsOf(side)...)
-	}
-	slices.Sort(topics)
-	return slices.Compact(topics)
-}
-
-// topicsToReturn returns the topics whose unread messages a lane can return, because its base reads them. It is sorted.
-func (s *Service) topicsToReturn(e *entry) []string {
-	ofBase := s.topicsOf(e.base())
-	return slices.DeleteFunc(s.familyTopics(e.base()), func(topic string) bool {
-		known := slices.Contains(ofBase, topic) || s.d.Pop().Pops(e.base(), topic)
-		return !known || s.baseHasLeft(e, topic)
-	})
-}
-
-// topicsToFinish returns the topics in which the unread messages of a lane can delay a change. These are the topics of
-// the family, except those that the base has left and that no lane reads.
-func (s *Service) topicsToFinish(e *entry) []string {
-	lanes := s.sidesOf(e.base())[1:]
-	return slices.DeleteFunc(s.familyTopics(e.base()), func(topic string) bool {
-		isReader := func(lane string) bool {
-			members := s.d.Members.Consumers(lane)
-			return (members != nil && members.Subscriptions[topic] != nil) || s.d.Pop().Pops(lane, topic)
-		}
-		return s.baseHasLeft(e, topic) && !slices.ContainsFunc(lanes, isReader)
-	})
-}
-
-// baseHasLeft reports whether the base of a lane has only old offsets in a topic: its members do not subscribe to the
-// topic, and it has passed over no message of the lane there. It may read the disk.
-func (s *Service) baseHasLeft(e *entry, topic string) bool {
-	if !s.ignores(e.base(), topic) {
-		return false
-	}
-	offsets := s.d.Offsets.Offsets(topic, e.base())
-	for queueID, next := range offsets {
-		start, err := s.StartOffset(&e.Lane, topic, queueID)
-		if err != nil || next > start {
-			return false
-		}
-	}
-	return len(offsets) > 0
 }
 
 // retryTopicsOf returns the retry topics of a group's pull consumers and of its POP consumers.
@@ -107,17 +51,6 @@ func (s *Service) queuesOf(topics []string) (queues []store.QueueName) {
 		}
 	}
 	return queues
-}
-
-// reads reports whether a lane has a member that may read a topic.
-func (s *Service) reads(lane, topic string) bool {
-	return s.hasMember(lane) && !s.ignores(lane, topic)
-}
-
-// ignores reports whether a group has members with known subscriptions, and none of them subscribes to a topic.
-func (s *Service) ignores(group, topic string) bool {
-	members := s.d.Members.Consumers(group)
-	return members != nil && len(members.Subscriptions) > 0 && members.Subscriptions[topic] == nil
 }
 
 // nextOffset returns the first offset in a queue that a side may not have finished. lane is nil for the base.
@@ -147,6 +80,11 @@ const maxScanReads = 64
 // hasUnread reports whether a side has an unfinished message below a physical offset in a queue. It also returns true
 // if it has not found out within maxScanReads. The next call then continues the search.
 func (s *Service) hasUnread(side string, q store.QueueName, before int64) (bool, error) {
+	return s.hasUnreadBelow(side, q, before, math.MaxInt64)
+}
+
+// hasUnreadBelow is hasUnread for the messages below the queue offset end.
+func (s *Service) hasUnreadBelow(side string, q store.QueueName, before, end int64) (bool, error) {
 	f, lane := s.sides.Of(side)
 	t := s.d.Topics.Get(q.Topic)
 	if f == nil || t == nil {
@@ -167,6 +105,9 @@ func (s *Service) hasUnread(side string, q store.QueueName, before int64) (bool,
 		Inspection: true,
 	}
 	for range maxScanReads {
+		if searched.to >= end {
+			return false, nil
+		}
 		request.Offset = searched.to
 		records, res := s.d.Store.Read(nil, &request)
 		if res.Status == store.Unreadable {
@@ -179,7 +120,7 @@ func (s *Service) hasUnread(side string, q store.QueueName, before int64) (bool,
 			}
 			first, _ := store.OffsetsOf(&r)
 			searched.to = max(first, searched.to)
-			return split.Position(&r) < before, nil
+			return split.Position(&r) < before && first < end, nil
 		}
 		if res.Next <= searched.to {
 			return false, nil
@@ -261,4 +202,32 @@ func (s *Service) checkProgress(e *entry) error {
 			"messages from before the last change: let them catch up, or skip these messages", e.base())
 	}
 	return nil
+}
+
+// noteDrained sets watch.drained for a lane. g is the settings of its group, or nil.
+func (r *reconciler) noteDrained(lane string, g *group.Config) error {
+	r.mu.Lock()
+	w := r.watched[lane]
+	before := w.drained
+	r.mu.Unlock()
+	drained, err := r.isDrained(r.view().lanes[lane], g)
+	if drained && !before { // A crash during the deletion must not bring finished messages back.
+		err = r.d.State.SaveOffsets()
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	w.drained = drained && err == nil
+	return err
+}
+
+// isDrained reports whether a lane takes 0 percent, and has finished all its messages and retries. e and g may be nil.
+func (s *Service) isDrained(e *entry, g *group.Config) (bool, error) {
+	if e == nil || g == nil || e.takes() || !ruleOf(g.Lane(), false).TakesNothing() || s.d.Store.Released() < e.end() {
+		return false, nil
+	}
+	topic, err := s.unreadTopic(e.name(), s.topicsToFinish(e), e.end())
+	if topic == "" && err == nil {
+		topic, err = s.topicWithRetries(e)
+	}
+	return topic == "" && err == nil, err
 }

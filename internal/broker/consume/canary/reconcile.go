@@ -4,6 +4,7 @@
 package canary
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/background"
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/observe/faultlog"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
@@ -52,11 +54,18 @@ type reconciler struct {
 	unsaved map[string]*entry
 	// returns has the progress of returning messages, by lane.
 	returns map[string]*returnProgress
+	// ignoredSince has, by lane and topic, the time since which the lane's members have not subscribed to the topic.
+	ignoredSince map[string]map[string]time.Time
 }
 
 // run takes the steps of all lanes until ctx ends.
 func (s *Service) run(ctx context.Context) error {
-	r := &reconciler{Service: s, unsaved: map[string]*entry{}, returns: map[string]*returnProgress{}}
+	r := &reconciler{
+		Service:      s,
+		unsaved:      map[string]*entry{},
+		returns:      map[string]*returnProgress{},
+		ignoredSince: map[string]map[string]time.Time{},
+	}
 	r.start()
 	defer s.sides.SetOpen(false)
 	var fault faultlog.Fault
@@ -112,6 +121,7 @@ func (r *reconciler) round(ctx context.Context) (pause time.Duration, err error)
 		if errors.Is(err, errMore) {
 			pause, err = 0, nil
 		}
+		errs = append(errs, r.noteDrained(name, g))
 		r.note(name, g, err)
 		if errors.Is(err, errInFlight) {
 			pause = min(pause, holdPause)
@@ -134,6 +144,7 @@ func (r *reconciler) round(ctx context.Context) (pause time.Duration, err error)
 			errs = append(errs, r.dropDeletedLanesLocked(base))
 		}
 	}
+	r.forgetOldRequests()
 	return pause, errors.Join(errs...)
 }
 
@@ -150,6 +161,7 @@ func (r *reconciler) note(name string, definition *group.Config, fault error) {
 	if r.view().lanes[name] == nil && r.d.Groups.Get(name).LaneOf() == "" {
 		delete(r.watched, name)
 		delete(r.returns, name)
+		delete(r.ignoredSince, name)
 		r.scans.forget(name)
 	}
 }
@@ -173,7 +185,7 @@ func (r *reconciler) step(ctx context.Context, name string, g *group.Config) err
 	if e.Lane.Active() {
 		return r.stepActive(ctx, e, g.Lane())
 	}
-	return r.stepInactive(e, g.Lane())
+	return r.stepInactive(ctx, e, g.Lane())
 }
 
 // rememberMembers stores how the members of a family consume, because they may be away when it matters. It returns
@@ -181,8 +193,13 @@ func (r *reconciler) step(ctx context.Context, name string, g *group.Config) err
 func (r *reconciler) rememberMembers(e *entry) error {
 	next := e.clone()
 	next.Orderly = e.Orderly || r.readsInOrder(e.base(), e.name())
-	next.NoRetries = r.readsNoRetries(e)
-	if next.Orderly == e.Orderly && next.NoRetries == e.NoRetries {
+	next.Reads = r.topicsRead(e)
+	if members := r.d.Members.Consumers(e.base()); members != nil && r.d.Format.Finished() < dataformat.V7 {
+		subscribes := members.Subscriptions[protocol.RetryTopic(e.base())] != nil
+		next.NoRetries = members.Model == protocol.Broadcasting ||
+			(members.Type == protocol.ConsumeActively && !subscribes)
+	}
+	if next.Orderly == e.Orderly && next.NoRetries == e.NoRetries && slices.Equal(next.Reads, e.Reads) {
 		return nil
 	}
 	if err := r.d.Subgroups.Put(next.encode()); err != nil {
@@ -195,34 +212,39 @@ func (r *reconciler) stepActive(ctx context.Context, e *entry, d protocol.LaneDe
 	if err := r.setStartOffsets(e); err != nil {
 		return err
 	}
+	rule := ruleOf(d, e.Orderly)
 	var waiting error
 	if r.fallbackIsDue(e.name(), d.Fallback) {
-		waiting = r.fallBack(ctx, e)
-		if !isObstacle(waiting) {
-			return waiting
-		}
+		waiting = r.fallBack(ctx, e, rule)
+	} else {
+		waiting = r.leaveIgnoredTopics(ctx, e, d.Fallback)
 	}
-	if rule := ruleOf(d, e.Orderly); rule != e.rule() {
-		return r.beginPeriod(e.clone(), rule)
-	}
-	if waiting != nil {
+	if waiting != nil && !isObstacle(waiting) {
 		return waiting
 	}
-	return r.checkProgress(e)
+	now, wanted := e.last(), r.periodFor(e, rule)
+	if rule != now.Rule || !slices.Equal(wanted.Buckets, now.Buckets) || !slices.Equal(wanted.Except, now.Except) {
+		return r.beginPeriod(e.clone(), rule)
+	}
+	return cmp.Or(r.returnLeftTopics(e), waiting, r.checkProgress(e))
 }
 
 // stepInactive returns the messages of a lane that has fallen back or was created again, and then lets it take over.
-func (r *reconciler) stepInactive(e *entry, d protocol.LaneDefinition) error {
+func (r *reconciler) stepInactive(ctx context.Context, e *entry, d protocol.LaneDefinition) error {
+	rule := ruleOf(d, e.Orderly)
+	resumes := e.Deleted || d.Fallback == 0 || r.hasMember(e.name())
+	if now := e.last(); now.Open && !resumes {
+		if rest := r.restOf(e, rule); rule != now.Rule || !slices.Equal(rest.Topics, now.Topics) {
+			return r.stop(ctx, e, false, rest)
+		}
+	}
 	floor, err := r.returnMessages(e)
-	if err != nil {
+	if !resumes || (err != nil && !isKept(err)) {
 		return err
 	}
-	if !e.Deleted && d.Fallback != 0 && !r.hasMember(e.name()) {
-		return nil
-	}
-	next := e.clone()
+	next := r.view().lanes[e.name()].clone()
 	next.Lane.Floor = floor
-	return r.beginPeriod(next, ruleOf(d, e.Orderly))
+	return r.beginPeriod(next, rule)
 }
 
 func (r *reconciler) stepDeleted(ctx context.Context, e *entry) error {
@@ -252,7 +274,7 @@ func (s *Service) hasMember(lane string) bool {
 		return model != protocol.Broadcasting
 	}
 	if members != nil && slices.ContainsFunc(members.Members, isServed) {
-		s.Asked(lane)
+		s.sawMember(lane)
 		return true
 	}
 	s.mu.Lock()
@@ -277,10 +299,10 @@ func (r *reconciler) fallbackIsDue(lane string, fallback time.Duration) bool {
 	return min(time.Since(w.since), time.Since(w.seen)) >= fallback
 }
 
-// setStartOffsets gives a lane an offset in each queue of its base in which it has none. Its messages then count as
+// setStartOffsets gives a lane an offset in each queue of its topics in which it has none. Its messages then count as
 // lag, also before a member has asked for them.
 func (r *reconciler) setStartOffsets(e *entry) error {
-	for _, q := range r.queuesOf(r.topicsToReturn(e)) {
+	for _, q := range r.queuesOf(r.topicsToFinish(e)) {
 		if _, ok := r.d.Offsets.Query(q.Topic, e.name(), q.QueueID); ok {
 			continue
 		}
@@ -288,9 +310,7 @@ func (r *reconciler) setStartOffsets(e *entry) error {
 		if err != nil {
 			return err
 		}
-		if _, ok := r.d.Offsets.Query(q.Topic, e.name(), q.QueueID); !ok { // a member may have started meanwhile
-			r.d.Offsets.Commit(q.Topic, e.name(), q.QueueID, start)
-		}
+		r.d.Offsets.Start(q.Topic, e.name(), q.QueueID, start)
 	}
 	return nil
 }

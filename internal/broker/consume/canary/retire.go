@@ -7,6 +7,7 @@ package canary
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
@@ -73,6 +74,7 @@ func (r *reconciler) dropOldPeriods(base string) error {
 		}
 		next := e.clone()
 		next.Lane.Periods = next.Lane.Periods[1:]
+		next.Lane.Ceded = next.Lane.Ceded.Within(oldest.To, math.MaxInt64)
 		if next.Lane.Retired && len(next.Lane.Periods) == 0 {
 			err = r.d.Subgroups.Replace(next.row.Name)
 		} else {
@@ -96,7 +98,7 @@ func (s *Service) dropDeletedLanesLocked(base string) error {
 		case !s.defines(e) && len(e.Lane.Periods) > 0: // the entry stays until retire has deleted the lane's progress
 			next := e.clone()
 			next.Deleted = true
-			next.Lane = split.Lane{Name: e.name(), Floor: e.Lane.Floor}
+			next.Lane = split.Lane{Name: e.name(), Floor: e.Lane.Floor, Exact: e.Lane.Exact}
 			err = s.d.Subgroups.Put(next.encode())
 		}
 		if err != nil {
@@ -132,9 +134,7 @@ func (r *reconciler) needsPeriod(base string, p split.Period) (bool, error) {
 		topics := slices.DeleteFunc(r.topicsOf(side), func(topic string) bool {
 			return r.ignores(side, topic) && !slices.Contains(ofBase, topic)
 		})
-		if p.Limited {
-			topics = slices.DeleteFunc(topics, func(topic string) bool { return !slices.Contains(p.Topics, topic) })
-		}
+		topics = slices.DeleteFunc(topics, func(topic string) bool { return !p.AppliesTo(topic) })
 		for _, q := range r.queuesOf(topics) {
 			next, err := r.nextOffset(side, lane, q)
 			if err != nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
+	"github.com/goddard-mq/goddard/internal/cluster/dataformat"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/vsync"
 	"github.com/goddard-mq/goddard/internal/wire/filter"
@@ -33,6 +34,7 @@ type Deps struct {
 	Logger    *slog.Logger
 	State     *state.State
 	Store     *store.Store
+	Format    *dataformat.Gate
 	Subgroups *subgroup.Table
 	Topics    *topic.Table
 	Groups    *group.Table
@@ -57,11 +59,12 @@ type Deps struct {
 
 // Service manages the consumer lanes of a broker. Its methods may be called concurrently.
 type Service struct {
-	d       Deps
-	sides   *split.Sides
-	decoded atomic.Pointer[view]
-	wake    chan struct{} // has an element if a definition may have changed
-	scans   scans
+	d        Deps
+	sides    *split.Sides
+	decoded  atomic.Pointer[view]
+	wake     chan struct{} // has an element if a definition may have changed
+	scans    scans
+	requests requests
 
 	// logEndAtLead is where the log ended when the broker became the master.
 	logEndAtLead atomic.Int64
@@ -87,6 +90,8 @@ type watch struct {
 	faultSince time.Time
 	// definition is the settings of the lane's group in the last step. It is nil if the group did not exist.
 	definition *group.Config
+	// drained is true if the lane takes 0 percent and has finished everything, and its offsets are saved.
+	drained bool
 }
 
 // Open returns a Service, and adds it to the state of the broker. The table of subgroups must have been added before.
@@ -118,14 +123,17 @@ func (s *Service) StartOffset(lane *split.Lane, topic string, queueID int32) (in
 	return s.d.Subgroups.StartOffset(topic, queueID, lane.Floor)
 }
 
-// Asked records that a member of a lane has asked for messages (split.Source).
-func (s *Service) Asked(lane string) {
+// sawMember records that a group has a member, if it is a lane.
+func (s *Service) sawMember(lane string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if w := s.watched[lane]; w != nil {
 		w.seen = time.Now()
 	}
 }
+
+// upgraded reports whether the entries may have the fields of format 7, which version 1.1 would ignore. It may block.
+func (s *Service) upgraded() bool { return s.d.Format.Require(dataformat.V7) == nil }
 
 // GroupChanged is called at the master after a group was created or changed. It does not block.
 func (s *Service) GroupChanged(c *group.Config) {
@@ -141,6 +149,13 @@ func (s *Service) watch(lane string, inherited bool) {
 	if s.watched[lane] == nil {
 		s.watched[lane] = &watch{since: time.Now(), inherited: inherited}
 	}
+}
+
+// inherited returns watch.inherited for a lane that is watched.
+func (s *Service) inherited(lane string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.watched[lane].inherited
 }
 
 // Reserved reports whether a group must not be auto-created, because a deleted lane had its name. A member of that lane
@@ -182,10 +197,11 @@ func (s *Service) DeletesLater(topic string) bool {
 }
 
 // needs returns the physical offset from which messages may still have to be returned (state.Component.Needs).
+// The messages that a lane keeps can wait for ever, so they expire like the unread messages of any group.
 func (s *Service) needs() int64 {
 	first := int64(math.MaxInt64)
 	for _, e := range s.view().lanes {
-		if e.returning() {
+		if e.returning() && !e.Keeps {
 			first = min(first, e.Lane.Floor)
 		}
 	}
@@ -234,6 +250,11 @@ func (s *Service) Settle(ctx context.Context, names ...string) error {
 			background.Wait(ctx, settlePause, nil)
 			if ctx.Err() != nil {
 				return ctx.Err()
+			}
+		}
+		if e := s.view().lanes[name]; e != nil && e.Deleted {
+			if err := s.checkReturn(e, s.d.Store.Released()); isKept(err) {
+				return protocol.Errorf(protocol.SystemError, "the group is deleted, but %v", err)
 			}
 		}
 	}

@@ -38,6 +38,7 @@ func (h *GroupCheckHandler) Serve(x *remoting.Exchange) (*remoting.Command, erro
 	result := h.Checker.Faults(req.Group)
 	result.Throttled = h.Rates.Throttled(req.Group)
 	result.Lanes = h.Canary.Status(req.Group)
+	result.FormerLanes = h.Canary.FormerLanes(req.Group)
 	if paused := pausedMembers(h.Groups, req.Group); len(paused) > 0 {
 		result.Paused = paused
 	}

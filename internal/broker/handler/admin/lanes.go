@@ -16,6 +16,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/cluster/metadata"
 	"github.com/goddard-mq/goddard/internal/transport/remoting"
+	"github.com/goddard-mq/goddard/internal/wire/attr"
 	"github.com/goddard-mq/goddard/internal/wire/protocol"
 )
 
@@ -62,6 +63,9 @@ func (l *LaneChanges) checkRights(x *remoting.Exchange, list ...*group.Config) e
 func (l *LaneChanges) checkUpdates(list ...*group.Config) error {
 	changed := map[string]*group.Config{}
 	for _, c := range list {
+		if err := checkLaneValues(c); err != nil {
+			return err
+		}
 		next, err := group.Preview(l.Groups.Get(c.GroupName), c)
 		if err != nil {
 			return nil // the change itself reports that error
@@ -71,6 +75,21 @@ func (l *LaneChanges) checkUpdates(list ...*group.Config) error {
 	for _, c := range list {
 		if err := l.Canary.Check(changed[c.GroupName], changed); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// checkLaneValues refuses an invalid value of a lane's attribute as a mistake of the caller. The general check of
+// attributes responds with SYSTEM_ERROR, as in RocketMQ.
+func checkLaneValues(c *group.Config) error {
+	for _, key := range []string{protocol.AttrLaneFilter, protocol.AttrLanePercent, protocol.AttrLaneFallback} {
+		value, found := c.Attributes["+"+key]
+		if !found {
+			continue
+		}
+		if err := attr.Group[key].Check(value); err != nil {
+			return protocol.Errorf(protocol.InvalidParameter, "%v", err)
 		}
 	}
 	return nil

@@ -15,6 +15,7 @@ import (
 
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
 	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
+	"github.com/goddard-mq/goddard/internal/broker/consume/canary"
 	"github.com/goddard-mq/goddard/internal/broker/handler"
 	"github.com/goddard-mq/goddard/internal/broker/handler/clients"
 	"github.com/goddard-mq/goddard/internal/broker/replica/role"
@@ -48,6 +49,7 @@ type ResetHandler struct {
 	Role    *role.Role
 
 	Broadcasts *broadcast.Service
+	Canary     *canary.Service
 }
 
 // Reset serves protocol.InvokeBrokerToResetOffset.
@@ -120,6 +122,9 @@ func (h *ResetHandler) resetHere(ctx context.Context, cfg *brokerconfig.Config, 
 	}
 	if ctx.Err() != nil {
 		return nil, handler.ErrClientGone // some queues may be missing
+	}
+	if err := h.Canary.PrepareReset(req.Group, req.Topic, offsets); err != nil {
+		return nil, err
 	}
 	toAll := h.Groups.Get(req.Group).DeliversToAll()
 	table := make(map[protocol.MessageQueue]int64, len(offsets))
@@ -205,6 +210,13 @@ func (h *ResetHandler) resetInMembers(ctx context.Context, cfg *brokerconfig.Con
 		return nil, protocol.Errorf(protocol.ConsumerNotOnline,
 			"Consumer not online, so can not reset offset, Group: %s Topic: %s Timestamp: %d", req.Group, req.Topic, req.Timestamp)
 	}
+	offsets := map[int32]int64{}
+	for q, offset := range table {
+		offsets[q.QueueID] = offset
+	}
+	if err := h.Canary.PrepareReset(req.Group, req.Topic, offsets); err != nil {
+		return nil, err
+	}
 	_, err := h.Offsets.ResetOnce(req.RequestID, func() error {
 		h.State.NewGeneration(req.Topic, req.Group)
 		return sendOffsets(consumers, req, table)
@@ -280,11 +292,20 @@ func (h *ResetHandler) Clone(x *remoting.Exchange) (*remoting.Command, error) {
 		}
 		return nil, protocol.Errorf(protocol.SubscriptionGroupNotExist, "Group %s does not exist", req.DestGroup)
 	}
-	if maps.Equal(h.Offsets.Offsets(req.Topic, req.SrcGroup), h.Offsets.Offsets(req.Topic, req.DestGroup)) {
+	offsets := h.Offsets.Offsets(req.Topic, req.SrcGroup)
+	behind := h.Canary.OffsetsBehind(req.SrcGroup, req.DestGroup, req.Topic, offsets)
+	maps.Copy(offsets, behind)
+	if maps.Equal(offsets, h.Offsets.Offsets(req.Topic, req.DestGroup)) {
 		return handler.OK, nil // nothing is to be written
+	}
+	if err := h.Canary.PrepareReset(req.DestGroup, req.Topic, offsets); err != nil {
+		return nil, err
 	}
 	h.State.NewGeneration(req.Topic, req.DestGroup)
 	h.Offsets.Clone(req.Topic, req.SrcGroup, req.DestGroup)
+	for queueID, offset := range behind {
+		h.Offsets.Commit(req.Topic, req.DestGroup, queueID, offset)
+	}
 	if err := h.State.SaveOffsets(); err != nil {
 		return nil, err
 	}

@@ -37,10 +37,25 @@ type Period struct {
 	From int64 `json:"from"`
 	To   int64 `json:"to,omitempty"`
 	Open bool  `json:"open,omitempty"`
-	// If Limited is true, the period applies only to Topics, which is sorted. These are the topics from which the
-	// lane's unread messages were returned. The base did not read the other topics, so it keeps all of their messages.
+	// If Limited is true, the period applies only to Topics, which is sorted. In a period that has ended, these are
+	// the topics that the lane or the base has read. An open period is limited after a fallback, to the topics that
+	// only the lane reads.
 	Limited bool     `json:"limited,omitempty"`
 	Topics  []string `json:"topics,omitempty"`
+	// Except has the topics to which the period does not apply, because only the base reads them. It is sorted.
+	Except []string `json:"except,omitempty"`
+	// Buckets has the buckets that a lane with Lane.Exact takes, in the order in which it got them.
+	Buckets []int `json:"buckets,omitempty"`
+}
+
+// Buckets is the number of equal parts into which shares divide the messages.
+const Buckets = 100
+
+// AppliesTo reports whether the period divides the messages of a topic.
+func (p *Period) AppliesTo(topic string) bool {
+	_, listed := slices.BinarySearch(p.Topics, topic)
+	_, excepted := slices.BinarySearch(p.Except, topic)
+	return (listed || !p.Limited) && !excepted
 }
 
 // Lane is a consumer lane with its history.
@@ -58,10 +73,36 @@ type Lane struct {
 	// Retired is true if the lane is deleted and has returned all messages. Its periods remain, so that a base with lag
 	// does not get the messages that the lane has handled. Its name may belong to a new group.
 	Retired bool `json:"retired,omitempty"`
+	// Exact is true if the lane's share is a set of the buckets that all lanes of the family have in common. Otherwise
+	// each lane has its own hash, and takes its share of what older lanes have left.
+	Exact bool `json:"exact,omitempty"`
+	// Ceded has the parts of queues in which the lane's messages belong to the base after all.
+	Ceded Ceded `json:"ceded,omitempty"`
 }
 
-// Active reports whether the lane has an open period.
-func (l *Lane) Active() bool { return len(l.Periods) > 0 && l.Periods[len(l.Periods)-1].Open }
+// Current returns the open period of the lane, or nil.
+func (l *Lane) Current() *Period {
+	if n := len(l.Periods); n > 0 && l.Periods[n-1].Open {
+		return &l.Periods[n-1]
+	}
+	return nil
+}
+
+// Active reports whether the lane has started, and has neither fallen back nor stopped after its deletion.
+func (l *Lane) Active() bool {
+	p := l.Current()
+	return p != nil && !p.Limited
+}
+
+// Leaves reports whether an active lane leaves a topic to its base. That includes the lane's POP retries of the topic.
+func (l *Lane) Leaves(topic string) bool {
+	p := l.Current()
+	if p == nil || len(p.Except) == 0 {
+		return false
+	}
+	origin, _ := protocol.SplitPopRetryTopic(l.Name, topic)
+	return slices.Contains(p.Except, origin)
+}
 
 // Family is a consumer group with its consumer lanes. It is never modified.
 type Family struct {
@@ -80,6 +121,7 @@ type claim struct {
 	Period
 	lane *Lane
 	expr *filter.Expr // nil if the rule has no valid filter
+	salt string       // is hashed with each message
 }
 
 // NewFamily returns the family of a base group. A filter that does not compile matches no message.
@@ -92,7 +134,10 @@ func NewFamily(base string, lanes []*Lane, compile func(string) (*filter.Expr, e
 		}
 		holds = append(holds, l.Hold, l.NextHold)
 		for _, p := range l.Periods {
-			c := claim{Period: p, lane: l}
+			c := claim{Period: p, lane: l, salt: l.Name}
+			if l.Exact {
+				c.salt = base
+			}
 			if p.Rule.Filter != "" {
 				c.expr, _ = compile(p.Rule.Filter)
 			}
@@ -136,6 +181,9 @@ func (f *Family) Owner(r *message.Record) *Lane {
 	for i := range f.claims {
 		c := &f.claims[i]
 		if position >= c.From && (c.Open || position < c.To) && c.matches(r) {
+			if c.lane.Ceded.has(r) {
+				return nil
+			}
 			return c.lane
 		}
 	}
@@ -143,23 +191,22 @@ func (f *Family) Owner(r *message.Record) *Lane {
 }
 
 func (c *claim) matches(r *message.Record) bool {
-	if c.Limited {
-		if _, found := slices.BinarySearch(c.Topics, string(r.Topic)); !found {
-			return false
-		}
-	}
-	if c.Rule.Filter != "" {
+	switch {
+	case (c.Limited || len(c.Except) > 0) && !c.AppliesTo(string(r.Topic)):
+		return false
+	case c.Rule.Filter != "":
 		return c.expr != nil && c.expr.Match(r.Properties)
+	case c.lane.Exact:
+		return slices.Contains(c.Buckets, c.bucket(r))
 	}
 	return c.bucket(r) < c.Rule.Percent
 }
 
-// bucket returns a number from 0 to 99 for a message. Stored rules depend on the result, so it must never change. The
-// name of the lane is part of the hash, so that two lanes with the same share do not want the same messages.
+// bucket returns a number from 0 to 99 for a message. Stored rules depend on the result, so it must never change.
 func (c *claim) bucket(r *message.Record) int {
 	var number [8]byte
 	h := fnv.New64a()
-	h.Write([]byte(c.lane.Name))
+	h.Write([]byte(c.salt))
 	key, _ := message.FindProperty(r.Properties, message.PropShardingKey)
 	if len(key) == 0 {
 		key, _ = message.FindProperty(r.Properties, "SHARDING_KEY") // of rocketmq-client-go
@@ -178,7 +225,7 @@ func (c *claim) bucket(r *message.Record) int {
 	}
 	// FNV spreads similar keys badly. The multiplication moves all of its bits into the upper half.
 	sum := h.Sum64()
-	return int((sum ^ sum>>32) * 0x9e3779b97f4a7c15 >> 32 % 100)
+	return int((sum ^ sum>>32) * 0x9e3779b97f4a7c15 >> 32 % Buckets)
 }
 
 // Gets reports whether a side may get a record that it has read from a topic. lane is nil for the base.

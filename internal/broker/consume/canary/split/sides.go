@@ -21,8 +21,11 @@ const Pause = 100 * time.Millisecond
 type Source interface {
 	// Families returns the current families. It does not block.
 	Families() *Families
-	// Asked records that a member of a lane has asked for messages. It does not block.
-	Asked(lane string)
+	// Asked records that a member of a side has asked for the messages of a topic. It does not block.
+	Asked(side, topic string)
+	// Skipped records that a base has passed over messages of its lanes in a queue, all of which are below a physical
+	// offset. It does not block.
+	Skipped(base string, q store.QueueName, before int64)
 	// StartOffset returns the first offset of a lane in a queue. It may read the disk.
 	StartOffset(lane *Lane, topic string, queueID int32) (int64, error)
 }
@@ -113,10 +116,13 @@ func (s *Sides) IsActive(group string) bool {
 	return lane != nil && lane.Active()
 }
 
-// Asked records that a member of a group has asked for messages. Some members send no heartbeats.
-func (s *Sides) Asked(g *protocol.SubscriptionGroupConfig) {
-	if s != nil && g.LaneOf() != "" {
-		s.source.Asked(g.GroupName)
+// Asked records that a member of a group has asked for the messages of a topic. Some members send no heartbeats.
+func (s *Sides) Asked(g *protocol.SubscriptionGroupConfig, topic string) {
+	if s == nil || g == nil {
+		return
+	}
+	if f, _ := s.Of(g.GroupName); f != nil || g.LaneOf() != "" {
+		s.source.Asked(g.GroupName, topic)
 	}
 }
 
@@ -189,7 +195,7 @@ func (s *Sides) Read(
 	}
 	before := s.gate.Load()
 	f, lane := s.Of(g.GroupName)
-	if before.stops(g, f, lane) {
+	if before.stops(g, f, lane) || (lane != nil && lane.Leaves(r.Topic)) {
 		return dst, noMessage(st, r), true
 	}
 	var side *sideFilter
@@ -201,6 +207,10 @@ func (s *Sides) Read(
 		r.Filter = side
 		records, res = st.Read(dst, r)
 		r.Filter = subscription
+		// This precedes the second look at the gate. So whoever pauses the family knows of each read that counts.
+		if lane == nil && side.skipped > 0 && !r.Inspection {
+			s.source.Skipped(f.Base, store.QueueName{Topic: r.Topic, QueueID: r.QueueID}, side.skipped)
+		}
 	}
 	if s.gate.Load() != before && (f != nil || s.concerns(g.GroupName)) {
 		r.Memory.Shrink(res.Bytes)
@@ -244,6 +254,8 @@ type sideFilter struct {
 	hold int64
 	// heldAt is the queue offset of the first message that the filter has seen at or above hold. It begins as -1.
 	heldAt int64
+	// skipped is a physical offset just above the last message of another side that the filter has seen, or 0.
+	skipped int64
 }
 
 func (f *sideFilter) NeedsProperties() bool { return true }
@@ -261,7 +273,11 @@ func (f *sideFilter) MatchRecord(r *message.Record) bool {
 		}
 		return false
 	}
-	return f.family.Gets(f.lane, f.topic, r) && f.MatchProperties(r.Properties)
+	if !f.family.Gets(f.lane, f.topic, r) {
+		f.skipped = max(f.skipped, Position(r)+1)
+		return false
+	}
+	return f.MatchProperties(r.Properties)
 }
 
 // PropReturnedBy is the property of a message that a lane has returned to its base. It holds the name of the lane.
