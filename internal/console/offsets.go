@@ -32,6 +32,8 @@ type resetPage struct {
 	Skipped int64          `json:"skipped" doc:"number of unread messages that the group would skip"`
 	First   time.Time      `json:"firstStored,omitzero" doc:"time at which the oldest repeated or skipped message was stored; absent if no such message could be read"`
 	Last    time.Time      `json:"lastStored,omitzero" doc:"time at which the newest repeated or skipped message was stored; absent if no such message could be read"`
+
+	OtherSides []string `json:"otherSides,omitempty" doc:"the lanes of the group, or its base; the numbers include their messages, which the reset does not affect"`
 }
 
 // InFuture reports whether the group would continue at a time that is not reached yet.
@@ -61,7 +63,7 @@ func previewReset(ctx context.Context, c *call, in *resetInput) (*resetPage, err
 	if err != nil {
 		return nil, err
 	}
-	p := &resetPage{Input: *in, Changes: []offsetChange{}}
+	p := &resetPage{Input: *in, Changes: []offsetChange{}, OtherSides: plan.OtherSides}
 	for i := range plan.Changes {
 		ch := &plan.Changes[i]
 		p.Changes = append(p.Changes, offsetChange{ch.Broker.Name, ch.QueueID, ch.From, ch.To, ch.Again(), ch.Skipped()})
