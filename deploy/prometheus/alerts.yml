@@ -253,6 +253,16 @@ groups:
           summary: "The members of group {{ $labels.consumer_group }} do not fit together: {{ $labels.kind }}"
           runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#messages
 
+      - alert: GoddardLaneBlocked
+        expr: max by (job, namespace, cluster, consumer_group) (goddard_consumer_group_faults{kind="blocked_lane"}) > 0
+        for: 5m
+        keep_firing_for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "Messages or changes of a lane wait in group {{ $labels.consumer_group }}"
+          description: "goddard group check {{ $labels.consumer_group }} names the reason and the remedy."
+          runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#messages
+
       - alert: GoddardConsumerLag
         expr: max by (job, namespace, cluster, consumer_group, topic) (rocketmq_consumer_lag_latency_milliseconds{is_system="false"}) > 600000
         for: 5m

@@ -320,6 +320,22 @@ tests:
           - {labels: 'ALERTS{alertname="GoddardMemoryShort", alertstate="firing", severity="warning", instance="overloaded"}', value: 1}
           - {labels: 'ALERTS{alertname="GoddardMemoryShort", alertstate="firing", severity="warning", instance="stalled"}', value: 1}
 
+  - name: a lane that keeps messages
+    interval: 1m
+    input_series:
+      - series: goddard_consumer_group_faults{cluster="c", node_id="a", consumer_group="billing", kind="blocked_lane"}
+        values: 1x10
+    alert_rule_test:
+      - {eval_time: 4m, alertname: GoddardLaneBlocked, exp_alerts: []}
+      - eval_time: 6m
+        alertname: GoddardLaneBlocked
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, consumer_group: billing}
+            exp_annotations:
+              summary: "Messages or changes of a lane wait in group billing"
+              description: "goddard group check billing names the reason and the remedy."
+              runbook_url: https://github.com/goddard-mq/goddard/blob/main/docs/operate/alerts.md#messages
+
   - name: members that differ for longer than a deployment
     interval: 1m
     input_series:
