@@ -27,6 +27,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/longpoll"
 	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
 	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
+	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
 	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/delay"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/timer"
@@ -122,6 +123,7 @@ type Broker struct {
 	longPolls    *clients.LongPolls
 	rates        *grouprate.Limiter
 	pop          *pop.Service
+	readers      *readers.List
 	newQueues    *newqueue.Starter
 
 	// The following parts connect to name servers, controllers and other brokers.
@@ -220,6 +222,7 @@ func New(ctx context.Context, cfg Config, d Deps) (*Broker, error) {
 		b.createStarter,
 		b.openPop,
 		b.createLite,
+		b.connectReaders,
 		b.openPurges,
 		// startRole must come after all steps that add a table, such as the topics, to b.state. The log contains
 		// changes to these tables, and startRole applies those changes.
@@ -274,7 +277,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Locks:       b.locks,
 		Sides:       b.canary.Sides(),
 		SkipRemoved: b.tier.Compactor.SkipRemoved,
-		Slowest:     b.broadcasts.Slowest,
+		Readers:     b.readers,
 	}
 	b.view.Light = newLightLag(b.view, b.state, b.role.Leads)
 	tables := &groupcheck.Tables{
@@ -286,6 +289,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Locks:       b.locks,
 		Offsets:     b.offsets,
 		Store:       b.store,
+		Readers:     b.readers,
 		Pops:        b.view.Pops,
 		Unordered:   b.pop.Unordered,
 		RateLimited: b.rates.Limits,
@@ -299,6 +303,7 @@ func (b *Broker) createParts(_ context.Context, d *Deps) error {
 		Limits:   func() groupcheck.Limits { return groupcheck.Limits(b.cfg.Load().Groups.Check) },
 		Heads:    b.pop.Heads,
 		InParent: b.view.InParent,
+		Members:  b.view.MemberTotals,
 		Totals:   b.view.Totals,
 		Lanes:    b.canary.Faults,
 		Hidden:   hidden.Faults,

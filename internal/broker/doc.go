@@ -23,7 +23,7 @@
 //	  |
 //	produce       sends; dedup
 //	  |
-//	consume       pulls; pop, lite, canary, broadcast, subgroup, longpoll, grouprate, newqueue
+//	consume       pulls; pop, lite, canary, broadcast, subgroup, longpoll, grouprate, newqueue, readers
 //	  |
 //	state         keeps the tables equal on all brokers of a broker group
 //	  |
@@ -68,6 +68,7 @@
 // Consumer offsets:
 //
 //	topic.Table.mu > offset.Table.mu, newqueue.Starter.mu  (topic.Hooks.Created)
+//	broadcast.Service.mu > offset.Table.mu, group.consumerGroup.mu
 //	offset.Table.writing > offset.Table.mu > offset.entry.mu
 //	offset.generations.committing > group.Table.mu, topic.Table.mu, offset.Table.mu
 //	offset.Table.writing > Log.syncing

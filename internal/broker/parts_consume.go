@@ -18,6 +18,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary"
 	"github.com/goddard-mq/goddard/internal/broker/consume/lite"
 	"github.com/goddard-mq/goddard/internal/broker/consume/newqueue"
+	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
 	"github.com/goddard-mq/goddard/internal/broker/consume/subgroup"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
@@ -269,6 +270,17 @@ func checkAttributeFormats(format *dataformat.Gate, c *group.Config) error {
 	return nil
 }
 
+// connectReaders completes the list of readers.
+func (b *Broker) connectReaders(context.Context, *Deps) error {
+	b.readers.Connect(readers.Parts{
+		Subgroups:  b.subgroups,
+		Sides:      b.canary.Sides(),
+		Broadcasts: b.broadcasts,
+		LiteGroups: b.lite.Groups,
+	})
+	return nil
+}
+
 // createStarter creates the part that gives consumer groups their offsets in new queues.
 func (b *Broker) createStarter(_ context.Context, d *Deps) error {
 	id := &b.cfg.Load().Identity
@@ -280,25 +292,26 @@ func (b *Broker) createStarter(_ context.Context, d *Deps) error {
 		Metadata:    d.Metadata,
 	}
 	b.newQueues = newqueue.New(newqueue.Deps{
-		Logger:  b.log,
-		State:   b.state,
-		Store:   b.store,
-		Topics:  b.topics,
-		Offsets: b.offsets,
-		Alone:   func() bool { return len(b.cfg.Load().Names.Addrs) == 0 },
-		Readers: peers.Readers,
-		Refusal: b.refusal,
-		NeedsOffsets: func(name string) bool {
-			if protocol.CheckGroup(name) != nil || protocol.IsPredefinedGroup(name) {
-				return false
+		Logger:     b.log,
+		State:      b.state,
+		Store:      b.store,
+		Topics:     b.topics,
+		Offsets:    b.offsets,
+		Alone:      func() bool { return len(b.cfg.Load().Names.Addrs) == 0 },
+		Readers:    peers.Readers,
+		Refusal:    b.refusal,
+		Groups:     b.groups,
+		Local:      b.readers,
+		Broadcasts: b.broadcasts,
+		Define: func(c *group.Config) error {
+			if refusal := b.refusal(); refusal != nil {
+				return refusal
 			}
-			g := b.groups.Get(name)
-			if g == nil { // its first member creates it, unless the peer has yet to learn of its deletion
-				e, _ := d.Metadata.Get(metadata.Groups, name)
-				return !e.Deleted
-			}
-			// These kinds of groups have their own rules for where they start.
-			return g.LiteParent() == "" && !g.DeliversToAll() && !b.canary.Sides().IsLane(name)
+			return b.newGroupHandler().Define(c)
+		},
+		Deleted: func(name string) bool {
+			e, _ := d.Metadata.Get(metadata.Groups, name)
+			return e.Deleted || b.canary.Reserved(name)
 		},
 	})
 	return nil

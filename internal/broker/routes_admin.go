@@ -160,6 +160,12 @@ func (b *Broker) adminRoutes(h *handlers) []router.Route {
 			Handle: h.members.GroupsOfTopic,
 		},
 		{
+			Code:   protocol.ListReaders,
+			Name:   "readers of topic",
+			Access: router.Get.On(router.Cluster),
+			Handle: h.groups.Readers,
+		},
+		{
 			Code:   protocol.QueryTopicsByConsumer,
 			Name:   "topics of group",
 			Access: router.Get.On(router.Group),

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/goddard-mq/goddard/internal/broker/brokerconfig"
+	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/relocate"
 	"github.com/goddard-mq/goddard/internal/broker/state"
 	"github.com/goddard-mq/goddard/internal/broker/state/inventory"
@@ -120,11 +121,12 @@ func (b *Broker) openTables(_ context.Context, d *Deps) error {
 // addLocalTables registers callbacks with b.state for data that is not replicated to other brokers, such as the
 // statistics. For example, when a topic is deleted, b.state calls a callback that removes the topic's statistics.
 func (b *Broker) addLocalTables(context.Context, *Deps) error {
+	b.readers = &readers.List{Topics: b.topics, Groups: b.groups, Clients: b.members, Offsets: b.offsets}
 	lost := &brokermetrics.Unconsumed{
 		Logger: b.log,
 		Count:  b.metrics.Unconsumed,
-		Groups: b.offsets.GroupsOf,
-		Next:   b.offsets.Query,
+		Groups: b.readers.GroupsWithOffsets,
+		Next:   b.readers.Next,
 		Delay:  b.delay.Offset,
 	}
 	b.state.Add(state.Component{

@@ -50,7 +50,9 @@ type Server struct {
 	Addr string
 	// Metrics are those of a broker since its last start.
 	Metrics *prometheus.Registry
-	open    func(main net.Listener) (process, error)
+	// Probe returns the parts of a running broker.
+	Probe func() broker.Probe
+	open  func(main net.Listener) (process, error)
 	// waitReady is called after the start.
 	waitReady func()
 
@@ -258,6 +260,7 @@ func (c *Cluster) broker(s *Server, root string, change func(*broker.Config), sl
 		if err != nil {
 			return process{}, err
 		}
+		s.Probe = b.Probe
 		return process{serve: func() error { return b.Serve(l, nil) }, run: b.Run, shutdown: b.Shutdown}, nil
 	}
 }

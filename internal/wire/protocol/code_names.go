@@ -239,6 +239,7 @@ var requestNames = map[int32]string{
 	PauseMember:                          "PAUSE_MEMBER",
 	PreviewLiteMove:                      "PREVIEW_LITE_MOVE",
 	ListLiteTopics:                       "LIST_LITE_TOPICS",
+	ListReaders:                          "LIST_READERS",
 	GetGroupDemand:                       "GET_GROUP_DEMAND",
 	ReadAuditLog:                         "READ_AUDIT_LOG",
 	EndLongPolls:                         "END_LONG_POLLS",

@@ -21,13 +21,19 @@
 //
 // # Adoption
 //
-// When a new client asks for messages, the broker looks for a departed member whose old client ran on the same host:
+// When a new client asks for messages, the broker looks for a departed member whose old client ran on the same host, and
+// read the same topic (see Service.fit):
 //   - If there is one, the broker assumes that the old client has restarted. The new client adopts that member, and
 //     continues from its offsets.
 //   - Otherwise the broker creates a member for the new client.
 //
 // The broker can be wrong, and take a second consumer on the same host for a restart of the first. The new client may
 // then get some messages twice, but it misses none (see Service.rewindAdopted).
+//
+// # New queues
+//
+// A broker group that gets a topic enrolls the members that read it elsewhere (see Service.Enroll). So a member misses
+// nothing if its client learns of the new queues late, or is down.
 //
 // # Retries
 //
@@ -37,8 +43,8 @@
 // # The group's own offsets
 //
 // Besides the offsets of each member, the broker stores ordinary consumer offsets for the group. In each topic, they
-// follow the slowest present member that reads the topic. The code for lag, for draining a broker and for retention
-// reads these offsets, so it need not know about members.
+// follow the slowest present member that reads the topic. Slaves and RocketMQ's tools see only these offsets. The
+// master's other parts get the members from package readers.
 //
 // A new member normally skips the messages that were stored before it joined. The exception is a backlog from the time
 // before an operator set deliver.to=all. The first member that reads the topic gets that backlog (see
@@ -51,5 +57,5 @@
 //
 // # Locks
 //
-// Lock order: Service.changing, then Service.mu, then the locks of group.Members.
+// Lock order: Service.changing, then Service.mu, then the locks of group.Members and offset.Table.
 package broadcast

@@ -122,7 +122,7 @@ func (s *Service) expire(group string, after time.Duration) {
 		return
 	}
 	for _, m := range r.byClient {
-		if !m.connected && now-m.presentUntil >= after.Milliseconds() {
+		if !m.connected && now-max(m.presentUntil, m.awaitedUntil) >= after.Milliseconds() {
 			s.d.Logger.Info("a member of a broadcasting group has expired", "group", group, "client", m.Client)
 			r.dismiss(m)
 		}
@@ -176,18 +176,15 @@ func (s *Service) Slowest(group, topic string, queueID int32) string {
 // Reset sets the next offsets of all members of a group in a topic, also of those that have departed. The caller saves
 // the offset table. Reset returns a *protocol.Error if the group has no members, because it would have no effect.
 func (s *Service) Reset(group, topic string, offsets map[int32]int64) error {
-	present, departed := s.Members(group)
-	members := slices.DeleteFunc(slices.Concat(present, departed), func(name string) bool {
-		return len(s.d.Offsets.Offsets(topic, name)) == 0
-	})
+	members := s.Readers(group, topic)
 	if len(members) == 0 {
 		return protocol.Errorf(protocol.InvalidParameter,
 			"group %s has deliver.to=all and no member that reads topic %s: "+
 				"start the members, and then reset the offsets", group, topic)
 	}
-	for _, name := range members {
+	for _, m := range members {
 		for id, offset := range offsets {
-			s.d.Offsets.Reset(topic, name, id, offset)
+			s.d.Offsets.Reset(topic, m.Name, id, offset)
 		}
 	}
 	return nil

@@ -33,6 +33,9 @@ type stored struct {
 	//  3. The broker notices that the old connection is dead. The old member now counts as departed.
 	//  4. The client adopts the old member. The broker removes the second member.
 	AdoptsBefore int64 `json:"adoptsBefore,omitempty"`
+	// Topics has up to maxTopics of the topics that the member reads. The map is replaced, and never modified. Release
+	// 1.1 drops the field, and the next requests restore it.
+	Topics map[string]reading `json:"topics,omitempty"`
 }
 
 // member is the state of one member at the master. All times are Unix milliseconds.
@@ -48,9 +51,19 @@ type member struct {
 	readsUntil    map[string]int64 // is like presentUntil, for each topic that the client has asked for
 	readsAllUntil int64            // until when a new master assumes that the client reads all topics of the member
 
+	adoptedAt    int64 // when the member has last got a new client, or 0
+	awaitedUntil int64 // until when an enrolled member counts as a reader, although its client has not come
+
+	changes int       // counts the changes of stored
 	unsaved bool      // the table of subgroups may lack the member or its client
 	adopted bool      // the member has a new client, and has not been moved back to Since yet
 	gaveUp  []*member // the members that the client had before, which are removed once this one is saved
+}
+
+// changed records that the member has to be saved.
+func (m *member) changed() {
+	m.changes++
+	m.unsaved = true
 }
 
 // maxLabelHost is the number of bytes of a host name in the label of a member.
@@ -83,6 +96,7 @@ func (m *member) observe(connected bool, now int64) {
 func (m *member) ask(topic string, now, until int64) {
 	end := max(now, until) + presentFor
 	m.askedAt = now
+	m.awaitedUntil = 0
 	m.presentUntil = max(m.presentUntil, end)
 	if m.readsUntil == nil {
 		m.readsUntil = map[string]int64{}
@@ -103,72 +117,112 @@ type roster struct {
 	byClient map[string]*member
 	// leaving holds the members that have no client any more, and still have to be removed from the table.
 	leaving []*member
+	// expected has what was enrolled for the clients whose members were adopted before they came, by client.
+	expected map[string]expectation
 }
 
 // moment is a time in Unix milliseconds that is known only roughly, because it comes from another machine.
 type moment struct{ earliest, latest int64 }
 
-// admit returns the member of a client that asks for messages. first is the time of the client's first receive. observe
-// brings member.connected up to date.
-func (r *roster) admit(client string, first moment, now int64, observe func(*member)) (*member, error) {
-	own := r.byClient[client]
+// applicant is a client that asks for messages.
+type applicant struct {
+	client string
+	first  moment // the time of its first receive
+	// fit returns how well the topics of a member match those of the client. With 0, it must not adopt the member.
+	fit func(*member) int
+}
+
+// admit returns the member of a client. observe brings member.connected up to date.
+func (r *roster) admit(a applicant, now int64, observe func(*member)) (*member, error) {
+	own := r.byClient[a.client]
 	if own != nil && own.AdoptsBefore == 0 {
 		return own, nil
 	}
-	arrival := stored{Client: client, Since: first.earliest, AdoptsBefore: first.latest}
+	arrival := stored{Client: a.client, Since: a.first.earliest, AdoptsBefore: a.first.latest}
 	if own != nil {
 		arrival = own.stored
 	}
-	departed, undecided := r.predecessor(client, arrival.AdoptsBefore, now, observe)
+	departed, undecided := r.predecessor(a, arrival.AdoptsBefore, now, observe)
 	if departed != nil {
-		r.adopt(departed, arrival)
+		r.adopt(departed, arrival, now)
 		return departed, nil
 	}
 	if !undecided {
 		arrival.AdoptsBefore = 0
 	}
 	if own == nil {
-		if err := r.makeRoom(now, observe); err != nil {
-			return nil, err
-		}
-		own = &member{name: r.newName(), host: protocol.HostOfClient(client)}
-		r.byClient[client] = own
+		arrival.Topics = r.expected[a.client].topics
+		return r.add(arrival, now, observe)
 	}
-	own.unsaved = own.unsaved || own.stored != arrival
-	own.stored = arrival
+	if !undecided {
+		own.AdoptsBefore = 0
+		own.changed()
+	}
 	return own, nil
 }
 
+// add creates a member.
+func (r *roster) add(s stored, now int64, observe func(*member)) (*member, error) {
+	if err := r.makeRoom(now, observe); err != nil {
+		return nil, err
+	}
+	m := &member{stored: s, name: r.newName(), host: protocol.HostOfClient(s.Client), unsaved: true}
+	r.byClient[s.Client] = m
+	return m, nil
+}
+
 // adopt gives a departed member to a client. If that member was itself waiting for a predecessor, it goes on waiting.
-func (r *roster) adopt(m *member, by stored) {
+func (r *roster) adopt(m *member, by stored, now int64) {
 	if own := r.byClient[by.Client]; own != nil {
 		m.gaveUp = append(append(m.gaveUp, own), own.gaveUp...)
+	}
+	if now < m.awaitedUntil {
+		r.expect(m, now)
+	}
+	for topic, own := range by.Topics {
+		if _, known := m.Topics[topic]; !known {
+			m.setReading(topic, own)
+		}
 	}
 	delete(r.byClient, m.Client)
 	m.Client = by.Client
 	m.Since = by.Since
 	m.connected = false
-	m.unsaved = true
+	m.readsUntil = nil
 	m.adopted = true
+	m.adoptedAt = now
+	m.changed()
 	r.byClient[by.Client] = m
 }
 
-// predecessor returns a departed member of a client's host that has made no request after a time, or nil. undecided
-// reports whether a member that still seems present may turn out to be one.
-func (r *roster) predecessor(client string, before, now int64, observe func(*member)) (found *member, undecided bool) {
-	host := protocol.HostOfClient(client)
+// mayPrecede reports whether the client of m may be an earlier process of a client that began at a time.
+//
+// A restarted client cannot have run at the same time as its old process. So if the client of m still asked for
+// messages after the new client's first request, they are two different consumers.
+func (m *member) mayPrecede(client string, began int64) bool {
+	return m.host == protocol.HostOfClient(client) && m.Client != client && m.askedAt <= began
+}
+
+// predecessor returns the departed member of a client's host that fits best, among those that have made no request
+// after a time, or nil. undecided reports whether a member that still seems present may turn out to be the predecessor.
+func (r *roster) predecessor(a applicant, before, now int64, observe func(*member)) (found *member, undecided bool) {
+	var bestDeparted, bestPresent int
 	for _, m := range r.byClient {
-		// A restarted client cannot have run at the same time as its old process. So if the client of m still asked for
-		// messages after the new client's first request, they are two different consumers.
-		if m.host != host || m.Client == client || m.askedAt > before {
+		if !m.mayPrecede(a.client, before) {
 			continue
 		}
 		observe(m)
-		if m.present(now) {
+		switch fit := a.fit(m); {
+		case m.present(now):
 			undecided = true
-		} else if found == nil || m.precedes(found) {
+			bestPresent = max(bestPresent, fit)
+		case fit > bestDeparted, found != nil && fit == bestDeparted && m.precedes(found):
 			found = m
+			bestDeparted = fit
 		}
+	}
+	if bestPresent > bestDeparted {
+		return nil, true
 	}
 	return found, undecided
 }

@@ -33,7 +33,8 @@ func (s *script) ask(client string) (*member, error) {
 		s.firsts[client] = s.now
 	}
 	observe := func(m *member) { m.observe(s.connected[m.Client], s.now) }
-	m, err := s.admit(client, moment{s.firsts[client], s.firsts[client]}, s.now, observe)
+	first := moment{s.firsts[client], s.firsts[client]}
+	m, err := s.admit(applicant{client, first, func(*member) int { return 1 }}, s.now, observe)
 	if err == nil {
 		observe(m)
 		m.askedAt = s.now

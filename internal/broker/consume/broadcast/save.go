@@ -16,7 +16,7 @@ import (
 )
 
 // membersPerRecord limits the size of one record in the log.
-const membersPerRecord = 250
+const membersPerRecord = 50
 
 // saving is a member that is being saved.
 type saving struct {
@@ -133,7 +133,7 @@ func (s *Service) markSaved(r *roster, batch []saving) {
 	defer s.mu.Unlock()
 	for _, saved := range batch {
 		m := saved.live
-		if m.stored != saved.stored { // the request that has changed the member meanwhile saves it again
+		if m.changes != saved.changes { // the request that has changed the member meanwhile saves it again
 			continue
 		}
 		m.unsaved = false

@@ -5,7 +5,6 @@ package broadcast
 
 import (
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/goddard-mq/goddard/internal/broker/background"
@@ -112,7 +111,7 @@ func (s *Service) GroupRemoved(group string) {
 type Admission struct {
 	Name  string // see protocol.MemberGroup
 	Label string // the value of the property ORIGIN_MEMBER in the retries of the member
-	// Since is the time at which the member starts in a topic that it has not read yet, in Unix milliseconds.
+	// Since is the time at which the member starts in the topic if it has no offsets there, in Unix milliseconds.
 	Since int64
 	// Unsaved is true if the member or its client is new. The request must not use the member before Save has succeeded.
 	Unsaved bool
@@ -124,30 +123,35 @@ const (
 	maxClientID   = 1 << 10 // bytes
 )
 
-// Admit returns the member for a request of a client, which waits for messages of a topic until a time in Unix
-// milliseconds. It does not block. An error is a *protocol.Error.
-func (s *Service) Admit(g *group.Config, topic string, from protocol.MemberFields, until int64) (Admission, error) {
-	if err := checkClient(g.GroupName, from.MemberID); err != nil {
+// Request is a client's request for messages.
+type Request struct {
+	protocol.MemberFields
+	Topic  string
+	Filter string // the filter expression, or ""
+	Until  int64  // the end of the wait for messages, in Unix milliseconds
+}
+
+// Admit returns the member for a request. It does not block. An error is a *protocol.Error.
+func (s *Service) Admit(g *group.Config, q Request) (Admission, error) {
+	if err := checkClient(g.GroupName, q.MemberID); err != nil {
 		return Admission{}, err
 	}
 	now := s.d.Now()
-	first := s.firstReceive(g.GroupName, from, now)
+	first := s.firstReceive(g.GroupName, q.MemberFields, now)
 	observe := s.observer(g.GroupName, now)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	m, err := s.rosterLocked(g.GroupName).admit(from.MemberID, first, now, observe)
+	r := s.rosterLocked(g.GroupName)
+	fit := func(m *member) int { return s.fit(g.GroupName, q, r.byClient[q.MemberID], m) }
+	m, err := r.admit(applicant{q.MemberID, first, fit}, now, observe)
 	if err != nil {
 		return Admission{}, err
 	}
 	observe(m)
-	m.ask(topic, now, until)
-	return Admission{
-		Name:    m.name,
-		Label:   m.label(),
-		Since:   max(first.earliest, now-g.MemberExpiry().Milliseconds()),
-		Unsaved: m.unsaved,
-	}, nil
+	since := m.noteTopic(q, max(first.earliest, now-g.MemberExpiry().Milliseconds()))
+	m.ask(q.Topic, now, q.Until)
+	return Admission{Name: m.name, Label: m.label(), Since: since, Unsaved: m.unsaved}, nil
 }
 
 func checkClient(group, id string) error {
@@ -241,11 +245,14 @@ func (s *Service) Members(group string) (present, departed []string) {
 //     other state to remember the backlog.
 //  2. The first member that reads the topic starts at these offsets, and receives the backlog.
 //  3. The result is now true. Later members skip the backlog, like any new member.
-func (s *Service) HasReader(group, topic string) bool {
-	present, departed := s.Members(group)
-	return slices.ContainsFunc(slices.Concat(present, departed), func(name string) bool {
-		return len(s.d.Offsets.Offsets(topic, name)) > 0
-	})
+func (s *Service) HasReader(group, topic string) bool { return len(s.Readers(group, topic)) > 0 }
+
+// reads reports whether the client of a member reads a topic now, or is about to. The caller has observed the member.
+func (s *Service) reads(group string, m *member, topic string, now int64) bool {
+	if now < m.awaitedUntil {
+		return true
+	}
+	return m.present(now) && (m.asksFor(topic, now) || s.d.Clients.MayRead(group, m.Client, topic))
 }
 
 // readers returns the internal names of the present members of a group whose clients read a topic now. A member can
@@ -262,7 +269,7 @@ func (s *Service) readers(group, topic string) (names []string) {
 	observe := s.observer(group, now)
 	for _, m := range r.byClient {
 		observe(m)
-		if m.present(now) && (m.asksFor(topic, now) || s.d.Clients.MayRead(group, m.Client, topic)) {
+		if s.reads(group, m, topic, now) {
 			names = append(names, m.name)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/url"
 	"slices"
 	"sync"
 	"time"
@@ -28,15 +29,14 @@ const (
 	maxCalls = 16
 )
 
-// Readers lists the consumer groups that have offsets in a topic on other broker groups.
+// Readers lists who reads a topic on other broker groups.
 type Readers struct {
-	Groups []string
-	// Err says why Groups may be incomplete.
+	protocol.TopicReaders
+	// Err says why the lists may be incomplete.
 	Err error
 }
 
-// Peers asks the masters of the other broker groups of a cluster. It uses RocketMQ's own requests, so the peers may be
-// Java brokers or run an earlier release.
+// Peers asks the masters of the other broker groups of a cluster. They may be Java brokers or run an earlier release.
 type Peers struct {
 	Cluster, Broker string // the names of this broker
 	NameServers     *route.NameServers
@@ -44,7 +44,8 @@ type Peers struct {
 	Metadata        *metadata.Store
 }
 
-// Readers returns one result for each topic. It blocks.
+// Readers returns one result for each topic. Only the first one has definitions, and only if the controllers do not
+// distribute them. It blocks.
 func (p Peers) Readers(ctx context.Context, topics []string) []Readers {
 	results := make([]Readers, len(topics))
 	sharing := p.Metadata.BrokerGroups()
@@ -58,13 +59,15 @@ func (p Peers) Readers(ctx context.Context, topics []string) []Readers {
 		_, shares := sharing[name]
 		var err error // after an error, the peer gets no further requests
 		for i, topic := range topics {
-			var groups []string
+			var found protocol.TopicReaders
 			if err == nil {
-				groups, err = other.readers(ctx, topic)
+				found, err = other.readers(ctx, topic, i == 0 && !p.Metadata.Shared())
 			}
 			matters := err != nil && (!shares || p.definedOn(name, topic))
 			mu.Lock()
-			results[i].Groups = append(results[i].Groups, groups...)
+			results[i].Groups = append(results[i].Groups, found.Groups...)
+			results[i].Members = append(results[i].Members, found.Members...)
+			results[i].Definitions = append(results[i].Definitions, found.Definitions...)
 			if matters {
 				results[i].Err = fmt.Errorf("topic %s at %s: %w", topic, name, err)
 			}
@@ -74,8 +77,7 @@ func (p Peers) Readers(ctx context.Context, topics []string) []Readers {
 	return results
 }
 
-// masters returns the address of each peer's master, or "" if it has none. Name servers forget a broker group that is
-// down, so the groups that share their metadata are added.
+// masters returns the address of each peer's master, or "" if it has none. It includes the broker groups that are down.
 func (p Peers) masters(ctx context.Context, sharing map[string]string) (map[string]string, error) {
 	var info protocol.ClusterInfo
 	resp, err := p.NameServers.Call(ctx, &remoting.Command{Code: protocol.GetBrokerClusterInfo})
@@ -86,6 +88,12 @@ func (p Peers) masters(ctx context.Context, sharing map[string]string) (map[stri
 		return nil, fmt.Errorf("list the brokers: %w", err)
 	}
 	masters := map[string]string{}
+	absent, _ := url.ParseQuery(resp.Fields.Text(protocol.AbsentField)) // It returns the valid entries.
+	for name := range absent {
+		if absent.Get(name) == p.Cluster {
+			masters[name] = ""
+		}
+	}
 	for name, cluster := range sharing {
 		if cluster == p.Cluster {
 			masters[name] = ""
@@ -111,12 +119,28 @@ func (p Peers) definedOn(group, topic string) bool {
 type peer struct {
 	client route.Caller
 	addr   string
+	// classic is true once the peer has refused protocol.ListReaders.
+	classic bool
 	// topicsOf caches the sorted topics in which each consumer group has offsets.
 	topicsOf map[string][]string
 }
 
-// readers returns the groups that have offsets in a topic.
-func (p *peer) readers(ctx context.Context, topic string) (groups []string, err error) {
+// readers returns the readers of a topic.
+func (p *peer) readers(ctx context.Context, topic string, definitions bool) (found protocol.TopicReaders, err error) {
+	if !p.classic {
+		h := header.Of(&protocol.ListReadersHeader{Topic: topic, Definitions: definitions})
+		err = p.ask(ctx, &remoting.Command{Code: protocol.ListReaders, Header: h}, &found)
+		p.classic = protocol.HasCode(err, protocol.RequestCodeNotSupported) ||
+			protocol.HasCode(err, protocol.NoPermission)
+	}
+	if p.classic {
+		found.Groups, err = p.groups(ctx, topic)
+	}
+	return found, err
+}
+
+// groups returns the groups that have offsets in a topic. It uses only RocketMQ's requests.
+func (p *peer) groups(ctx context.Context, topic string) (groups []string, err error) {
 	var all protocol.GroupList
 	req := &remoting.Command{Code: protocol.QueryTopicConsumeByWho, Header: header.Of(&protocol.TopicHeader{Topic: topic})}
 	if err := p.ask(ctx, req, &all); err != nil {

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // Copyright The Goddard Authors
 
-// Package newqueue makes the existing consumer groups of a topic start at the beginning of its new queues. Without an
+// Package newqueue makes the existing readers of a topic start at the beginning of its new queues. Without an
 // offset there, a group would start as a new group does, usually at the end, and miss messages.
 //
 // Every new queue passes the hooks of the topic table, whichever request has caused it. There are two cases:
-//   - The topic gets more queues on this broker group. The groups with offsets here get their new offsets at once.
+//   - The topic gets more queues on this broker group. The readers with offsets here get their new offsets at once.
 //   - The topic is created on this broker group. Its consumers are known only to the other broker groups, so the
 //     master asks those (peers.go). Until all have answered, the topic is unsettled (unsettled.go).
 //
-// The package stores nothing but ordinary consumer offsets. RocketMQ has no counterpart.
+// Without controllers, nobody has told a new broker group of lanes, broadcasting groups and lite groups. So it also
+// copies their settings from the others (definitions.go).
+//
+// The package has no stored state of its own. RocketMQ has no counterpart.
 package newqueue
 
 import (
@@ -17,7 +20,10 @@ import (
 	"log/slog"
 	"sync"
 
+	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
+	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
 	"github.com/goddard-mq/goddard/internal/broker/state"
+	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
 	"github.com/goddard-mq/goddard/internal/store"
@@ -26,17 +32,22 @@ import (
 
 // Deps holds the dependencies of a Starter.
 type Deps struct {
-	Logger  *slog.Logger
-	State   *state.State
-	Store   *store.Store
-	Topics  *topic.Table
-	Offsets *offset.Table
+	Logger     *slog.Logger
+	State      *state.State
+	Store      *store.Store
+	Topics     *topic.Table
+	Offsets    *offset.Table
+	Groups     *group.Table
+	Local      *readers.List
+	Broadcasts *broadcast.Service
 	// Alone reports whether the broker has no name server, and so no peers. It must not block.
 	Alone func() bool
 	// Readers asks the other broker groups who reads some topics, see Peers.Readers.
 	Readers func(ctx context.Context, topics []string) []Readers
-	// NeedsOffsets reports whether a group that reads a topic on another broker group gets offsets here.
-	NeedsOffsets func(group string) bool
+	// Deleted reports whether a group that this broker lacks was deleted, which a peer may not know yet.
+	Deleted func(group string) bool
+	// Define creates or changes a group with the checks of an operator's request, and blocks until that is in effect.
+	Define func(*group.Config) error
 	// Refusal returns why the broker must not change offsets now, or nil.
 	Refusal func() *protocol.Error
 }
@@ -76,11 +87,11 @@ func (s *Starter) Expanding(list []topic.Replacement) {
 // queues that the broker adds by itself.
 func (s *Starter) Expanded(before, after *topic.Config) { s.expand(before, after.ReadQueueNums) }
 
-// expand gives the groups of a topic offsets up to a new number of queues. It reports whether there are any groups.
+// expand gives the readers of a topic offsets up to a new number of queues. It reports whether there are any.
 func (s *Starter) expand(before *topic.Config, queues int32) bool {
 	name := before.TopicName
-	groups := s.d.Offsets.GroupsOf(name)
-	if len(groups) == 0 {
+	list := s.d.Local.Of(name)
+	if len(list) == 0 {
 		return false
 	}
 	for id := max(before.ReadQueueNums, 0); id < min(queues, protocol.MaxQueues); id++ {
@@ -90,8 +101,8 @@ func (s *Starter) expand(before *topic.Config, queues int32) bool {
 		if now := s.d.Topics.Get(name); now != nil && id >= now.WriteQueueNums {
 			start = end
 		}
-		for _, group := range groups {
-			s.d.Offsets.Start(name, group, id, max(start, 0))
+		for _, r := range list {
+			s.d.Offsets.Start(name, r.Name, id, max(start, 0))
 		}
 	}
 	return true

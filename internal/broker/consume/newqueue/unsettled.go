@@ -6,6 +6,7 @@ package newqueue
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -35,7 +36,14 @@ type unsettled struct {
 	endWait context.CancelFunc
 	// tried is true after the first attempt. Only Starter.run uses it.
 	tried bool
+	// created is true if the topic is new, and false if this master has only found it without readers.
+	created bool
+	// enrolled has the members that earlier attempts have enrolled. They must not return after their expiry. Only
+	// Starter.run uses it.
+	enrolled map[memberKey]bool
 }
+
+type memberKey struct{ group, client string }
 
 // spansBrokers reports whether the consumers of a topic on other broker groups need offsets here.
 func (s *Starter) spansBrokers(name string) bool {
@@ -45,12 +53,12 @@ func (s *Starter) spansBrokers(name string) bool {
 // Created implements topic.Hooks.Created.
 func (s *Starter) Created(c *topic.Config) {
 	if s.d.State.Leads() && s.spansBrokers(c.TopicName) {
-		s.add(c.TopicName)
+		s.add(c.TopicName, true)
 	}
 }
 
-func (s *Starter) add(name string) {
-	u := new(unsettled)
+func (s *Starter) add(name string, created bool) {
+	u := &unsettled{created: created, enrolled: map[memberKey]bool{}}
 	u.asked, u.endWait = context.WithTimeout(context.Background(), answerWait)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,14 +70,14 @@ func (s *Starter) add(name string) {
 func (s *Starter) lead() error {
 	var unread []*topic.Config
 	s.d.Topics.Each(func(name string, c *topic.Config) bool {
-		if s.spansBrokers(name) && len(s.d.Offsets.GroupsOf(name)) == 0 {
+		if s.spansBrokers(name) && len(s.d.Local.Of(name)) == 0 {
 			unread = append(unread, c)
 		}
 		return true
 	})
 	slices.SortFunc(unread, func(a, b *topic.Config) int { return cmp.Compare(b.Since, a.Since) })
 	for _, c := range unread[:min(len(unread), maxResumed)] {
-		s.add(c.TopicName)
+		s.add(c.TopicName, false)
 	}
 	return nil
 }
@@ -140,18 +148,25 @@ func (s *Starter) settle(ctx context.Context, again bool) (err error) {
 		return nil
 	}
 	names := slices.Collect(maps.Keys(topics))
+	results := s.d.Readers(ctx, names)
+	var undefined error
+	if slices.ContainsFunc(names, func(name string) bool { return topics[name].created }) {
+		undefined = s.copyDefinitions(results[0].Definitions)
+	}
 	changed := false
-	for i, readers := range s.d.Readers(ctx, names) {
+	for i, readers := range results {
 		name := names[i]
 		u := topics[name]
 		c := s.d.Topics.Current(name)
-		if refusal := s.d.Refusal(); refusal != nil && len(readers.Groups) > 0 {
+		if refusal := s.d.Refusal(); refusal != nil && len(readers.Groups)+len(readers.Members) > 0 {
 			readers = Readers{Err: refusal}
 		}
 		if c == nil || s.find(name) != u { // the topic was deleted
 			readers = Readers{}
-		} else if s.start(c, readers.Groups) {
-			changed = true
+		} else {
+			enrolled, failed := s.enroll(c, u, readers.Members)
+			changed = s.start(c, readers.Groups) || enrolled || changed
+			readers.Err = cmp.Or(readers.Err, undefined, failed)
 		}
 		s.mu.Lock()
 		if readers.Err == nil && s.unsettled[name] == u {
@@ -168,10 +183,38 @@ func (s *Starter) settle(ctx context.Context, again bool) (err error) {
 	return err
 }
 
+// enroll gives the members of broadcasting groups their offsets, and reports whether there were any.
+func (s *Starter) enroll(c *topic.Config, u *unsettled, all []protocol.TopicMember) (changed bool, err error) {
+	byGroup := map[string][]protocol.TopicMember{}
+	for _, m := range all {
+		if !u.enrolled[memberKey{m.Group, m.Client}] && s.mayRead(m.Group) {
+			byGroup[m.Group] = append(byGroup[m.Group], m)
+		}
+	}
+	queues := min(c.ReadQueueNums, protocol.MaxQueues)
+	for name, members := range byGroup {
+		g := s.d.Groups.Get(name)
+		if !g.DeliversToAll() {
+			err = fmt.Errorf("group %s has deliver.to=all at another broker group, but not here", name)
+			continue
+		}
+		if failed := s.d.Broadcasts.Enroll(g, c.TopicName, queues, members); failed != nil {
+			err = fmt.Errorf("enroll the members of group %s: %w", name, failed)
+			continue
+		}
+		changed = true
+		for _, m := range members {
+			u.enrolled[memberKey{name, m.Client}] = true
+		}
+	}
+	return changed, err
+}
+
 // start puts groups at the beginning of the queues in which they have no offset, and reports whether there were any.
 func (s *Starter) start(c *topic.Config, groups []string) (changed bool) {
 	for _, group := range groups {
-		if !s.d.NeedsOffsets(group) {
+		// A lite group reads no queue of the topic itself, and starts at the beginning of each new lite topic.
+		if g := s.d.Groups.Get(group); !s.mayRead(group) || (g != nil && g.LiteParent() == c.TopicName) {
 			continue
 		}
 		for id := range min(c.ReadQueueNums, protocol.MaxQueues) {

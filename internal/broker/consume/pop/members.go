@@ -17,6 +17,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/consume/broadcast"
 	"github.com/goddard-mq/goddard/internal/broker/deferred/redelivery"
 	"github.com/goddard-mq/goddard/internal/store"
 	"github.com/goddard-mq/goddard/internal/wire/message"
@@ -85,7 +86,7 @@ var errNotStarted = errors.New("the member has not started yet")
 // In a broadcasting group (deliver.to=all), each member has its own progress, which is stored under an internal group
 // name. admitMember replaces p.group with that name. For a new member of such a group, it blocks until the member and
 // the offsets at which it starts are saved.
-func (s *Service) admitMember(p *poll, c settings) error {
+func (s *Service) admitMember(p *poll, c settings, expression string) error {
 	p.paused = s.isPaused(p.request)
 	if !c.group.DeliversToAll() {
 		return nil
@@ -93,12 +94,20 @@ func (s *Service) admitMember(p *poll, c settings) error {
 	if err := s.admitPop(); err != nil {
 		return err
 	}
-	a, err := s.d.Broadcast.Admit(c.group, p.topic, p.member, p.deadline)
+	q := broadcast.Request{MemberFields: p.member, Topic: p.topic, Filter: expression, Until: p.deadline}
+	a, err := s.d.Broadcast.Admit(c.group, q)
 	if err != nil {
 		return err
 	}
 	p.group = a.Name
 	p.label = a.Label
+	err = s.prepareMember(p, c, a)
+	p.inherited = s.d.Broadcast.Inherited(p.base(), p.member.MemberID, p.topic)
+	return err
+}
+
+// prepareMember blocks until a member is saved, and has offsets in the topic of a request.
+func (s *Service) prepareMember(p *poll, c settings, a broadcast.Admission) error {
 	started := s.Pops(p.group, p.topic) || len(s.d.Offsets.Offsets(p.topic, p.group)) > 0
 	if started && !a.Unsaved {
 		return nil
@@ -119,30 +128,49 @@ func (s *Service) admitMember(p *poll, c settings) error {
 	case started:
 		return nil
 	}
-	return s.startMember(p.name, a.Since)
+	return s.startMember(p.request, c, a.Since)
 }
 
 // startMember sets the offsets at which a new member of a broadcasting group (deliver.to=all) starts to read a topic
 // and its retry topics. The call blocks until these offsets are saved in the commit log.
 //
 // Normally a member starts at the first message that was stored at or after the Unix time sinceMillis.
-func (s *Service) startMember(n name, sinceMillis int64) error {
+func (s *Service) startMember(r *request, c settings, sinceMillis int64) error {
+	n := r.name
+	starts := map[key]int64{}
+	// A classic client does not say when it began, so only the other broker groups know what it is owed in a new topic.
+	// Each member waits for their answers, because they may also bring its predecessor.
+	for id := range min(c.topic.ReadQueueNums, protocol.MaxQueues) {
+		if start, ok := s.d.StartOffset(n.topic, n.group, id); ok && r.member.MemberSince == 0 {
+			starts[key{n, id}] = start
+		}
+	}
+	continues, err := s.d.Broadcast.Inherit(c.group, r.member.MemberID, n.topic)
+	if err != nil {
+		return err
+	}
 	// A group may have offsets from the time before an operator switched it to broadcasting. The first member that
 	// reads the topic continues at those offsets, so that the group's unread messages are not skipped. All later
 	// members start at sinceMillis.
-	continues := !s.d.Broadcast.HasReader(n.base(), n.topic)
-	starts := map[key]int64{}
+	if !s.d.Broadcast.HasReader(n.base(), n.topic) {
+		continues = n.base()
+	}
 	for _, stored := range n.storedTopics() {
 		t := s.d.Topics.Get(stored)
 		if t == nil || (stored != n.topic && !s.d.Retries.Owns(t, n.base())) {
 			continue
 		}
 		for id := range min(t.ReadQueueNums, protocol.MaxQueues) {
-			start, known := s.d.Offsets.Query(stored, n.base(), id)
-			if !continues || !known {
-				start = s.d.Store.OffsetByTime(stored, id, sinceMillis, false)
+			k := key{name{n.group, stored}, id}
+			_, decided := starts[k]
+			switch start, known := s.d.Offsets.Query(stored, continues, id); {
+			case known:
+				starts[k] = start
+			case protocol.IsMemberGroup(continues): // The queue is newer than the last request of that member.
+				starts[k], _ = s.d.Store.QueueRange(stored, id)
+			case !decided:
+				starts[k] = s.d.Store.OffsetByTime(stored, id, sinceMillis, false)
 			}
-			starts[key{name{n.group, stored}, id}] = start
 		}
 	}
 	if err := s.lockForChange(); err != nil {
@@ -174,7 +202,7 @@ func (s *Service) StartMember(ctx context.Context, h *protocol.ConsumeModeHeader
 	if err != nil {
 		return err
 	}
-	err = s.admitMember(p, c)
+	err = s.admitMember(p, c, "")
 	// If the broker cannot set the member's offsets now, it sets them at the member's first pop. The member still gets
 	// all its messages: the pop carries the time at which the application first asked for messages (MemberSince), and
 	// the broker looks up the offsets for that time.
@@ -268,12 +296,14 @@ type memberFilter struct {
 	// Filter.NeedsProperties must return true, because memberFilter inherits that method. If it returned false, the
 	// store would never call memberFilter.MatchProperties, and ORIGIN_MEMBER would not be checked.
 	store.Filter
-	label string
+	label     string
+	inherited []string
 }
 
 func (f memberFilter) MatchProperties(properties []byte) bool {
 	member, named := message.FindProperty(properties, message.PropOriginMember)
-	return (!named || string(member) == f.label) && f.Filter.MatchProperties(properties)
+	own := !named || string(member) == f.label || slices.Contains(f.inherited, string(member))
+	return own && f.Filter.MatchProperties(properties)
 }
 
 // RemoveMember deletes the POP state of a consumer that was removed from its group. It is for groups in which every

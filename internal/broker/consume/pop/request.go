@@ -47,6 +47,8 @@ type request struct {
 	member protocol.MemberFields
 	label  string // broadcast.Admission.Label in a group with deliver.to=all, otherwise ""
 	paused bool   // the group had paused the sender when the request arrived
+	// inherited is the result of broadcast.Service.Inherited.
+	inherited []string
 }
 
 // settings are those of the topic and the group of a request, at the time of an attempt.
@@ -215,7 +217,7 @@ func (s *Service) serve(p *poll, kind, expression string) {
 		p.filter, err = s.d.Filter(p.group, p.topic, kind, expression)
 	}
 	if err == nil {
-		err = s.admitMember(p, c)
+		err = s.admitMember(p, c, expression)
 	}
 	if errors.Is(err, errNotStarted) {
 		time.AfterFunc(startPause, func() { p.end(nil) })

@@ -85,7 +85,7 @@ func (r *request) filterFor(from source) store.Filter {
 	}
 	retries := &retry.Filter{Topic: from.topic, Group: r.base(), Next: r.filter}
 	if r.label != "" {
-		return memberFilter{retries, r.label}
+		return memberFilter{retries, r.label, r.inherited}
 	}
 	return retries
 }

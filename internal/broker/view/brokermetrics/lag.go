@@ -119,7 +119,9 @@ func lightGroupsLast(c consumed) int {
 // consumed returns all pairs of topic and group for which this broker stores offsets.
 func (m *lagMetrics) consumed() []consumed {
 	var all []consumed
-	for _, group := range m.src.View.GroupNames(true) {
+	groups := append(m.src.View.GroupNames(true), m.src.View.Readers.DeletedLanes()...)
+	slices.Sort(groups)
+	for _, group := range slices.Compact(groups) { // A lane that is deleted right now is in both lists.
 		members := m.src.Members.Consumers(group)
 		broadcasting := members != nil && members.Model == protocol.Broadcasting
 		if broadcasting || group == protocol.GroupSysTrans {

@@ -31,6 +31,8 @@ type Config struct {
 	// Heads and InParent are the methods of pop.Service and groupview.View. If Heads is nil, no blocking messages are found.
 	Heads    func(minAge time.Duration) []pop.Head
 	InParent func(groupview.Place) (groupview.Place, bool)
+	// Members, if set, is groupview.View.MemberTotals.
+	Members func(group, topic string) []groupview.MemberTotal
 	// Totals is groupview.View.Totals. It is called for the topics in Group.Consumes.
 	Totals func(group, topic string) (consumed, lag int64)
 	// Lanes, if set, returns the faults of consumer lanes, which need not have members.
@@ -80,6 +82,7 @@ type groupState struct {
 	mismatched bool                       // the last check found different subscriptions
 	topics     map[string]*topicState     // with waiting messages
 	trends     map[string]*lagtrend.Trend // by topic
+	members    map[memberKey]memberState  // of a broadcasting group, with waiting messages
 }
 
 type topicState struct {

@@ -5,7 +5,7 @@
 //   - Members of a group have different subscriptions.
 //   - Two processes use the same client id.
 //   - No member consumes a queue.
-//   - A member has stopped committing offsets.
+//   - A member has stopped committing offsets, or a member of a group with deliver.to=all has stopped receiving.
 //   - A group consumes more slowly than messages arrive (see package lagtrend).
 //   - An ordered POP consumer does not get past one message, so the later messages cannot be delivered.
 //   - A committed offset is beyond the end of its queue.

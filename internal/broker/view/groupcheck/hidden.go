@@ -34,7 +34,7 @@ func NewHiddenQueues(tables *Tables, log *slog.Logger) *HiddenQueues {
 // first closed for writing and then read to their end, as 'goddard topic shrink' does.
 func (h *HiddenQueues) Shrunk(before, after *topic.Config) {
 	name := after.TopicName
-	groups := h.tables.Offsets.GroupsOf(name)
+	groups := h.tables.Readers.GroupsWithOffsets(name)
 	var unread int64
 	for _, id := range h.idsOf(after) {
 		if id < before.ReadQueueNums {
@@ -55,7 +55,7 @@ func (h *HiddenQueues) mostUnread(groups []string, name string, id int32) int64 
 	var q Queue
 	q.First, q.End = h.tables.Store.QueueRange(name, id)
 	for _, group := range groups {
-		if offset, ok := h.tables.Offsets.Query(name, group, id); ok && (!q.HasCommitted || offset < q.Committed) {
+		if offset, ok := h.tables.Readers.Next(name, group, id); ok && (!q.HasCommitted || offset < q.Committed) {
 			q.Committed, q.HasCommitted = offset, true
 		}
 	}
@@ -75,7 +75,7 @@ func (h *HiddenQueues) Faults() (faults []protocol.GroupFault) {
 			continue
 		}
 		ids := h.idsOf(t)
-		for _, group := range h.tables.Offsets.GroupsOf(name) {
+		for _, group := range h.tables.Readers.GroupsWithOffsets(name) {
 			if f := h.faultOf(group, t, ids); f != nil {
 				faults = append(faults, *f)
 			}
@@ -111,8 +111,8 @@ func (h *HiddenQueues) idsOf(t *topic.Config) []int32 {
 // faultOf returns the fault of a group in the hidden queues of a topic, or nil if the group misses no message.
 func (h *HiddenQueues) faultOf(group string, t *topic.Config, ids []int32) *protocol.GroupFault {
 	settings := h.tables.Groups.Get(group)
-	isInternal := protocol.IsPredefinedGroup(group) || protocol.IsSystemGroup(group) || protocol.IsMemberGroup(group)
-	if isInternal || settings == nil || settings.DeliversToAll() {
+	isInternal := protocol.IsPredefinedGroup(group) || protocol.IsSystemGroup(group)
+	if isInternal || settings == nil {
 		return nil
 	}
 	f := &protocol.GroupFault{Kind: protocol.FaultHiddenMessages, Group: group, Topic: t.TopicName}
@@ -138,7 +138,7 @@ func (h *HiddenQueues) faultOf(group string, t *topic.Config, ids []int32) *prot
 // waiting returns the number of messages in a hidden queue that a group would get if the queue became readable.
 func (h *HiddenQueues) waiting(group string, t *topic.Config, id int32) int64 {
 	var q Queue
-	q.Committed, q.HasCommitted = h.tables.Offsets.Query(t.TopicName, group, id)
+	q.Committed, q.HasCommitted = h.tables.Readers.Next(t.TopicName, group, id)
 	if !q.HasCommitted && id >= t.WriteQueueNums {
 		return 0 // the group has begun to consume after the queue was removed
 	}

@@ -68,6 +68,7 @@ func (p *pass) checkGroup(g *Group) {
 			p.checkTopic(g, s, &g.Topics[i])
 		}
 	}
+	p.checkMembers(g, s)
 	p.checkTrends(g, s, len(p.found) > faultsBefore)
 	for name, t := range s.topics {
 		if t.round != p.round {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/topic"
@@ -23,6 +24,7 @@ type Tables struct {
 	Members *group.Members
 	Locks   *group.Locks
 	Offsets *offset.Table
+	Readers *readers.List
 	Store   *store.Store
 	Pops    func(group, topic string) bool // reports whether a group pops a topic; nil: none does
 	// Unordered reports whether a group pops a topic without asking for order; nil: none does.

@@ -26,3 +26,31 @@ func (v *View) Totals(group, topic string) (consumed, lag int64) {
 	}
 	return consumed, lag
 }
+
+// MemberTotal is the progress of a member of a broadcasting group in all queues of a topic.
+type MemberTotal struct {
+	Client    string
+	Delivered int64   // the sum of Queue.Delivered
+	Ready     int64   // the number of messages that the member has not received
+	Queues    []int32 // the queues that have such messages
+}
+
+// MemberTotals returns the progress of the members that read a topic now. It is empty unless the group has
+// deliver.to=all.
+func (v *View) MemberTotals(group, topic string) (totals []MemberTotal) {
+	for _, r := range v.Readers.Members(group, topic) {
+		if !r.Counts() {
+			continue
+		}
+		total := MemberTotal{Client: r.Member.Client}
+		for q := range v.Queues(r.Name, topic) {
+			total.Delivered += q.Delivered
+			total.Ready += q.Ready()
+			if q.Ready() > 0 {
+				total.Queues = append(total.Queues, q.ID)
+			}
+		}
+		totals = append(totals, total)
+	}
+	return totals
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/goddard-mq/goddard/internal/broker/consume/canary/split"
 	"github.com/goddard-mq/goddard/internal/broker/consume/lite"
 	"github.com/goddard-mq/goddard/internal/broker/consume/pop"
+	"github.com/goddard-mq/goddard/internal/broker/consume/readers"
 	"github.com/goddard-mq/goddard/internal/broker/table/group"
 	"github.com/goddard-mq/goddard/internal/broker/table/offset"
 	"github.com/goddard-mq/goddard/internal/broker/table/retry"
@@ -46,10 +47,9 @@ type View struct {
 	Backlog backlog.Estimator
 	Locks   *group.Locks
 	Sides   *split.Sides
+	Readers *readers.List
 	// SkipRemoved returns the first offset, from the given one on, that compaction is not known to have emptied.
 	SkipRemoved func(topic string, queueID int32, offset int64) int64
-	// Slowest is broadcast.Service.Slowest. It is called only for groups with deliver.to=all.
-	Slowest func(group, topic string, queueID int32) string
 }
 
 // IsLite reports whether a group consumes the lite topics of a topic.
@@ -80,7 +80,17 @@ func (v *View) HasOrderlyGroup(topic string) bool {
 }
 
 // Subscribes returns false if the group has members and none reads the topic. Old progress in the topic is not shown then.
+//
+// A lane also has the topics of its base, whose messages it may keep although its members do not read them.
 func (v *View) Subscribes(group, topic string) bool {
+	if v.clientsSubscribe(group, topic) || v.Readers.MemberReads(group, topic) {
+		return true
+	}
+	family, lane := v.Sides.Of(group)
+	return lane != nil && v.clientsSubscribe(family.Base, topic)
+}
+
+func (v *View) clientsSubscribe(group, topic string) bool {
 	c := v.Members.Consumers(group)
 	if c == nil || len(c.Subscriptions) == 0 || c.Subscriptions[topic] != nil || topic == protocol.AllLightQueues {
 		return true
@@ -97,7 +107,7 @@ func (v *View) TopicsOf(group string, unstarted bool) []string {
 	if g := v.Groups.Get(group); g != nil && g.LiteParent() != "" {
 		names = append(v.Offsets.TopicsWithout(group, g.LiteParent()), g.LiteParent())
 	} else {
-		names = v.Offsets.TopicsOf(group)
+		names = append(v.Offsets.TopicsOf(group), v.Readers.ImpliedTopics(group)...)
 	}
 	if unstarted {
 		names = append(names, v.awaited(group)...)
@@ -136,19 +146,7 @@ func (v *View) awaited(group string) (names []string) {
 }
 
 // GroupsOf returns the groups that consume a topic, sorted.
-func (v *View) GroupsOf(name string) []string {
-	groups := append(v.Members.GroupsOf(name), v.Offsets.GroupsOf(name)...)
-	if t := v.Topics.Get(name); t != nil && t.MessageType == topic.Lite {
-		groups = append(groups, v.Lite.Groups(name)...)
-	}
-	if protocol.IsRetryTopic(name) { // members that pop get its messages without a subscription, and the group may have no offset yet
-		if c := v.Members.Consumers(protocol.GroupOfRetryTopic(name)); c != nil && c.Type == protocol.ConsumePop {
-			groups = append(groups, c.Group)
-		}
-	}
-	slices.Sort(groups)
-	return slices.Compact(groups)
-}
+func (v *View) GroupsOf(name string) []string { return v.Readers.GroupsOf(name) }
 
 // Queue is the progress of a group in a queue. First <= Next <= Delivered <= End.
 type Queue struct {
@@ -188,9 +186,7 @@ func (q Queue) Wire() protocol.OffsetWrapper {
 // Queue returns the progress of a group in a queue. It does not read the disk. With deliver.to=all, the result is the
 // progress of the slowest member.
 func (v *View) Queue(group, topic string, id int32) Queue {
-	if v.Groups.Get(group).DeliversToAll() {
-		group = v.Slowest(group, topic, id)
-	}
+	group = v.Readers.Slowest(group, topic, id)
 	committed, _ := v.Offsets.Query(topic, group, id)
 	pulled, _ := v.Offsets.Pulled(topic, group, id)
 	popped, pops := v.Pop.Progress(group, topic, id)

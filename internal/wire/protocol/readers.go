@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+// Copyright The Goddard Authors
+
+package protocol
+
+import "cmp"
+
+// ListReaders returns the readers of a topic at one master. A broker group that gets the topic sends it to the others.
+// Only Goddard has this request.
+const ListReaders int32 = 902110
+
+// ListReadersHeader is the header of ListReaders.
+type ListReadersHeader struct {
+	Topic string `header:"topic,required"`
+	// Definitions is true if the response must have TopicReaders.Definitions.
+	Definitions bool `header:"definitions,omitempty"`
+}
+
+// TopicReaders is the response to ListReaders.
+type TopicReaders struct {
+	// Groups has the consumer groups and lanes with offsets in the topic.
+	Groups  []string      `json:"groups"`
+	Members []TopicMember `json:"members"`
+	// Definitions has the settings of all groups with a Delivery and of their bases, whichever topics they read. They
+	// are in the order in which a broker must create them.
+	Definitions []*SubscriptionGroupConfig `json:"definitions"`
+}
+
+// TopicMember is a member of a group with deliver.to=all that reads a topic.
+type TopicMember struct {
+	Group  string `json:"group"`
+	Client string `json:"client"`
+	// Since is the time from which the member gets the messages of the topic, in Unix milliseconds.
+	Since int64 `json:"since"`
+	// Filter is a checksum of the member's filter expression, or 0 if that is not known.
+	Filter int64 `json:"filter,omitempty"`
+	// Departed is true if the client is gone, or no longer reads the topic.
+	Departed bool `json:"departed,omitempty"`
+}
+
+// Delivery returns the attribute that makes a group a lane, a broadcasting group or a lite group, as "key=value". It
+// returns "" for an ordinary group. An auto-created group cannot stand in for a group with a Delivery. c may be nil.
+func (c *SubscriptionGroupConfig) Delivery() string {
+	pair := func(key string) string {
+		if c == nil || c.Attributes[key] == "" {
+			return ""
+		}
+		return key + "=" + c.Attributes[key]
+	}
+	if c.DeliversToAll() {
+		return pair(AttrDeliverTo)
+	}
+	return cmp.Or(pair(AttrLaneOf), pair("lite.bind.topic"))
+}
