@@ -86,28 +86,16 @@ func PlanExpand(ctx context.Context, a *admin.Conn, t admin.Target, topic string
 // Expand adds queues to a topic so that no consumer group misses a message in them: the queues can first only be read, then every
 // group gets an offset in them, and then producers can write to them.
 //
-// Broadcasting consumers store their offsets themselves. Those that start at the end of a queue miss messages that are sent before
-// they know the queue.
+// Consumers in the mode BROADCASTING store their offsets themselves. Those that start at the end of a queue miss
+// messages that are sent before they know the queue.
 func Expand(ctx context.Context, a *admin.Conn, topic string, changes []topicadmin.QueueChange) ([]admin.Broker, error) {
 	if len(changes) == 0 {
 		return nil, nil
 	}
 	cluster := admin.Target{Cluster: changes[0].Broker.Cluster}
-	groups, err := topicadmin.TopicGroups(ctx, a, cluster, topic)
+	readers, err := readersOf(ctx, a, cluster, topic)
 	if err != nil {
 		return nil, err
-	}
-	settings := map[string]*protocol.SubscriptionGroupConfig{}
-	if len(groups) > 0 {
-		all, err := groupadmin.Groups(ctx, a, cluster)
-		if err != nil {
-			return nil, err
-		}
-		for _, g := range groups {
-			for _, c := range all[g] {
-				settings[g] = c
-			}
-		}
 	}
 	order := topicadmin.OrderConfOf(ctx, a, topic)
 	done, err := admin.Change("add queues to topic "+topic, queueBrokers(changes), func(b admin.Broker) error {
@@ -139,10 +127,8 @@ func Expand(ctx context.Context, a *admin.Conn, topic string, changes []topicadm
 			return err
 		}
 		c.Broker = b // another master after a failover
-		for g, cfg := range settings {
-			if err := startAt(ctx, a, c, cfg, topic); err != nil {
-				return fmt.Errorf("the new queues can be read, but not written yet: set the offsets of group %s: %w", g, err)
-			}
+		if err := prepareReaders(ctx, a, c, readers, topic); err != nil {
+			return fmt.Errorf("the new queues can be read, but not written yet: %w", err)
 		}
 		if err := topicadmin.SetTopicAt(ctx, a, &b, final); err != nil {
 			return err
@@ -393,6 +379,9 @@ func removable(ctx context.Context, a *admin.Conn, topic string, changes []topic
 			p, known := progress[q]
 			if !known && members.Model == protocol.Broadcasting {
 				continue // only its members know their offsets
+			}
+			if p.OtherSides > 0 && p.Lag() == 0 && p.BrokerOffset >= s.MaxOffset {
+				continue // the unread messages belong to another lane, or to the base
 			}
 			if from := max(p.ConsumerOffset, s.MinOffset); removed(q) && from < s.MaxOffset {
 				e.Unread[g] += max(s.MaxOffset-from-p.FinishedAhead(), 1)
