@@ -39,7 +39,7 @@ type groupPage struct {
 	Resets    []*reset       `json:"resets" doc:"the last offset reset in each topic, the newest first; only resets made through this console since it started"`
 	Throttled int64          `json:"throttledAt,omitempty" doc:"quota of the group, in messages per second; present only while the quota slows the group down"`
 	Lanes     []laneRow      `json:"lanes,omitempty" doc:"state at each broker of the lanes of the group, or of the group itself if it is a lane; absent without lanes"`
-	LaneOf    string         `json:"laneOf,omitempty" doc:"name of the base group; present only if the group is a lane"`
+	Sides     []sideRow      `json:"sides,omitempty" doc:"the base group and then each of its lanes, summed over all brokers; absent without lanes"`
 
 	Paused []string `json:"pausedMembers" doc:"client ids and hosts that are paused, also if no such member is connected"`
 	ToAll  bool     `json:"deliversToAll" doc:"true if the group has the attribute deliver.to=all, so that each member gets every message"`
@@ -149,6 +149,7 @@ func showGroup(ctx context.Context, c *call, in *groupQuery) (*groupPage, error)
 		}
 	}
 	p.explain(c, p.currentFaults(c.snap, checks), p.InFlight != nil || members.Type == protocol.ConsumePop)
+	p.setSides(ctx, c)
 	p.Charts = []chart{
 		c.newChart("Lag", messages, part, "", seriesUnread+in.Group),
 		c.newChart("Consumed messages", perSecond, part, "", seriesGroup+in.Group),

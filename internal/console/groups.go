@@ -52,6 +52,7 @@ type groupRow struct {
 	Fault    string   `json:"fault,omitempty" doc:"what is wrong with the group; absent if no fault was found"`
 	Stopped  bool     `json:"stopped" doc:"true if the group receives no messages because consumption is disabled in its settings"`
 	Members  int      `json:"members" doc:"number of connected consumers; -1 if unknown"`
+	LaneOf   string   `json:"laneOf,omitempty" doc:"name of the base group; present only if the group is a lane"`
 }
 
 // InFlightCount returns the value of InFlight, which must be set.
@@ -73,6 +74,7 @@ func (c *call) groupRow(name string) groupRow {
 	s := c.snap
 	g := s.Groups[name]
 	row := groupRow{Name: name, Lag: g.Lag, InFlight: g.InFlight, Behind: g.Behind.Seconds(), Rate: g.Rate, Topics: g.Topics, Dead: s.DeadLetters[name], Open: c.openLetters(name), Fault: c.faultOf(name), Stopped: g.Stopped, Members: -1}
+	row.LaneOf = g.LaneOf
 	if row.Topics == nil {
 		row.Topics = []string{}
 	}

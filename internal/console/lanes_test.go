@@ -4,6 +4,7 @@
 package console
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 )
@@ -18,6 +19,10 @@ func TestLaneIsCreatedChangedAndDeleted(t *testing.T) {
 	if p.LaneOf != "billing" || p.Retries != 3 || len(p.Lanes) != 1 || p.Lanes[0].Takes != "env = 'canary'" {
 		t.Errorf("the lane has the base %q, %d retries and the state %+v", p.LaneOf, p.Retries, p.Lanes)
 	}
+	if len(p.Sides) != 2 || p.Sides[0].Group != "billing" || p.Sides[1].Lag == nil || p.Sides[1].Failed == nil {
+		t.Errorf("the sides are %+v", p.Sides)
+	}
+	eventually(t, "the list marks the lane", func() bool { return strings.Contains(r.page("/groups"), "Lane of billing") })
 	r.must("PUT", "/groups/canary", map[string]any{"lanePercent": 5}, nil)
 	if page := r.page("/groups/billing"); !strings.Contains(page, "takes messages") || !strings.Contains(page, ">5%<") {
 		t.Errorf("the page of the base does not show its lane:\n%s", page)
@@ -27,4 +32,17 @@ func TestLaneIsCreatedChangedAndDeleted(t *testing.T) {
 	}
 	r.must("DELETE", "/groups/canary", nil, nil)
 	r.must("DELETE", "/groups/billing", nil, nil)
+}
+
+func TestLaneIsShownOnce(t *testing.T) {
+	t.Parallel()
+	at := func(broker, state string) laneRow {
+		return laneRow{Lane: "canary", Base: "billing", Broker: broker, Takes: "5%", State: state}
+	}
+	got := sidesOf([]laneRow{at("a", "active"), at("b", "starting"), at("c", "active")})
+	states := []sideState{{"active", []string{"a", "c"}}, {"starting", []string{"b"}}}
+	want := []sideRow{{Group: "billing"}, {Group: "canary", Takes: []string{"5%"}, States: states}}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("rows %+v, want %+v", got, want)
+	}
 }

@@ -93,6 +93,7 @@ type groupState struct {
 
 	InFlight *int64 // popped and not acknowledged; nil if the group does not pop
 	Stopped  bool   // a broker delivers no messages to it, because of its settings
+	LaneOf   string // its base, if it is a lane
 }
 
 // clusterWatch holds what is needed to compute rates.
@@ -330,6 +331,7 @@ func (w *clusterWatch) ask(ctx context.Context, a *admin.Conn, name string, inte
 	stopped, _ := w.stopped.Ask(ctx, a, target)
 	for name, g := range s.Groups {
 		g.Stopped = stopped[name]
+		g.LaneOf = w.stopped.LaneOf(name)
 	}
 	if len(progress) > 0 || err == nil {
 		w.otherTopics(ctx, a, s)

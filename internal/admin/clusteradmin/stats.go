@@ -19,6 +19,8 @@ type Counter string
 const (
 	CounterTopicIn  Counter = "TOPIC_PUT_NUMS"
 	CounterGroupOut Counter = "GROUP_GET_NUMS"
+	// CounterGroupFailed counts the messages that were copied for a retry or as a dead letter.
+	CounterGroupFailed Counter = "SNDBCK_PUT_NUMS"
 )
 
 // Traffic is the sum of a counter over brokers.

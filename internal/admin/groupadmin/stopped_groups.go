@@ -22,6 +22,7 @@ type stoppedAt struct {
 	version *protocol.DataVersion // of its groups, read before them; nil: not read
 	total   int
 	names   map[string]bool
+	bases   map[string]string // by lane
 }
 
 // manyGroups is the number of groups from which they are read only if their version has changed.
@@ -45,9 +46,19 @@ func (s *StoppedGroups) Ask(ctx context.Context, a *admin.Conn, t admin.Target) 
 	return stopped, err
 }
 
+// LaneOf returns the base of a group that was a lane in the last call of Ask, or "".
+func (s *StoppedGroups) LaneOf(group string) string {
+	for _, at := range s.last {
+		if base := at.bases[group]; base != "" {
+			return base
+		}
+	}
+	return ""
+}
+
 // readStoppedAt returns last, which may be nil, if the groups of a broker have not changed since.
 func readStoppedAt(ctx context.Context, a *admin.Conn, addr string, last *stoppedAt) (*stoppedAt, error) {
-	next := &stoppedAt{names: map[string]bool{}}
+	next := &stoppedAt{names: map[string]bool{}, bases: map[string]string{}}
 	if last != nil && last.total >= manyGroups {
 		resp, err := a.Ask(ctx, addr, &remoting.Command{Code: protocol.GetAllSubscriptionGroupConfig, Header: header.Of(
 			&protocol.AllGroupConfigHeader{GroupSeq: new(int32(0)), MaxGroupNum: new(int32(1))})})
@@ -68,6 +79,9 @@ func readStoppedAt(ctx context.Context, a *admin.Conn, addr string, last *stoppe
 	}
 	next.total = len(groups)
 	for name, cfg := range groups {
+		if base := cfg.LaneOf(); base != "" {
+			next.bases[name] = base
+		}
 		if cfg != nil && !cfg.ConsumeEnable {
 			next.names[name] = true
 		}
